@@ -82,6 +82,8 @@ type Stepped = (Task | undefined)[];
 export class TaskQueue {
   /** Set while more than one client is active. */
   isContended = false;
+  /** The cost of the reads that were answered within their calls, since the owner of the loop last reset it. */
+  readCost = 0;
   /** How often the data that tasks work on was replaced. */
   pauses = 0;
   readonly #nowMs: () => number;

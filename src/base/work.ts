@@ -11,6 +11,8 @@ export type Work<T> = Generator<undefined, T, unknown>;
 /** The cost of steps. 1 is one key read in the index, about a quarter of a microsecond. */
 export const cost = {
   key: 1,
+  /** Decoding and answering a small request. */
+  request: 40,
   /** Putting or deleting a key. */
   change: 16,
   /** Each byte of a key that is deleted. */

@@ -127,6 +127,11 @@ export class RangeCursor implements Pinned {
     return this.revision;
   }
 
+  /** What it costs to plan this range and to write it at once, when its values lie close together. */
+  get cost(): number {
+    return (this.#counted + this.returned) * cost.key + valueCost(this.bodyBytes);
+  }
+
   /** About how much memory the selection, or the window of a detached cursor, will take. */
   heldBytes = 0;
 

@@ -10,6 +10,7 @@ import type { Bytes } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import type { Histogram } from '../base/histogram.js';
 import type { TaskQueue } from '../base/task-queue.js';
+import { cost } from '../base/work.js';
 import { workSizes } from '../base/work-sizes.js';
 import type { MemberApi } from '../member/ports/member-api.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
@@ -89,6 +90,7 @@ export class RangeMethod extends LargeResponseMethod implements Method {
       if (refusal !== undefined) return refuse(call, refusal);
     }
     this.#store.counters.ranges++;
+    this.#parts.taskQueue.readCost += cost.request;
     const error = this.#answer(call, request);
     const tookMs = this.#member.nowMs() - beganMs;
     const seconds = tookMs / 1000;
@@ -132,6 +134,7 @@ export class RangeMethod extends LargeResponseMethod implements Method {
       });
       return undefined;
     }
+    this.#parts.taskQueue.readCost += cursor.cost;
     const writer = this.#answers.begin(revision);
     this.#answers.header.write(writer);
     cursor.write(writer);

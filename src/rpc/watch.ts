@@ -133,6 +133,8 @@ export class WatchMethod implements Method {
   readonly #progressNotifyMs: number;
   readonly #answers: WatchAnswers;
   readonly #clients = new Set<ClientWatch>();
+  /** Those whose request for progress waits until their watchers have caught up. */
+  readonly #awaitingProgress = new Set<ClientWatch>();
   readonly #request = new WatchRequest();
 
   constructor(parts: WatchParts, options: WatchOptions) {
@@ -199,9 +201,7 @@ export class WatchMethod implements Method {
         }
         break;
       case 'progress':
-        if (this.#hub.areAllCurrent(client.stream)) {
-          this.#answers.control(call, this.#member.revision, invalidWatchId, {});
-        }
+        if (!this.#answerProgress(client) && this.#hub.hasOnlyFallenBehind(client.stream)) this.#awaitingProgress.add(client);
         break;
       case 'none':
         break;
@@ -209,6 +209,18 @@ export class WatchMethod implements Method {
     // Responses are sent even to a slow client, so its requests are paused instead. Cancels are bounded by its watchers,
     // and must be read on: etcd's client does not read while it sends them.
     if (!call.writable && union.kind !== 'cancel' && ++client.unreadResponses > unreadResponsesMax) call.pause();
+  }
+
+  /** Called after watchers have caught up. */
+  caughtUp(): void {
+    for (const client of this.#awaitingProgress) if (client.call.writable) this.#answerProgress(client);
+  }
+
+  #answerProgress(client: ClientWatch): boolean {
+    if (!this.#hub.areAllCurrent(client.stream)) return false;
+    this.#awaitingProgress.delete(client);
+    this.#answers.control(client.call, this.#member.revision, invalidWatchId, {});
+    return true;
   }
 
   /** A client with few watchers gets some more when others have used up the memory. */
@@ -233,6 +245,7 @@ export class WatchMethod implements Method {
    * interval.
    */
   tick(nowMs: number): void {
+    this.caughtUp();
     for (const client of this.#clients) {
       // A stream that ended while the hub was sending to it could not be closed then.
       if (client.call.ended) this.#close(client);
@@ -256,6 +269,7 @@ export class WatchMethod implements Method {
   #close(client: ClientWatch): void {
     client.call.state = undefined;
     this.#clients.delete(client);
+    this.#awaitingProgress.delete(client);
     client.count?.moveTo(undefined);
     this.#hub.close(client.stream);
   }

@@ -11,6 +11,7 @@
 
 import { deferredPasswords, type Passwords } from '../auth/passwords.js';
 import { type Slices, type Task, untilWoken } from '../base/task-queue.js';
+import { workSizes } from '../base/work-sizes.js';
 import { plainHandler } from '../http/http2.js';
 import { Gateway } from '../http/json/gateway.js';
 import { countMethods } from '../http/metrics/grpc-metrics.js';
@@ -38,6 +39,8 @@ import { storeMaintenance } from './store-maintenance.js';
 
 /** etcd accepts messages that are this much larger than `max-request-bytes`. */
 const overheadBytes = 512 * 1024;
+/** Slices of catching up that may precede one slice of applying in a turn. */
+const owedSlicesMax = 4;
 
 export interface ServerOptions {
   readonly member: MemberOptions;
@@ -75,6 +78,8 @@ export class Server {
   readonly #compaction: Task;
   readonly #catchUp: Task;
   readonly #slowRequests: SlowRequests;
+  /** The cost of the reads that applying has waited for since its last share. */
+  #readCost = 0;
 
   constructor(options: ServerOptions, parts: ServerParts) {
     const assembled = assemble(options.member, parts);
@@ -126,13 +131,19 @@ export class Server {
   }
 
   *#catchUpWatchers(): Slices {
-    const { hub, member } = this.assembled;
     for (let isBehind = false; ; ) {
       yield isBehind ? 0 : untilWoken;
-      const beganMs = member.nowMs();
-      isBehind = hub.catchUp();
-      if (hub.servedClient !== undefined) hub.servedClient.workMs += member.nowMs() - beganMs;
+      isBehind = this.#catchUpOnce();
     }
+  }
+
+  #catchUpOnce(): boolean {
+    const { hub, member } = this.assembled;
+    const beganMs = member.nowMs();
+    const isBehind = hub.catchUp();
+    if (hub.servedClient !== undefined) hub.servedClient.workMs += member.nowMs() - beganMs;
+    if (hub.isBetweenRounds) this.services.watch.caughtUp();
+    return isBehind;
   }
 
   /** Starts the member, which applies what is left in its log. */
@@ -171,10 +182,13 @@ export class Server {
     if (mode.current === 'running') shares.endTurn();
     member.endTurn();
     resources.endTurn();
+    const { longTasks } = this.scheduler;
+    this.#readCost = member.isApplying || hub.isOwed ? this.#readCost + longTasks.readCost : 0;
+    longTasks.readCost = 0;
     if (hub.isBehind) this.#catchUp.wake();
     if (store.compactor.isBehind) this.#compaction.wake();
     else if (!store.compactor.idle) this.#compaction.wakeIfIdle();
-    return this.scheduler.longTasks.busy || shares.hasWork || member.isApplying || restoring.wantsStep;
+    return longTasks.busy || shares.hasWork || member.isApplying || restoring.wantsStep;
   }
 
   /** The milliseconds until a turn must end even if nothing happens, or `Infinity`. */
@@ -185,7 +199,7 @@ export class Server {
   }
 
   /**
-   * Runs a slice of applying, if entries are waiting, and a slice each of a few other long tasks. Returns the
+   * Applies a share of the entries that are waiting, and runs a slice each of a few other long tasks. Returns the
    * milliseconds until there is more to do: 0 means in the next turn, and `Infinity` means that nothing is left.
    */
   work(): number {
@@ -193,13 +207,28 @@ export class Server {
   }
 
   #work(): number {
-    const { member, restoring, mode } = this.assembled;
-    // All writes wait for applying, so it does not queue with the other tasks.
-    const isApplying = member.applyMore();
+    const { restoring, mode } = this.assembled;
+    const isApplying = this.#apply();
     const restMs = Math.min(this.scheduler.work(), this.dueInMs);
     return isApplying || restoring.wantsStep || (this.services.shares.hasWork && mode.current === 'running')
       ? 0
       : restMs;
+  }
+
+  /**
+   * All writes wait for applying, so it does not queue with the other tasks. It gets one slice, and half as much again
+   * as the reads of this turn have cost. Each slice waits for what the one before owes to watchers that are behind.
+   */
+  #apply(): boolean {
+    const { member, hub, mode } = this.assembled;
+    let isApplying = true;
+    for (let left = this.#readCost / (2 * workSizes.readCost); left >= 0 && isApplying; left--) {
+      const isOwed = () => hub.isOwed && mode.current === 'running';
+      for (let slices = 0; slices < owedSlicesMax && isOwed(); slices++) this.#catchUpOnce();
+      isApplying = isOwed() || member.applyMore();
+    }
+    this.#readCost = 0;
+    return isApplying;
   }
 
   /** Undefined while a snapshot replaces the store, and after a halt. */

@@ -17,7 +17,7 @@
  * The header of a response has the revision up to which its watcher has been sent everything.
  *
  * No call here takes long. History is read in slices, and the number of bytes that one call sends is limited. Watchers
- * beyond that limit fall behind and catch up in slices.
+ * beyond that limit fall behind and catch up in slices. While any are behind, each change is owed a part of a slice.
  */
 
 import type { Bytes } from '../../base/bytes.js';
@@ -25,6 +25,7 @@ import { check } from '../../base/check.js';
 import type { Usage } from '../../base/usage.js';
 import type { Int64 } from '../../wire/proto/int64.js';
 import type { ChangeListener, History } from '../changes.js';
+import { CatchUpDebt } from './catch-up-debt.js';
 import type { EventBatch } from './event-batch.js';
 import { EventCollector } from './event-collector.js';
 import { EventSender } from './event-sender.js';
@@ -88,6 +89,7 @@ export class WatchHub implements ChangeListener {
   #suspended: Set<WatcherGroup> | undefined;
   /** The newest revision that was sent to synced watchers. */
   #sentRevision: number;
+  readonly #debt: CatchUpDebt;
   #streams = 0;
   #watchers = 0;
   #groupBytes = 0;
@@ -96,6 +98,7 @@ export class WatchHub implements ChangeListener {
     this.#history = history;
     this.#limits = { ...usualLimits, ...limits };
     this.#sender = new EventSender(this.#limits, (watcher, row, live) => this.#postpone(watcher, row, live));
+    this.#debt = new CatchUpDebt(this.#limits);
     this.#news = new EventCollector(history, copiedNewsBytesMax);
     this.#scan = new HistoryScan(history, this.#ranges, this.#limits);
     this.#sentRevision = history.revision;
@@ -126,6 +129,16 @@ export class WatchHub implements ChangeListener {
   /** True when `catchUp` has work to do. */
   get isBehind(): boolean {
     return this.#behind.size > 0 || this.#round.length > 0;
+  }
+
+  /** Watchers become synced only when a round begins or ends. */
+  get isBetweenRounds(): boolean {
+    return this.#round.length === 0;
+  }
+
+  /** True when `catchUp` must be called before more is applied, or watchers would fall further behind. */
+  get isOwed(): boolean {
+    return this.#debt.isDue && this.isBehind;
   }
 
   open(sink: WatchSink): WatchStream {
@@ -212,8 +225,18 @@ export class WatchHub implements ChangeListener {
     return living > 0;
   }
 
+  /** True when watchers of the stream have fallen behind, and none began at a past or future revision. etcd's would be current. */
+  hasOnlyFallenBehind({ watchers }: WatchStream): boolean {
+    const living = [...watchers.values()].filter(({ state }) => state !== 'compacted');
+    return (
+      living.some(({ state }) => state !== 'synced') &&
+      living.every(({ isResuming, startRevision }) => !isResuming && startRevision <= this.#history.revision)
+    );
+  }
+
   changed(main: number, _sub: number, tombstone: boolean, key: Bytes, value: Bytes): void {
     if (this.#ranges.size === 0) return;
+    if (this.isBehind) this.#debt.changed(value.length);
     const hits = this.#ranges.match(key);
     let place = -1;
     for (let i = 0; i < hits; i++) {
@@ -242,6 +265,7 @@ export class WatchHub implements ChangeListener {
 
   committed(main: number): void {
     this.#sentRevision = main;
+    this.#debt.committed(this.isBehind);
     if (this.#suspended !== undefined) return this.#leaveBehind(main);
     if (this.#news.count === 0) return;
     this.#sender.sendNews(this.#news, main);
@@ -283,6 +307,7 @@ export class WatchHub implements ChangeListener {
 
   /** Reads one slice of history for the watchers that are behind. Returns true while there is more to do. */
   catchUp(): boolean {
+    this.#debt.paid();
     if (this.#round.length === 0) this.#beginRound();
     if (this.#round.length === 0) return this.isBehind;
     const scan = this.#scan;

@@ -1,0 +1,42 @@
+/**
+ * The slices of catching up that are owed for the changes that were applied while watchers were behind.
+ *
+ * Reading a change back with its previous value costs more than applying it, and watchers of different kinds each need
+ * a pass. With one slice a turn, they would fall behind for as long as a bulk load lasts.
+ */
+import type { ScanLimits } from './history-scan.js';
+
+/** In values that a slice reads: a pass with previous values, one without, encoding both, and as much again to gain. */
+const valuesPerChange = 16;
+const passesPerByte = 4;
+/** A large transaction owes no more than this, so that the writes after it wait for a moment at most. */
+const slicesMax = 64;
+
+export class CatchUpDebt {
+  readonly #limits: ScanLimits;
+  #slices = 0;
+  /** The slices for the transaction in progress. They are not due yet, because nothing can read its changes. */
+  #pendingSlices = 0;
+
+  constructor(limits: ScanLimits) {
+    this.#limits = limits;
+  }
+
+  get isDue(): boolean {
+    return this.#slices >= 1;
+  }
+
+  changed(valueBytes: number): void {
+    const { valuesMax, bytesMax } = this.#limits;
+    this.#pendingSlices += Math.max(valuesPerChange / valuesMax, (passesPerByte * valueBytes) / bytesMax);
+  }
+
+  committed(isBehind: boolean): void {
+    this.#slices = isBehind ? Math.min(slicesMax, this.#slices + this.#pendingSlices) : 0;
+    this.#pendingSlices = 0;
+  }
+
+  paid(): void {
+    this.#slices = Math.max(0, this.#slices - 1);
+  }
+}

@@ -198,6 +198,10 @@ function coreOf(options: MemberOptions, parts: AssemblyParts, counters: Counters
     log,
     betweenEntries,
     beginDump,
+    replaced(to, index) {
+      const progress = node.raft.tracker.get(to);
+      if (progress?.state === 'snapshot') progress.becomeSnapshot(index);
+    },
     report: (to, status) => boundary.run(() => node.reportSnapshot(to, status)),
   });
   const votes = link?.directory;

@@ -30,6 +30,8 @@ export interface SnapshotSendsParts {
   readonly betweenEntries: Pick<BetweenEntries, 'run'>;
   /** Begins a dump of the current state. Undefined if that is not possible now. */
   readonly beginDump: () => DatabaseDump | undefined;
+  /** Tells raft the index of the snapshot that is sent in place of its own. */
+  readonly replaced: (to: MemberId, index: number) => void;
   /** Tells raft whether the snapshot arrived: in a later turn, or at once if it was not even started. */
   readonly report: RawNode['reportSnapshot'];
 }
@@ -74,8 +76,7 @@ export class SnapshotSends {
     const { to } = message;
     const isPaused = message.term !== 0 && world.nowMs() < (this.#retryAtMs.get(to) ?? 0);
     if (isPaused || this.#underWay.has(to)) return report(to, 'failed');
-    // Raft continues after the snapshot that it knows of, which is older.
-    this.#underWay.set(to, Math.min(applier.applied, message.snapshot?.metadata.index ?? applier.applied));
+    this.#underWay.set(to, applier.applied);
     if (message.term !== 0) this.#forRaft.add(to);
     betweenEntries.run(() => this.#begin(message));
   }
@@ -91,6 +92,7 @@ export class SnapshotSends {
     }
     const metadata = { index: applier.applied, term: applier.appliedTerm, confState: applier.confState };
     const { index } = metadata;
+    if (message.term !== 0) this.#parts.replaced(to, index);
     const beganMs = world.nowMs();
     const fields = { from: idToHex(message.from), to: idToHex(to), 'snapshot-index': index };
     log.info('sending merged snapshot', fields);

@@ -5,10 +5,10 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../apply/request-field.js';
-import { DeleteRangeRequestSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { noBytes, text, utf8 } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
 import { TaskQueue } from '../base/task-queue.js';
+import { DeleteRangeRequestSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import {
   CampaignRequestSchema,
   CampaignResponseSchema,
@@ -343,7 +343,10 @@ test('the largest revision in a leader key is only a wrong one', () => {
   equal(server.call('/v3electionpb.Election/Resign', ResignRequestSchema, { leader }).status?.code, grpcCode.ok);
 });
 
-const everyCandidate = toBinary(DeleteRangeRequestSchema, create(DeleteRangeRequestSchema, { key: utf8('e/'), rangeEnd: utf8('e0') }));
+const everyCandidate = toBinary(
+  DeleteRangeRequestSchema,
+  create(DeleteRangeRequestSchema, { key: utf8('e/'), rangeEnd: utf8('e0') }),
+);
 
 /** Begins a search that takes many slices, among candidates that have left or leave meanwhile. */
 function searchAmongMany(name: string, leave: 'before' | 'meanwhile') {

@@ -72,7 +72,10 @@ export interface Step<T> {
 
 export type Txn = { readonly response: TxnResponse; readonly revision: number };
 /** The key that a search has found, with its encoded `KeyValue`, and the revision that it has read. */
-export type Search = { readonly revision: number; readonly found: { readonly key: Bytes; readonly kv: Bytes } | undefined };
+export type Search = {
+  readonly revision: number;
+  readonly found: { readonly key: Bytes; readonly kv: Bytes } | undefined;
+};
 type KeyRange = { readonly key: Bytes; readonly end: Bytes };
 /** Ranks a key by the revision of its creation. The lowest wins, and `Infinity` never does. */
 type Rank = (created: number) => number;
@@ -239,13 +242,17 @@ export class Acquisition {
   #search(prefix: Bytes, rankOf: Rank, step: Step<Search>): void {
     const { store, taskQueue } = this.parts;
     const range = { key: prefix, end: rangeEndOfPrefix(prefix) };
-    const search = (budget: Budget) => atOneRevision(store, (revision) => this.#lowest(range, rankOf, revision, budget));
+    const search = (budget: Budget) =>
+      atOneRevision(store, (revision) => this.#lowest(range, rankOf, revision, budget));
     const searched = (result: Search) => {
       const { refusal } = this.permission(range.key, range.end);
       if (refusal === undefined) step.done(result);
       else step.failed(refusal);
     };
-    this.read(range, { done: () => this.#call.ended || taskQueue.compute(search, searched), failed: (error) => step.failed(error) });
+    this.read(range, {
+      done: () => this.#call.ended || taskQueue.compute(search, searched),
+      failed: (error) => step.failed(error),
+    });
   }
 
   *#lowest({ key: prefix, end }: KeyRange, rankOf: Rank, revision: number, budget: Budget): Work<Search> {

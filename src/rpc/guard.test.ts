@@ -85,7 +85,11 @@ const requests: Readonly<Record<string, { readonly message: Uint8Array; readonly
   ]),
   'etcdserverpb.Lease/LeaseLeases': asked(pb.LeaseLeasesRequestSchema, {}, ['user', 'root', 'read held']),
   'etcdserverpb.Cluster/MemberList': asked(pb.MemberListRequestSchema, {}, ['user']),
-  'etcdserverpb.Cluster/MemberAdd': asked(pb.MemberAddRequestSchema, { peerURLs: ['http://1:1'], isLearner: true }, rootIsAskedThrice),
+  'etcdserverpb.Cluster/MemberAdd': asked(
+    pb.MemberAddRequestSchema,
+    { peerURLs: ['http://1:1'], isLearner: true },
+    rootIsAskedThrice,
+  ),
   'etcdserverpb.Cluster/MemberRemove': asked(pb.MemberRemoveRequestSchema, { ID: 99n }, rootIsAskedThrice),
   'etcdserverpb.Cluster/MemberUpdate': asked(pb.MemberUpdateRequestSchema, { ID: 99n }, ['root']),
   'etcdserverpb.Cluster/MemberPromote': asked(pb.MemberPromoteRequestSchema, { ID: 99n }, ['root']),

@@ -144,7 +144,8 @@ function leasesMethod({ answers, store, deadlines, taskQueue }: LeaseParts): Met
         const id = each as LeaseId;
         if (answers.internalLeases.has(id)) continue;
         const slot = guard.isOpen ? -1 : store.slotOf(id);
-        const refusal = slot < 0 ? undefined : yield* leaseRefusal({ guard, caller, leases: store, budget }, slot, 'read');
+        const refusal =
+          slot < 0 ? undefined : yield* leaseRefusal({ guard, caller, leases: store, budget }, slot, 'read');
         if (refusal !== undefined) return refusal;
         writeLease(listed, id);
         budget.left -= cost.key;

@@ -201,7 +201,8 @@ export class WatchMethod implements Method {
         }
         break;
       case 'progress':
-        if (!this.#answerProgress(client) && this.#hub.hasOnlyFallenBehind(client.stream)) this.#awaitingProgress.add(client);
+        if (!this.#answerProgress(client) && this.#hub.hasOnlyFallenBehind(client.stream))
+          this.#awaitingProgress.add(client);
         break;
       case 'none':
         break;

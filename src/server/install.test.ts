@@ -14,7 +14,10 @@ const leases = 100;
 const everything = { key: utf8('k'), rangeEnd: utf8('l'), serializable: true };
 
 /** Calls `interrupted` in the turn before a follower begins to install a snapshot, and `during` in each turn of that. */
-function install<T>(interrupted: (servers: MemoryServers, number: number) => T, during?: (servers: MemoryServers, number: number) => void) {
+function install<T>(
+  interrupted: (servers: MemoryServers, number: number) => T,
+  during?: (servers: MemoryServers, number: number) => void,
+) {
   const usual = { ...workSizes };
   Object.assign(workSizes, { readCost: 10, wholeRangeKeys: 5, loadedRevisions: 1, smallTxnCost: 1 });
   try {
@@ -54,14 +57,19 @@ test('a list of leases begins again', () => {
 
 test('a read-only transaction begins again', () => {
   const success = Array.from({ length: 20 }, () => ({
-    request: { case: 'requestRange', value: { ...everything, countOnly: true, minModRevision: 1n, revision: 100n } } as const,
+    request: {
+      case: 'requestRange',
+      value: { ...everything, countOnly: true, minModRevision: 1n, revision: 100n },
+    } as const,
   }));
   const { answers } = install((servers, number) => servers.call(number, KV.method.txn, { success }));
   equal(answers[0]?.header?.revision, 201n);
 });
 
 test('a large range is unavailable, and not compacted', () => {
-  const call = install((servers, number) => Object.assign(servers.call(number, KV.method.range, everything), { writable: false }));
+  const call = install((servers, number) =>
+    Object.assign(servers.call(number, KV.method.range, everything), { writable: false }),
+  );
   call.writable = true;
   call.drain();
   for (let i = 0; i < 10; i++) (call.state as { task: { step(nowMs: number): void } }).task.step(0);
@@ -89,7 +97,8 @@ test('progress never goes back, and never passes an event', () => {
       }),
     // Makes a notification due at each tick.
     (servers, number) => {
-      for (const { sink } of servers.member(number).server.services.watch.streams) Object.assign(sink, { progressDueMs: 0 });
+      for (const { sink } of servers.member(number).server.services.watch.streams)
+        Object.assign(sink, { progressDueMs: 0 });
     },
   );
   let told = 0n;

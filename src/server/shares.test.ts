@@ -6,7 +6,9 @@ import { KV, Watch } from '../gen/etcdserverpb/rpc_pb.js';
 import { MemoryServers } from './fixtures/memory-servers.js';
 
 const puts = (prefix: string, count: number) => ({
-  success: Array.from({ length: count }, (_, i) => ({ request: { case: 'requestPut', value: { key: utf8(`${prefix}/${i}`) } } as const })),
+  success: Array.from({ length: count }, (_, i) => ({
+    request: { case: 'requestPut', value: { key: utf8(`${prefix}/${i}`) } } as const,
+  })),
 });
 const under = (prefix: string) => ({ key: utf8(prefix), rangeEnd: utf8(`${prefix}~`) });
 
@@ -38,7 +40,8 @@ test('watchers of previous values keep up with a bulk load, and requests for pro
   const writers = Array.from({ length: 16 }, (_, i) => servers.call(1, KV.method.txn, puts(`k${i}`, 128)));
   let [lag, asked] = [0, 0];
   while (store.revision < 300) {
-    for (const [i, { ended }] of writers.entries()) if (ended) writers[i] = servers.call(1, KV.method.txn, puts(`k${i}`, 128));
+    for (const [i, { ended }] of writers.entries())
+      if (ended) writers[i] = servers.call(1, KV.method.txn, puts(`k${i}`, 128));
     servers.turn();
     for (const { sent } of crowd) sent.length = 0;
     if (watcher === undefined || watcher.state === 'synced') continue;

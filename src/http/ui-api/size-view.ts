@@ -17,7 +17,11 @@ export const sizeView: KeyView = (parts, query, answer) =>
     parts.usage,
   );
 
-function* sizeOf({ store, readable }: KeyViewParts, prefix: Bytes, revision: number): Work<{ keys: number; storedBytes: number }> {
+function* sizeOf(
+  { store, readable }: KeyViewParts,
+  prefix: Bytes,
+  revision: number,
+): Work<{ keys: number; storedBytes: number }> {
   const sum = { keys: 0, storedBytes: 0 };
   const add = (_: Bytes, { storedBytes }: KeyState) => {
     sum.keys++;

@@ -105,7 +105,7 @@ export class KeyCall extends WholeBody implements Write {
     const listing = v2.stats.counted('gets', v2.read(asked.path, asked, wallMs()));
     if (isFault(listing)) return this.#answer(faultResponse(listing));
     const body = listing.take(workSizes.listedNodes);
-    taskQueue.readCost += cost.request + (body.length / bytesPerStep);
+    taskQueue.readCost += cost.request + body.length / bytesPerStep;
     if (listing.isWhole) return this.#reply(200, body);
     const { exchange } = this;
     if (exchange.ended) return this.#ended(200);

@@ -211,10 +211,10 @@ export class Acquisition {
    * Waits until the store is at least as new as every response sent before, and checks that the caller may read these
    * keys. Gives the store's revision.
    */
-  read({ key, end }: KeyRange, step: Step<number>): void {
+  read({ key, end }: KeyRange, step: Step<number>, permission = this.permission(key, end)): void {
     const { answers, store } = this.parts;
     const confirmed = () => {
-      const { refusal } = this.permission(key, end);
+      const { refusal } = permission;
       if (refusal === undefined) step.done(store.revision);
       else step.failed(refusal);
     };
@@ -244,15 +244,14 @@ export class Acquisition {
     const range = { key: prefix, end: rangeEndOfPrefix(prefix) };
     const search = (budget: Budget) =>
       atOneRevision(store, (revision) => this.#lowest(range, rankOf, revision, budget));
+    const permission = this.permission(range.key, range.end);
     const searched = (result: Search) => {
-      const { refusal } = this.permission(range.key, range.end);
+      const { refusal } = permission;
       if (refusal === undefined) step.done(result);
       else step.failed(refusal);
     };
-    this.read(range, {
-      done: () => this.#call.ended || taskQueue.compute(search, searched),
-      failed: (error) => step.failed(error),
-    });
+    const begin = () => this.#call.ended || taskQueue.compute(search, searched);
+    this.read(range, { done: begin, failed: (error) => step.failed(error) }, permission);
   }
 
   *#lowest({ key: prefix, end }: KeyRange, rankOf: Rank, revision: number, budget: Budget): Work<Search> {

@@ -137,6 +137,7 @@ function timeToLiveMethod(parts: LeaseParts): Method {
 function leasesMethod({ answers, store, deadlines, taskQueue }: LeaseParts): Method {
   return generatedMethod(answers, LeaseLeasesRequestSchema, LeaseLeasesResponseSchema, (_request, reply, caller) => {
     const { guard } = answers;
+    const authRevision = guard.revision;
     // There may be a million leases, so they are encoded directly, without an object for each.
     function* list(budget: Budget): Work<{ readonly revision: number; readonly listed: Writer } | ErrorName> {
       const [{ revision }, listed] = [answers.member, new Writer()];
@@ -157,7 +158,7 @@ function leasesMethod({ answers, store, deadlines, taskQueue }: LeaseParts): Met
       list,
       (result) => {
         if (typeof result === 'string') return reply.refuse(result);
-        if (reply.admitted() === undefined) return;
+        if (guard.revision !== authRevision && reply.admitted() === undefined) return;
         const { revision, listed } = result;
         const writer = answers.begin(revision);
         answers.header.write(writer);

@@ -159,10 +159,7 @@ const requests: Readonly<Record<string, { readonly message: Uint8Array; readonly
     ...ofLease,
   ]),
   'v3electionpb.Election/Leader': asked(election.LeaderRequestSchema, { name: utf8('e') }, ['read e/..e0']),
-  'v3electionpb.Election/Observe': asked(election.LeaderRequestSchema, { name: utf8('e') }, [
-    'read e/..e0',
-    'read e/..e0',
-  ]),
+  'v3electionpb.Election/Observe': asked(election.LeaderRequestSchema, { name: utf8('e') }, ['read e/..e0']),
   'v3electionpb.Election/Resign': asked(election.ResignRequestSchema, { leader }, ['read e/5', 'write e/5']),
   'grpc.health.v1.Health/Check': asked(HealthCheckRequestSchema, {}, []),
   'grpc.health.v1.Health/List': asked(HealthListRequestSchema, {}, []),

@@ -127,9 +127,9 @@ export class RangeCursor implements Pinned {
     return this.revision;
   }
 
-  /** What it costs to plan this range and to write it at once, when its values lie close together. */
-  get cost(): number {
-    return (this.#counted + this.returned) * cost.key + valueCost(this.bodyBytes);
+  /** What is left of the cost that `plan` was last given. Writing lowers it further. */
+  get costLeft(): number {
+    return this.#budget.left;
   }
 
   /** About how much memory the selection, or the window of a detached cursor, will take. */

@@ -134,10 +134,10 @@ export class RangeMethod extends LargeResponseMethod implements Method {
       });
       return undefined;
     }
-    this.#parts.taskQueue.readCost += cursor.cost;
     const writer = this.#answers.begin(revision);
     this.#answers.header.write(writer);
     cursor.write(writer);
+    this.#parts.taskQueue.readCost += workSizes.wholeRangeKeys - cursor.costLeft;
     call.reply(writer.bytes, 0, writer.at);
     return undefined;
   }

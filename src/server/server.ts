@@ -39,6 +39,8 @@ import { storeMaintenance } from './store-maintenance.js';
 
 /** etcd accepts messages that are this much larger than `max-request-bytes`. */
 const overheadBytes = 512 * 1024;
+/** Further slices of applying in a turn. They take about one heartbeat interval, so they cost no leadership. */
+const extraSlicesMax = 48;
 /** Slices of catching up that may precede one slice of applying in a turn. */
 const owedSlicesMax = 4;
 
@@ -222,7 +224,11 @@ export class Server {
   #apply(): boolean {
     const { member, hub, mode } = this.assembled;
     let isApplying = true;
-    for (let left = this.#readCost / (2 * workSizes.readCost); left >= 0 && isApplying; left--) {
+    for (
+      let left = Math.min(extraSlicesMax, this.#readCost / (2 * workSizes.readCost));
+      left >= 0 && isApplying;
+      left--
+    ) {
       const isOwed = () => hub.isOwed && mode.current === 'running';
       for (let slices = 0; slices < owedSlicesMax && isOwed(); slices++) this.#catchUpOnce();
       isApplying = isOwed() || member.applyMore();

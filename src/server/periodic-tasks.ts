@@ -95,7 +95,7 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
     { run: (nowMs) => background.stalledLeader.tick(nowMs) },
     // A leader checks the voters of higher --leader-priority, and hands over to one that has been healthy for 30 s or more.
     { everyMs: options.electionMs, needs: 'leadership', run: () => background.preferredLeader.check() },
-    // Asks the leader again for the promotions that it has not answered, until the request timeout.
+    // Takes up the membership changes that have waited for another, and asks the leader again for unanswered promotions.
     { duringInstall: true, run: (nowMs) => reconfiguration.tick(nowMs) },
     // Ends the transfers of leadership that have succeeded, or have reached the deadline that their caller gave.
     { duringInstall: true, run: (nowMs) => transfer.tick(nowMs) },

@@ -32,12 +32,12 @@ export function membersEndpoint(parts: V2Parts, access: Access): Serve {
       if (!methods.includes(method)) return respond(wrongMethod(...methods));
       access.whenPermitted(exchange, method === 'GET', () => {
         exchange.addHeaders({ 'X-Etcd-Cluster-Id': idToHex(parts.member.clusterId) });
-        answer(parts, request, respond);
+        answer({ ...parts, gone: () => exchange.ended }, request, respond);
       });
     })(exchange);
 }
 
-function answer(parts: V2Parts, request: HttpRequest, respond: Answer): void {
+function answer(parts: CallParts, request: HttpRequest, respond: Answer): void {
   const { method, path } = request;
   const name = path.slice(prefix.length).replace(/^\//, '');
   if (method === 'GET') return respond(listing(parts, name));
@@ -52,6 +52,7 @@ function answer(parts: V2Parts, request: HttpRequest, respond: Answer): void {
   );
 }
 
+type CallParts = V2Parts & { readonly gone: () => boolean };
 type Answer = (response: HttpResponse) => void;
 
 const noContent: HttpResponse = { status: 204, headers: {}, body: '' };
@@ -70,7 +71,7 @@ const shown = ({ id, name, peerUrls, clientUrls }: Member) => ({
   clientURLs: clientUrls,
 });
 
-function add(parts: V2Parts, request: HttpRequest, answer: Answer): void {
+function add(parts: CallParts, request: HttpRequest, answer: Answer): void {
   const urls = peerUrlsOf(request);
   if (!Array.isArray(urls)) return answer(urls as HttpResponse);
   const added = parts.changes.newMember(urls, false);
@@ -80,7 +81,7 @@ function add(parts: V2Parts, request: HttpRequest, answer: Answer): void {
   );
 }
 
-function update(parts: V2Parts, request: HttpRequest, id: MemberId, answer: Answer): void {
+function update(parts: CallParts, request: HttpRequest, id: MemberId, answer: Answer): void {
   const urls = peerUrlsOf(request);
   if (!Array.isArray(urls)) return answer(urls as HttpResponse);
   parts.changes.update(
@@ -112,8 +113,9 @@ function peerUrlsIn(json: string): readonly string[] | undefined {
   }
 }
 
-function waiter({ members }: V2Parts, id: MemberId, answer: Answer, changed: () => HttpResponse) {
+function waiter({ members, gone }: CallParts, id: MemberId, answer: Answer, changed: () => HttpResponse) {
   return {
+    gone,
     changed: () => answer(changed()),
     failed(error: ErrorName) {
       if (error === 'peerUrlExists') answer(messageResponse(409, 'membership: peerURL exists'));

@@ -336,12 +336,33 @@ test('a change that follows a confirmed one is applied, although the leader has 
   deepEqual(removed, [[1, 2, 3]]);
 });
 
-test('of two changes at once, the one that raft drops times out', () => {
-  const few = new MemoryCluster(3, { learnersMax: 2 });
-  const leader = few.untilLed();
-  few.settle();
-  connect(few);
-  const told = [4, 5].map((n) => add(leader, { id: id(n), peerUrls: [url(n)], isLearner: true }));
-  few.pass(leader.replica.requestTimeoutMs + 200);
-  deepEqual(told, [[[1, 2, 3, 4]], ['timeout']]);
+test('of two changes at once, the second waits at the same member, and times out if raft drops it', () => {
+  for (const isSameMember of [true, false]) {
+    const few = new MemoryCluster(3, { learnersMax: 2 });
+    const leader = few.untilLed();
+    few.settle();
+    connect(few);
+    const [first, second] = few.members.filter((member) => member !== leader) as [TestMember, TestMember];
+    const asked = [first, isSameMember ? first : second];
+    const told = asked.map((member, i) => add(member, { id: id(4 + i), peerUrls: [url(4 + i)], isLearner: true }));
+    few.pass(leader.replica.requestTimeoutMs + 200);
+    deepEqual(told, [[[1, 2, 3, 4]], [isSameMember ? [1, 2, 3, 4, 5] : 'timeout']]);
+  }
+});
+
+test('two additions that overlap never both pass the check of the quorum', () => {
+  for (const role of ['leader', 'follower'])
+    for (let gapMs = 0; gapMs <= 200; gapMs += 10) {
+      const few = new MemoryCluster(2);
+      const leader = few.untilLed();
+      few.settle();
+      connect(few);
+      for (const member of few.members) member.diskMs = 30;
+      const asked = few.members.find((member) => (member === leader) === (role === 'leader')) as TestMember;
+      add(asked, { id: id(3), peerUrls: [url(3)] });
+      few.pass(gapMs);
+      add(asked, { id: id(4), peerUrls: [url(4)] });
+      few.pass(500);
+      equal(leader.parts.members.list().length, 3, `${gapMs} ms apart at the ${role}`);
+    }
 });

@@ -2,6 +2,9 @@
  * Membership changes that clients request. Each is first checked, because the cluster must survive it, and then goes
  * through raft. The store checks it again when it is applied, because other changes may have come first.
  *
+ * Rule: a change is proposed only while this member knows of no other that is pending. Otherwise it waits, and is then
+ * checked from the start, because two changes that are each safe may cost the quorum together.
+ *
  * Only the leader knows how much of the log a learner has. So the leader decides on promotions, and other members ask
  * it over its peer port. But the leader knows a user only by a token, which a user with a certificate lacks. Then the
  * member that has admitted the user asks how far the learner is, and proposes the promotion itself.
@@ -72,6 +75,8 @@ export class Reconfiguration {
   readonly #parts: ReconfigurationParts;
   readonly #strict: boolean;
   #forwarded: Forwarded[] = [];
+  /** Each begins a change again that has met a pending one. */
+  readonly #postponed: (() => void)[] = [];
 
   /** `strict` refuses changes that would leave too few running members for a quorum. */
   constructor(parts: ReconfigurationParts, strict: boolean) {
@@ -100,7 +105,9 @@ export class Reconfiguration {
   update(id: MemberId, peerUrls: readonly string[], waiter: ChangeWaiter): void {
     const member = { id, peerUrls, isLearner: false, name: '', clientUrls: [] };
     const context = encodeContext({ member, isPromote: false });
-    this.#propose({ type: confChangeType.updateNode, nodeId: id, context }, waiter);
+    const again = () => this.update(id, peerUrls, waiter);
+    if (!this.#postpones(again, waiter))
+      this.#propose({ type: confChangeType.updateNode, nodeId: id, context }, waiter);
   }
 
   /** The caller must have the role root. `token` is its auth token, which the leader checks again. */
@@ -109,7 +116,7 @@ export class Reconfiguration {
     if (!member.isLeader) {
       const untilMs = member.nowMs() + member.requestTimeoutMs;
       this.#forwarded.push({ id, token, waiter, untilMs, asking: false });
-      return this.tick(member.nowMs());
+      return this.#askForwarded(member.nowMs());
     }
     const { progress } = member.node.status();
     const matchOf = (of: MemberId) => progress.find((each) => each.id === of)?.match;
@@ -151,8 +158,13 @@ export class Reconfiguration {
     };
   }
 
-  /** Asks the leader again for the promotions that it has not answered. */
   tick(nowMs: number): void {
+    for (const again of this.#postponed.splice(0)) again();
+    this.#askForwarded(nowMs);
+  }
+
+  /** Asks the leader again for the promotions that it has not answered. */
+  #askForwarded(nowMs: number): void {
     if (this.#forwarded.length === 0) return;
     const { leader } = this.#parts.member;
     for (const forwarded of this.#forwarded) {
@@ -231,11 +243,12 @@ export class Reconfiguration {
       if (error !== undefined) waiter.failed(error);
       return error === undefined;
     };
+    const again = () => this.#proposeIfHealthy(change, refusal, waiter);
     const confirm = (survey?: Survey) => {
       const confirmed = () => {
-        if (waiter.gone?.() === true) return;
+        if (this.#postpones(again, waiter)) return;
         // The learner that is to be removed has been promoted.
-        if (survey === undefined && changesVoters()) this.#proposeIfHealthy(change, refusal, waiter);
+        if (survey === undefined && changesVoters()) again();
         else if (passes(survey)) this.#propose(change, waiter);
       };
       // Nothing was proposed, so Go's client may repeat the change.
@@ -244,10 +257,18 @@ export class Reconfiguration {
         failed: (error) => waiter.failed(error === 'timeout' ? 'contextDeadlineExceeded' : error),
       });
     };
-    if (!passes()) return;
+    if (!passes() || this.#postpones(again, waiter)) return;
     if (!this.#strict) this.#propose(change, waiter);
     else if (changesVoters()) this.#parts.survey((survey) => passes(survey) && confirm(survey));
     else confirm();
+  }
+
+  /** Returns true if the change must not go on now. Unless its client has gone, the next tick calls `again`. */
+  #postpones(again: () => void, waiter: ChangeWaiter): boolean {
+    if (waiter.gone?.() === true) return true;
+    if (!this.#parts.member.hasPendingChange) return false;
+    this.#postponed.push(again);
+    return true;
   }
 
   #refusalOfUnfit({ type, nodeId }: Omit<ConfChange, 'id'>, survey: Survey): ErrorName | undefined {

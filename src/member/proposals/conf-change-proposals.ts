@@ -18,14 +18,6 @@ import type { RequestIds } from './request-ids.js';
  */
 export const memberBytesMax = 64 * 1024;
 
-/**
- * Whether this leader would drop a change only because it has yet to apply one that is committed. Followers may have
- * applied that one already, and told their clients. The next change must then wait for a moment.
- */
-export function isApplyingChange({ raft: { role, pendingConfIndex, log } }: RawNode): boolean {
-  return role === 'leader' && log.applied < pendingConfIndex && pendingConfIndex <= log.committed;
-}
-
 const suffixOf = ({ id }: ConfChange): number => Number(BigInt.asUintN(48, id));
 
 export class ConfChangeProposals {
@@ -53,7 +45,7 @@ export class ConfChangeProposals {
 
   /** Gives the changes to raft. Those that raft refuses stay here. */
   offer(node: RawNode, nowMs: number): void {
-    if (this.#gathered.length === 0 || isApplyingChange(node)) return;
+    if (this.#gathered.length === 0) return;
     for (const change of this.#gathered.splice(0)) {
       if (this.#waiting.isAbandoned(suffixOf(change), nowMs)) continue;
       if (node.proposeConfChange(change) === undefined) this.#takenMs.set(suffixOf(change), nowMs);

@@ -22,7 +22,6 @@ import type { RawNode } from '../../raft/raw-node.js';
 import { entryType, type Message, messageType } from '../../wire/raftpb/types.js';
 import type { World } from '../ports/world.js';
 import type { Verdicts } from './admission.js';
-import { isApplyingChange } from './conf-change-proposals.js';
 import type { ProposalBatch } from './proposal-batch.js';
 import type { Proposals } from './proposals.js';
 
@@ -142,7 +141,10 @@ export class ProposalForwarding {
 
   #mustWait({ entries }: Message): boolean {
     if (this.#isBetweenLeaders) return true;
-    return isApplyingChange(this.#parts.node) && entries.some(({ type }) => type !== entryType.normal);
+    // Followers may apply a committed change before the leader does, and tell their clients.
+    const { role, pendingConfIndex, log } = this.#parts.node.raft;
+    const isApplyingChange = role === 'leader' && log.applied < pendingConfIndex && pendingConfIndex <= log.committed;
+    return isApplyingChange && entries.some(({ type }) => type !== entryType.normal);
   }
 
   get #isBetweenLeaders(): boolean {

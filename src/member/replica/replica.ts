@@ -16,7 +16,7 @@ import type { MembershipStore } from '../../cluster/store.js';
 import { isTransfer } from '../../raft/election.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import type { InternalRaftRequest } from '../../wire/messages/raft-request.js';
-import { type ConfChange, type Message, messageType } from '../../wire/raftpb/types.js';
+import { type ConfChange, entryType, type Message, messageType } from '../../wire/raftpb/types.js';
 import type { Applier } from '../applying/applier.js';
 import { ApplyTimes } from '../applying/apply-times.js';
 import type { BetweenEntries } from '../applying/between-entries.js';
@@ -313,6 +313,15 @@ export class Replica implements MemberApi {
   whenApplied(waiter: ReadWaiter): void {
     if (this.loop.isStopped) waiter.failed('stopped');
     else this.#appliedWaits.whenApplied(waiter);
+  }
+
+  /** Whether this member knows of a membership change that it has yet to apply. A new leader assumes one, as raft does. */
+  get hasPendingChange(): boolean {
+    const { role, pendingConfIndex, log } = this.node.raft;
+    if (this.#confChanges.count > 0) return true;
+    if (role === 'leader') return log.applied < pendingConfIndex;
+    const entries = log.slice(this.applied + 1, log.lastIndex() + 1, Number.POSITIVE_INFINITY);
+    return typeof entries === 'string' || entries.some(({ type }) => type !== entryType.normal);
   }
 
   proposeConfChange(change: Omit<ConfChange, 'id'>, waiter: ProposalWaiter): void {

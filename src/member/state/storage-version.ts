@@ -18,6 +18,7 @@ export class StorageVersion {
   readonly #values: ValueStore;
   readonly #members: MembershipStore;
   readonly #log: Logger;
+  #current: string | undefined;
 
   constructor(
     own: MemberOptions,
@@ -27,16 +28,30 @@ export class StorageVersion {
     this.#values = parts.values;
     this.#members = parts.members;
     this.#log = parts.log;
+    this.#load();
   }
 
-  /** For example `3.7.0`. Undefined while the cluster has no version yet, and for data of 3.5 and older. */
+  /**
+   * For example `3.7.0`. Undefined while the cluster has no version yet, and for data of 3.5 and older. It is kept in
+   * memory, because peers ask for it while a snapshot replaces the records too.
+   */
   get current(): string | undefined {
-    const bytes = this.#values.getRecord(buckets.meta, storageVersionKey);
-    return bytes === undefined ? undefined : text(bytes);
+    return this.#current;
   }
 
   /** Called when the cluster's version has been set, or when the records have been replaced. */
   follow(): void {
+    this.#load();
+    this.#update();
+    this.#load();
+  }
+
+  #load(): void {
+    const bytes = this.#values.getRecord(buckets.meta, storageVersionKey);
+    this.#current = bytes === undefined ? undefined : text(bytes);
+  }
+
+  #update(): void {
     const { version, downgrade } = this.#members;
     if (version === undefined || version === minClusterVersion) return;
     const { current } = this;

@@ -23,6 +23,7 @@ interface LoggedRange {
 
 interface ResponseOptions {
   readonly taskQueue: TaskQueue;
+  /** Only a read has one. */
   readonly permission?: CallPermission | undefined;
   readonly range?: LoggedRange;
 }
@@ -61,16 +62,19 @@ export function* untilWritable(call: Call): Slices {
 
 function* guarded(call: Call, slices: ResponseSlices, { taskQueue, permission }: ResponseOptions): Slices {
   const { pauses } = taskQueue;
+  // No status reaches a client in the middle of a message. It repeats a read after a reset, and learns the reason then.
+  const fail = (error: ErrorName) =>
+    permission !== undefined && call.isInMessage ? call.refuse?.() : refuse(call, error);
   try {
     let step = slices.next();
     for (; step.done !== true; step = slices.next()) {
       if (!call.ended) yield step.value;
       if (call.ended) return;
       const refusal = permission?.refusal;
-      if (refusal !== undefined) return refuse(call, refusal);
+      if (refusal !== undefined) return fail(refusal);
     }
-    if (step.value === 'compacted' && taskQueue.pauses !== pauses) refuse(call, 'readInterrupted');
-    else if (step.value !== undefined) refuse(call, step.value);
+    if (step.value === 'compacted' && taskQueue.pauses !== pauses) fail('readInterrupted');
+    else if (step.value !== undefined) fail(step.value);
   } finally {
     slices.return(undefined);
   }

@@ -70,6 +70,10 @@ export class ServerCall extends MessageStream implements Call {
     return !this.ended && this.connection.http2.sender.writable(this);
   }
 
+  get isInMessage(): boolean {
+    return this.method?.kind === 'unary' && this.headersSent;
+  }
+
   metadata(name: string): string | undefined {
     const fields = this.head?.block.fields;
     if (fields === undefined) return undefined;

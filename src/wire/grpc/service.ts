@@ -104,6 +104,8 @@ export interface Call {
    * reported as "unexpected EOF". Clients take this to mean that the call has changed nothing.
    */
   refuse?(): void;
+  /** Whether a part of the response to a unary call has been sent. */
+  readonly isInMessage?: boolean;
 
   /** Stops reading this call's messages until `resume`, which closes the client's flow-control window. */
   pause(): void;

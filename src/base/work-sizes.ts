@@ -1,6 +1,6 @@
 /**
- * The sizes at which the core cuts its work into slices, or takes the path for large inputs. No result and no file
- * format depends on them. A slice takes about 2 ms at most.
+ * The sizes at which the core cuts its work into slices or takes the path for large inputs, and a few long intervals.
+ * No stored data and no file format depends on them. A slice takes about 2 ms at most.
  *
  * Shipped code only reads this table. The simulator lowers its values for the length of a run, so that a few keys take
  * the paths of a million. Read a value where it is used, because a copy made at import time would miss that.
@@ -44,6 +44,8 @@ export const workSizes = {
   plannedDumpBytes: 2 << 20,
   /** Revisions or leases that one slice loads from a leader's snapshot. */
   loadedRevisions: 4000,
+  /** How long a leader keeps the entries after a snapshot that has arrived. Source: etcd `releaseDelayAfterSnapshot`. */
+  keptAfterSnapshotMs: 30_000,
   /** Interval of automatic compactions in revision mode. */
   revisionCompactionMs: 300_000,
 

@@ -8,6 +8,7 @@
 import { printBytes, printDuration } from '../../base/go-text.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
+import { workSizes } from '../../base/work-sizes.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import type { Applier } from '../applying/applier.js';
@@ -15,8 +16,6 @@ import type { BetweenEntries } from '../applying/between-entries.js';
 import type { DatabaseDump } from '../ports/database-dump.js';
 import type { World } from '../ports/world.js';
 
-/** Source: etcd `releaseDelayAfterSnapshot`. */
-const keepMs = 30_000;
 /**
  * The pause after a failure, so that a follower with a full disk is not flooded. It must not grow, because all writes
  * may be waiting for that follower.
@@ -101,7 +100,7 @@ export class SnapshotSends {
       const kept = this.#underWay.get(to) ?? index;
       this.#underWay.delete(to);
       this.#forRaft.delete(to);
-      if (arrived) this.#arrived.push({ to, index: kept, untilMs: nowMs + keepMs });
+      if (arrived) this.#arrived.push({ to, index: kept, untilMs: nowMs + workSizes.keptAfterSnapshotMs });
       else this.#retryAtMs.set(to, nowMs + pauseMs);
       const took = printDuration(nowMs - beganMs);
       if (arrived) log.info('sent merged snapshot', { ...fields, ...sizeOf(dump), took });

@@ -63,10 +63,10 @@ export const gate = {
 export const suites = [
   {
     name: 'simulator',
-    args: ['tools/sim.js', 'cluster', '--planted', '--seed', '{seed}', '--seeds', '120'],
+    args: ['tools/sim.js', 'cluster', '--planted', '--seed', '{seed}', '--seeds', '260'],
     needs: [],
     release: true,
-    proves: 'simulated clusters keep every rule in 120 runs, and each planted fault is found',
+    proves: 'simulated clusters keep every rule in 260 runs, and each planted fault is found',
   },
   {
     name: 'simulator-member',

@@ -2,11 +2,12 @@
  * `node tools/sim.js`: runs a member or a cluster on simulated machines, with clients, and checks every rule.
  *
  *     node tools/sim.js [--seeds N] [--seed S] [--ordinary] [--every] [--call C --mode M] [--fault NAME]
- *     node tools/sim.js cluster [--seeds N] [--seed S] [--ordinary] [--damage] [--seconds T] [--night] [--fault NAME] [--planted]
+ *     node tools/sim.js cluster [--seeds N] [--seed S] [--profile NAME | --ordinary | --damage] [--seconds T] [--night]
+ *                               [--fault NAME] [--planted]
  *
  * A single member suffers power failures. `--every` crashes it at every disk call, in every mode, for each seed. A
- * cluster suffers every kind of failure for `--seconds` of simulated time. With `--damage`, its disks are damaged too,
- * and its members repair themselves.
+ * cluster suffers the faults of its profile (`src/sim/runs/profiles.ts`), which the seed chooses unless `--profile`
+ * does. `--seconds` sets for how long, in simulated time. With `--damage`, its disks are damaged too.
  *
  * `--night` runs until it is stopped. `--planted` first checks how soon each planted fault is reported as a violation
  * of the rule that it breaks. `--ordinary` only runs the seeds, one in eight, in which a client uses keys like an
@@ -24,6 +25,7 @@ import {
   simulateDamage,
 } from '../dist/sim/runs/cluster-run.js';
 import { crashEverywhere, noTotals, simulate } from '../dist/sim/runs/member-run.js';
+import { profileNames } from '../dist/sim/runs/profiles.js';
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
@@ -36,7 +38,8 @@ const { values: options, positionals } = parseArgs({
     call: { type: 'string' },
     mode: { type: 'string' },
     fault: { type: 'string', default: 'none' },
-    seconds: { type: 'string', default: '60' },
+    profile: { type: 'string' },
+    seconds: { type: 'string' },
     night: { type: 'boolean', default: false },
     planted: { type: 'boolean', default: false },
   },
@@ -49,11 +52,25 @@ const begin = performance.now();
 const only = options.call === undefined ? undefined : { call: Number(options.call), mode: options.mode ?? 'tear' };
 const every = options.every || only !== undefined;
 const plantedSeedsMax = 60;
-const again = isCluster ? `cluster ${options.damage ? '--damage ' : ''}--seconds ${options.seconds} ` : '';
+const profile = options.ordinary ? 'broad' : options.profile;
+const ms = options.seconds === undefined ? undefined : Number(options.seconds) * 1000;
+const again = [
+  isCluster && 'cluster',
+  options.damage && '--damage',
+  isCluster && profile && `--profile ${profile}`,
+  ms && `--seconds ${options.seconds}`,
+  options.fault !== 'none' && `--fault ${options.fault}`,
+  every && '--every',
+].filter(Boolean);
+
+if (profile !== undefined && !profileNames.includes(profile)) {
+  console.error(`there is no profile ${profile}; choose from ${profileNames.join(', ')}`);
+  process.exit(2);
+}
 
 async function run(seed) {
   const simulateAll = options.damage ? simulateDamage : simulateCluster;
-  if (isCluster) await simulateAll(seed, totals, options.fault, Number(options.seconds) * 1000);
+  if (isCluster) await simulateAll(seed, totals, { profile, ms, fault: options.fault });
   else if (every) await crashEverywhere(seed, totals, options.fault, only);
   else await simulate(seed, totals, options.fault);
 }
@@ -82,7 +99,7 @@ for (let seed = first; seed <= last; seed++) {
     await run(seed);
   } catch (error) {
     console.error(error);
-    console.error(`to reproduce: node tools/sim.js ${again}--seed ${seed}${every ? ' --every' : ''}`);
+    console.error(`to reproduce: node tools/sim.js ${[...again, '--seed', seed].join(' ')}`);
     process.exit(1);
   }
   if (++ran % 100 === 0 && options.night) report(ran);

@@ -8,10 +8,14 @@
  *
  * The subclasses decide where the log comes from: `solo-checker.ts`, `cluster-checker.ts`.
  */
+import type { Bytes } from '../../base/bytes.js';
 import type { InternalRaftRequest } from '../../gen/etcdserverpb/raft_internal_pb.js';
 import type { Fact, NaiveRange } from '../../server/fixtures/naive-store.js';
 import { errors } from '../../wire/errors.js';
+import { Reader } from '../../wire/proto/reader.js';
+import type { SimCall } from '../clients/calls.js';
 import type { SimHost } from '../machine/host.js';
+import { authChangeOf } from './auth-model.js';
 import { inWhole, Model, rangeLine } from './model.js';
 
 /** A broken rule. */
@@ -87,6 +91,14 @@ export abstract class Checker {
     return this.seenRevision;
   }
 
+  /** The revision that a process has reached. Its answers must not go back before it. */
+  revisionOn(host: SimHost): number {
+    return this.model.revisionAt(host.assembled.member.applied);
+  }
+
+  /** Called with the call of a write, before its request is sent. */
+  opened(_number: number, _host: SimHost, _call: SimCall): void {}
+
   /** Called when a write is sent. Its entry must follow everything applied so far. */
   asks(number: number): void {
     this.#askedAfter.set(number, this.model.applied);
@@ -144,6 +156,14 @@ export abstract class Checker {
     return met;
   }
 
+  /** The change of a key before this one, unless that deleted it. */
+  previous({ key, main, sub }: Fact): Fact | undefined {
+    const { history } = this.model.store;
+    let at = placeOf(history, main) + sub - 1;
+    while (at >= 0 && history[at]?.key !== key) at--;
+    return history[at]?.value === undefined ? undefined : history[at];
+  }
+
   /**
    * Checks that equal states have equal hashes. If no key is alive, etcd's hash includes tombstones that a running
    * compaction has not dropped yet, so it changes and cannot be compared.
@@ -191,8 +211,23 @@ function placeOf(history: readonly Fact[], main: number): number {
   return low;
 }
 
-function numberOf({ put, deleteRange, txn, compaction, leaseGrant, leaseRevoke }: InternalRaftRequest) {
-  const request = put ?? deleteRange ?? txn ?? compaction ?? leaseGrant ?? leaseRevoke;
-  const field = request?.$unknown?.find(({ no }) => no === numberField);
+export function numberOf(request: InternalRaftRequest): number | undefined {
+  const { put, deleteRange, txn, compaction, leaseGrant, leaseRevoke } = request;
+  const body = put ?? deleteRange ?? txn ?? compaction ?? leaseGrant ?? leaseRevoke ?? authChangeOf(request);
+  const field = body?.$unknown?.find(({ no }) => no === numberField);
   return field?.data.reduceRight((number, byte) => number * 128 + (byte & 127), 0);
+}
+
+/** The number in an encoded request of any type. */
+export function numberIn(request: Bytes): number | undefined {
+  const reader = new Reader();
+  reader.open(request, 0, request.length);
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    if (tag !== numberField * 8) reader.skip(tag);
+    else {
+      reader.varint();
+      return reader.lo;
+    }
+  }
+  return undefined;
 }

@@ -6,6 +6,7 @@
  *     one state        an entry changes the same on every member, to the byte
  *     nothing lost     entries reported as durable are in the member's log after a restart
  *     nothing made up  every entry that a member recovers was written before
+ *     terms rise       the terms in a member's log never fall, also after a restart
  *     in its window    a request's entry follows everything applied before the request was made, and occurs once
  *
  * `raft-checker.ts` adds election safety, log matching, leader completeness, and commits that a quorum has stored.
@@ -17,10 +18,12 @@ import type { WalBatch } from '../../member/ports/world.js';
 import { describeConfiguration } from '../../raft/configuration.js';
 import type { MemoryStorage } from '../../raft/index.js';
 import { type Entry, entryType, type Message, messageType } from '../../wire/raftpb/types.js';
+import type { SimCall } from '../clients/calls.js';
 import type { SimHost } from '../machine/host.js';
 import type { LogObserver } from '../machine/world.js';
 import { Checker as RaftChecker, type ObservedNode as RaftObserved } from '../raft/raft-checker.js';
 import { Checker, rule, same } from './checker.js';
+import { EndedWrites } from './ended-writes.js';
 import { decodeRequest } from './model.js';
 
 /** How far the fastest clock advances while the world's clock advances by 1. */
@@ -63,6 +66,7 @@ export class View implements LogObserver {
     if (first !== undefined) this.written.length = Math.min(this.written.length, first.index);
     for (const entry of entries) {
       this.checker.wrote(this.id, entry);
+      if (entry.index > this.received + 1) this.#follows(entry, this.written[entry.index - 1]);
       this.written[entry.index] = entry;
     }
     if (snapshot === undefined || snapshot.metadata.index <= this.applied) return;
@@ -78,6 +82,7 @@ export class View implements LogObserver {
     entries.forEach((entry, at) => {
       same('index of an entry read', String(entry.index), String(snapshot.index + 1 + at));
       this.checker.hasWritten(this.id, entry);
+      this.#follows(entry, entries[at - 1] ?? snapshot);
     });
     // A peer's snapshot may show that the last entries can never be committed.
     const stored = this.storage?.term(snapshot.index);
@@ -96,6 +101,15 @@ export class View implements LogObserver {
   changed(index: number, digest: number): void {
     // Members may make the changes of an entry in different orders.
     this.digests.set(index, ((this.digests.get(index) ?? 0) + digest) >>> 0);
+  }
+
+  #follows(entry: Entry, before: Pick<Entry, 'term' | 'index'> | undefined): void {
+    if (before === undefined) return;
+    const who = this.id.toString(16);
+    rule(
+      entry.term >= before.term,
+      () => `the terms fall in the log of member ${who}: ${keyOf(before)}, ${keyOf(entry)}`,
+    );
   }
 
   /** Checks that all durable entries are still there, up to the point where a newer one has replaced them. */
@@ -127,6 +141,9 @@ export class ClusterChecker extends Checker {
   /** The indexes of membership changes, and the configuration after each of them. */
   readonly #changes: number[] = [];
   readonly #configurations = new Map<number, string>();
+  readonly #endedWrites = new EndedWrites();
+  /** By revision: when the first member applied it. */
+  readonly #appliedMs: number[] = [];
   #all: readonly RaftObserved[] = [];
   #looks = 0;
   #term = 0;
@@ -151,6 +168,14 @@ export class ClusterChecker extends Checker {
 
   override leads(term: number, askedIn: number): boolean {
     return term === this.#term && askedIn === this.#term;
+  }
+
+  override opened(number: number, host: SimHost, call: SimCall): void {
+    this.#endedWrites.opened(number, host, call);
+  }
+
+  appliedMsOf(revision: number): number {
+    return this.#appliedMs[revision] ?? 0;
   }
 
   viewOf(id: MemberId): View {
@@ -187,14 +212,16 @@ export class ClusterChecker extends Checker {
     const { raft } = witness.node;
     if (raft.role === 'leader') this.#term = Math.max(this.#term, raft.term);
     this.follow(host);
+    this.#endedWrites.look(host);
   }
 
   wrote(id: MemberId, entry: Entry): void {
     const key = keyOf(entry);
     const text = entryText(entry);
     const before = this.#written.get(key);
-    if (before === undefined) this.#written.set(key, { text, atMs: this.nowMs() });
-    else same(`entry ${key} as member ${id.toString(16)} writes it`, text, before.text);
+    if (before !== undefined) return same(`entry ${key} as member ${id.toString(16)} writes it`, text, before.text);
+    this.#written.set(key, { text, atMs: this.nowMs() });
+    this.#endedWrites.reachesRaft(entry);
   }
 
   hasWritten(id: MemberId, entry: Entry): void {
@@ -208,6 +235,7 @@ export class ClusterChecker extends Checker {
     if (witness === undefined) return;
     this.raft.sends(witness, message);
     const { type, reject, term, to } = message;
+    if (type === messageType.prop) for (const entry of message.entries) this.#endedWrites.reachesRaft(entry);
     if (type === messageType.voteResp && !reject) this.viewOf(from).voted = { term, vote: to };
     if (type === messageType.vote || (type === messageType.voteResp && !reject)) this.#hasRegained(witness);
   }
@@ -273,6 +301,7 @@ export class ClusterChecker extends Checker {
     const request = decodeRequest(entry);
     if (request !== undefined) this.note(index, request, this.#written.get(keyOf(entry))?.atMs ?? this.nowMs());
     this.model.apply(entry);
+    this.#appliedMs[this.revision] ??= this.nowMs();
   }
 
   /** Checks that all members have the same configuration after the same change. */

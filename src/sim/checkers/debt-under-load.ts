@@ -71,12 +71,14 @@ export class DebtUnderLoad {
     if (host === undefined) return;
     const { member, store, mode, committer } = host.assembled;
     const isCalm = host.ready && mode.current === 'running' && !world.isDamaged;
-    const sinceMs = isCalm ? machine.calmSinceMs : Number.POSITIVE_INFINITY;
+    const sinceMs = machine.calmSinceMs;
     const samples = (this.#samples.get(host) ?? []).filter(({ atMs }) => atMs >= sinceMs);
     const then = samples.findLast(({ atMs }) => atMs <= nowMs - lagMs);
+    const hasHadView = host.hasHadView();
+    if (!isCalm) return void this.#samples.delete(host);
     const now = { atMs: nowMs, compacted: store.compactedRevision, applied: member.applied };
-    const outdated = host.hasHadView() || hasFailed(machine) ? undefined : outdatedCatalogOf(host);
-    if (isCalm) samples.push({ ...now, neededAfter: this.#neededAfter(host, world.options.catchUpEntries), outdated });
+    const outdated = hasHadView || hasFailed(machine) ? undefined : outdatedCatalogOf(host);
+    samples.push({ ...now, neededAfter: this.#neededAfter(host, world.options.catchUpEntries), outdated });
     this.#samples.set(host, samples.slice(-lagMs / sampleMs - 1));
     if (then === undefined) return;
     if (member.applied > then.applied) this.checks++;

@@ -13,6 +13,7 @@ import {
 } from '@bufbuild/protobuf';
 import { noBytes } from '../../base/bytes.js';
 import type { Random } from '../../base/random.js';
+import { workSizes } from '../../base/work-sizes.js';
 import {
   HashKVRequestSchema,
   HashKVResponseSchema,
@@ -26,11 +27,11 @@ import {
 import { checkIndex } from '../../mvcc/fixtures/check-index.js';
 import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
 import { keyText } from '../../server/fixtures/key-text.js';
-import { markBits } from '../../v2/marker-leases.js';
 import { errors } from '../../wire/errors.js';
 import { WatchClient } from '../clients/watch-client.js';
 import type { SimHost } from '../machine/host.js';
 import { type Checker, rule, same } from './checker.js';
+import { checkLeaseList, isInternalLease } from './lease-list.js';
 import { answerLine } from './model.js';
 import { checkQuotaUsage, checkUserCounts } from './quota-usage.js';
 
@@ -140,19 +141,11 @@ export class Inspection {
 
   async #leases(): Promise<void> {
     const { model } = this.#checker;
-    // A lease may end during the call. The model knows about that by the time of the answer.
+    const { applied } = this.#host.assembled.member;
     const listed = await this.#ask('Lease/LeaseLeases', LeaseLeasesRequestSchema, {}, LeaseLeasesResponseSchema);
     if (typeof listed === 'string') return rule(false, () => listed);
-    const ids = listed.leases.map(({ ID }) => String(ID)).sort();
-    const ofClients = [...model.leases].filter(([ID]) => ID >> 48n !== BigInt(markBits));
-    same(
-      'leases',
-      ids.join(' '),
-      ofClients
-        .map(([ID]) => String(ID))
-        .sort()
-        .join(' '),
-    );
+    checkLeaseList(model, applied, listed);
+    const ofClients = [...model.leases].filter(([ID]) => !isInternalLease(ID));
     for (const [ID, seconds] of ofClients) await this.#lease(ID, seconds);
   }
 
@@ -163,7 +156,10 @@ export class Inspection {
     const { model } = this.#checker;
     if (!model.leases.has(ID)) return;
     same(`seconds granted to ${ID}`, String(answer.grantedTTL), String(seconds));
-    same(`keys of ${ID}`, answer.keys.map(keyText).join(' '), model.keysOf(ID).join(' '));
+    const keys = answer.keys.map(keyText);
+    // Only a short list has an order.
+    if (keys.length > workSizes.leaseChainKeys) keys.sort();
+    same(`keys of ${ID}`, keys.join(' '), model.keysOf(ID).join(' '));
   }
 
   /** Watches from the oldest revision that is left, and checks that every event since then arrives. */

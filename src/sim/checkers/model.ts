@@ -28,9 +28,10 @@ import {
 import type { KeyValue } from '../../gen/mvccpb/kv_pb.js';
 import { keyText } from '../../server/fixtures/key-text.js';
 import { type Fact, NaiveStore } from '../../server/fixtures/naive-store.js';
-import { errors } from '../../wire/errors.js';
+import { type ErrorName, errors } from '../../wire/errors.js';
 import { type Entry, entryType } from '../../wire/raftpb/types.js';
 import { V2Model } from '../v2/model.js';
+import { AuthModel, authChangeOf, type Caller } from './auth-model.js';
 
 /** The minimum TTL of etcd with an election timeout of one second. */
 export const ttlSecondsMin = 2;
@@ -55,9 +56,12 @@ export const inWhole = {
 export class Model {
   readonly store = new NaiveStore();
   readonly v2 = new V2Model();
+  readonly auth = new AuthModel();
   readonly leases = new Map<bigint, number>();
   /** Leases that were granted and have ended. */
   readonly ended = new Set<bigint>();
+  /** For each lease, the index of the last entry that granted or revoked it. */
+  readonly leaseChanges = new Map<bigint, number>();
   /** The members with a NOSPACE alarm, and how often one was raised. */
   readonly full = new Set<bigint>();
   alarms = 0;
@@ -65,12 +69,20 @@ export class Model {
   applied = 0;
   /** The outcome of each request, by index. */
   readonly outcomes: string[] = [];
+  /** The revision after each entry, by index. */
+  readonly #revisions = [1];
 
   apply(entry: Entry): void {
     const request = decodeRequest(entry);
+    this.applied = entry.index;
     this.outcomes[entry.index] = request === undefined ? '' : this.#do(request);
     this.v2.apply(entry, request, this.leases, this.full.size > 0);
-    this.applied = entry.index;
+    this.#revisions[entry.index] = this.store.revision;
+  }
+
+  /** The revision after the entry at `index`, or the newest one if the model has not applied that yet. */
+  revisionAt(index: number): number {
+    return this.#revisions[index] ?? this.store.revision;
   }
 
   keysOf(lease: bigint): string[] {
@@ -82,6 +94,12 @@ export class Model {
 
   #do(request: InternalRaftRequest): string {
     if (this.full.size > 0 && addsData(request)) return refusal('noSpace');
+    if (authChangeOf(request) !== undefined) {
+      const error = this.auth.apply(this.applied, request);
+      return error === undefined ? 'done' : refusal(error);
+    }
+    const forbidden = this.auth.now.isEnabled ? this.#forbidden(request) : undefined;
+    if (forbidden !== undefined) return refusal(forbidden);
     if (request.alarm !== undefined) return this.#alarm(request.alarm);
     if (request.put !== undefined) return this.#put(request.put);
     if (request.deleteRange !== undefined) return this.#delete(request.deleteRange);
@@ -90,6 +108,16 @@ export class Model {
     if (request.leaseGrant !== undefined) return this.#grant(request.leaseGrant);
     if (request.leaseRevoke !== undefined) return this.#revoke(request.leaseRevoke.ID);
     return '';
+  }
+
+  /** Only users with the role root send anything but a plain put, so the first key of a request decides. */
+  #forbidden({ header, put, deleteRange, txn, leaseRevoke }: InternalRaftRequest): ErrorName | undefined {
+    const caller: Caller = header ?? { username: '', authRevision: 0n };
+    const { now } = this.auth;
+    if (leaseRevoke === undefined)
+      return (put ?? deleteRange ?? txn) && now.keyRefusal(caller, 'write', put === undefined ? '' : keyText(put.key));
+    const [attached] = now.rootRefusal(caller.username) === undefined ? [] : this.keysOf(leaseRevoke.ID);
+    return attached === undefined ? undefined : now.keyRefusal(caller, 'write', attached);
   }
 
   #alarm({ action, alarm, memberID }: AlarmRequest): string {
@@ -149,7 +177,7 @@ export class Model {
   }
 
   /** Why an operation cannot be done, and with it none of its transaction. */
-  #errorOf({ request }: RequestOp): Refusal | undefined {
+  #errorOf({ request }: RequestOp): ErrorName | undefined {
     if (request.case === 'requestPut') return this.#knows(request.value.lease) ? undefined : 'leaseNotFound';
     const revision = request.case === 'requestRange' ? Number(request.value.revision) : 0;
     if (revision > this.store.revision) return 'futureRevision';
@@ -183,6 +211,7 @@ export class Model {
     const seconds = Math.max(Number(TTL), ttlSecondsMin);
     this.leases.set(ID, seconds);
     this.ended.delete(ID);
+    this.leaseChanges.set(ID, this.applied);
     return `granted ${ID} ${seconds} @${this.store.revision}`;
   }
 
@@ -192,6 +221,7 @@ export class Model {
     this.store.end();
     this.leases.delete(id);
     this.ended.add(id);
+    this.leaseChanges.set(id, this.applied);
     return `revoked @${this.store.revision}`;
   }
 
@@ -199,8 +229,6 @@ export class Model {
     return lease === 0n || this.leases.has(lease);
   }
 }
-
-type Refusal = 'leaseNotFound' | 'leaseExists' | 'compacted' | 'futureRevision' | 'noSpace';
 
 function compares<T extends string | bigint>(found: T, result: CompareResult, wanted: T): boolean {
   if (result === CompareResult.GREATER) return found > wanted;
@@ -214,7 +242,7 @@ function addsData({ put, txn, leaseGrant }: InternalRaftRequest): boolean {
   return (put ?? leaseGrant) !== undefined || ops.some(({ request }) => request.case === 'requestPut');
 }
 
-function refusal(name: Refusal): string {
+function refusal(name: ErrorName): string {
   return `refused: ${errors[name].text}`;
 }
 

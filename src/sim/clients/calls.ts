@@ -9,7 +9,7 @@ import { CallHead, type ClientCall, ClientConnection, type ClientEvents } from '
 import type { ServerConnection } from '../../wire/grpc/server.js';
 import type { GrpcCode } from '../../wire/grpc/service.js';
 import { ChunkPool } from '../../wire/http2/output.js';
-import type { SimHost } from '../machine/host.js';
+import { certificateUser, type SimHost } from '../machine/host.js';
 import type { Schedule } from '../schedule.js';
 
 /** A call as the client sees it. */
@@ -17,8 +17,13 @@ export interface SimCall {
   readonly sent: readonly Bytes[];
   readonly ended: boolean;
   readonly status: { readonly code: GrpcCode; readonly text: string } | undefined;
+  /** Undefined over a connection, where the client cannot know that. */
+  readonly hasEndedAtMember?: boolean;
   write(message: Bytes): void;
   cancel(): void;
+  /** The client stops reading until `drain`. A connection has flow control instead. */
+  stall?(): void;
+  drain?(): void;
 }
 
 export type Metadata = Readonly<Record<string, string>>;
@@ -48,6 +53,10 @@ export class DirectCall implements SimCall {
     return this.#call?.ended === true;
   }
 
+  get hasEndedAtMember(): boolean {
+    return this.ended;
+  }
+
   get status() {
     return this.#call?.status;
   }
@@ -58,6 +67,14 @@ export class DirectCall implements SimCall {
 
   cancel(): void {
     this.#act((call) => call.cancel());
+  }
+
+  stall(): void {
+    this.#act((call) => Object.assign(call, { writable: false }));
+  }
+
+  drain(): void {
+    this.#act((call) => call.ended || call.drain());
   }
 }
 
@@ -93,14 +110,14 @@ export class ClientWire {
     this.#client = new ClientConnection({ ...end, nowMs: schedule.nowMs }, limits);
     this.#server = host.server.grpc.connect({
       ...end,
-      facts: { peer: '127.0.0.1:1', secure: false, commonName: 'app' },
+      facts: { peer: '127.0.0.1:1', secure: false, commonName: certificateUser },
       nowMs: host.clockMs,
     });
   }
 
   call(path: string, metadata: Metadata): SimCall {
     const head = this.#headOf(path, metadata);
-    return new WireCall(this, this.#client, head, this.#host.isUnary(path));
+    return new WireCall(this, this.#client, head, this.#host.takesOneRequest(path));
   }
 
   /** Sends the output of the process after its turn. */
@@ -160,7 +177,7 @@ export class ClientWire {
 
   #headOf(path: string, metadata: Metadata): CallHead {
     const names = Object.keys(metadata);
-    const key = `${path} ${names.join()}`;
+    const key = `${path} ${Object.entries(metadata).join()}`;
     const known = this.#heads.get(key);
     if (known !== undefined) return known;
     const fields = names.map((name) => ({ name, value: metadata[name] ?? '' }));
@@ -176,11 +193,11 @@ class WireCall implements SimCall {
   status: { code: GrpcCode; text: string } | undefined;
   readonly #wire: ClientWire;
   readonly #call: ClientCall;
-  readonly #unary: boolean;
+  readonly #hasOneRequest: boolean;
 
-  constructor(wire: ClientWire, client: ClientConnection, head: CallHead, unary: boolean) {
+  constructor(wire: ClientWire, client: ClientConnection, head: CallHead, hasOneRequest: boolean) {
     this.#wire = wire;
-    this.#unary = unary;
+    this.#hasOneRequest = hasOneRequest;
     const events: ClientEvents = {
       message: (_call, bytes, start, end) => this.sent.push(bytes.slice(start, end)),
       ended: (_call, code, text) => {
@@ -189,12 +206,12 @@ class WireCall implements SimCall {
       },
     };
     this.#call = client.open(head, events);
-    if (!unary) wire.sent();
+    if (!hasOneRequest) wire.sent();
   }
 
   write(message: Bytes): void {
     this.#call.send(message);
-    if (this.#unary) this.#call.halfClose();
+    if (this.#hasOneRequest) this.#call.halfClose();
     this.#wire.sent();
   }
 

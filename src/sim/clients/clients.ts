@@ -7,28 +7,27 @@ import { utf8 } from '../../base/bytes.js';
 import type { Random } from '../../base/random.js';
 import type { Checker } from '../checkers/checker.js';
 import type { SimHost } from '../machine/host.js';
-import { Exchange, type OpenCall } from './exchange.js';
+import { Exchange, type ExchangeParts } from './exchange.js';
 import { KvClient } from './kv-client.js';
 import { LeaseClient } from './lease-client.js';
 import { OrdinaryClient } from './ordinary-client.js';
 import { RandomClient } from './random-client.js';
-import type { WatchClient } from './watch-client.js';
 import { Watches } from './watches.js';
 
 const callsMax = { few: 6, ordinary: 1000 };
 
-export interface ClientsOptions {
+export interface ClientsOptions extends Pick<ExchangeParts, 'open' | 'isImpatient' | 'after'> {
   /** Whether one of the clients uses the keys as people do. */
   readonly ordinary: boolean;
-  readonly open?: OpenCall;
 }
 
 export class Clients {
   readonly #random: Random;
   readonly #checker: Checker;
-  readonly #exchange: Exchange;
-  readonly #kv: KvClient;
-  readonly #watches: Watches;
+  readonly exchange: Exchange;
+  readonly kv: KvClient;
+  readonly watches: Watches;
+  readonly leases: LeaseClient;
   readonly #anybody: RandomClient;
   readonly #ordinary: OrdinaryClient | undefined;
   #compactsNext = 0;
@@ -43,50 +42,47 @@ export class Clients {
       callsMax: ordinary ? callsMax.ordinary : callsMax.few,
       ...opened,
     });
-    this.#exchange = exchange;
-    this.#watches = new Watches(exchange, random);
+    this.exchange = exchange;
+    this.watches = new Watches(exchange, random);
     const keys = ['a', 'b', 'c', 'd', 'e', 'f'].map(utf8);
     const kv = new KvClient(exchange, checker);
-    this.#kv = kv;
+    this.kv = kv;
     const leases = new LeaseClient(exchange, checker, nowMs);
-    const parts = { random, exchange, checker, kv, leases, watches: this.#watches, keys, wipes: !ordinary };
+    this.leases = leases;
+    const parts = { random, exchange, checker, kv, leases, watches: this.watches, keys, wipes: !ordinary };
     this.#anybody = new RandomClient(parts);
     if (ordinary) this.#ordinary = new OrdinaryClient(parts, keys);
   }
 
   get waiting(): boolean {
-    return this.#exchange.waiting;
+    return this.exchange.waiting;
   }
 
   get answers(): number {
-    return this.#exchange.answers;
+    return this.exchange.answers;
   }
 
   get unknown(): number {
-    return this.#exchange.unknown;
-  }
-
-  get watches(): readonly WatchClient[] {
-    return this.#watches.all;
+    return this.exchange.unknown;
   }
 
   /** Replaces all earlier processes with this one. */
   meet(host: SimHost): void {
-    for (const before of this.#exchange.hosts) this.leave(before);
+    for (const before of this.exchange.hosts) this.leave(before);
     this.join(host);
   }
 
   /** Adds a process that serves. */
   join(host: SimHost): void {
-    this.#exchange.join(host);
-    this.#watches.reopen();
+    this.exchange.join(host);
+    this.watches.reopen();
   }
 
   /** Removes a process that has ended. Its open requests get no answer. */
   leave(host: SimHost): void {
-    this.#exchange.leave(host);
-    this.#watches.leave(host);
-    this.#watches.reopen();
+    this.exchange.leave(host);
+    this.watches.leave(host);
+    this.watches.reopen();
   }
 
   /** Lets some clients send requests. */
@@ -97,20 +93,25 @@ export class Clients {
 
   /** Compacts to the revision of the previous call, as Kubernetes does. */
   compact(): void {
-    if (this.#compactsNext > 0) this.#kv.compact(this.#compactsNext, false);
+    if (this.#compactsNext > 0) this.kv.compact(this.#compactsNext, false);
     this.#compactsNext = this.#checker.seenRevision;
   }
 
   /** Handles the output of `host` after its turn, and submits its answers to the checker. */
   listen(host: SimHost): void {
     this.#checker.follow(host);
-    this.#exchange.listen(host);
-    this.#watches.listen(host);
-    this.#watches.reopen();
+    this.exchange.listen(host);
+    this.watches.listen(host);
+    this.watches.reopen();
+  }
+
+  /** Writes through `host`, as a client that knows only this process. */
+  writeTo(host: SimHost): void {
+    if (this.exchange.hosts.includes(host)) this.kv.put({ key: utf8('a'), value: utf8('v') }, { host });
   }
 
   /** Reads the newest state from `host`, as a client that knows only this process. */
   readFrom(host: SimHost): void {
-    if (this.#exchange.hosts.includes(host)) this.#anybody.range(host);
+    if (this.exchange.hosts.includes(host)) this.#anybody.range(host);
   }
 }

@@ -4,16 +4,19 @@ import {
   CompactionRequestSchema,
   CompactionResponseSchema,
   DeleteRangeRequestSchema,
+  type DeleteRangeResponse,
   DeleteRangeResponseSchema,
   HashKVRequestSchema,
   HashKVResponseSchema,
   PutRequestSchema,
+  type PutResponse,
   PutResponseSchema,
   RangeRequestSchema,
   RangeResponseSchema,
   type ResponseHeader,
   type ResponseOp,
   TxnRequestSchema,
+  type TxnResponse,
   TxnResponseSchema,
 } from '../../gen/etcdserverpb/rpc_pb.js';
 import { keyText } from '../../server/fixtures/key-text.js';
@@ -21,8 +24,7 @@ import { errors } from '../../wire/errors.js';
 import { type Checker, rule } from '../checkers/checker.js';
 import { answerLine, endOf, kvLine } from '../checkers/model.js';
 import type { SimHost } from '../machine/host.js';
-import type { SimCall } from './calls.js';
-import type { Exchange } from './exchange.js';
+import type { Answered, AskOptions, Exchange } from './exchange.js';
 
 type Header = { readonly header?: ResponseHeader | undefined };
 export const revisionOf = ({ header }: Header) => Number(header?.revision ?? 0n);
@@ -47,35 +49,35 @@ export class KvClient {
     this.#checker = checker;
   }
 
-  put(request: MessageInitShape<typeof PutRequestSchema>): void {
-    this.#exchange.write('KV/Put', [PutRequestSchema, PutResponseSchema], request, (answer) => {
-      const over = answer.prevKv === undefined ? '' : ` over ${kvLine(answer.prevKv)}`;
-      return `put${over} ${at(answer)}`;
-    });
+  put(request: MessageInitShape<typeof PutRequestSchema>, options?: AskOptions): void {
+    const line = (answer: PutResponse) =>
+      `put${answer.prevKv === undefined ? '' : ` over ${kvLine(answer.prevKv)}`} ${at(answer)}`;
+    this.#exchange.write('KV/Put', { schemas: [PutRequestSchema, PutResponseSchema], request, line }, options);
   }
 
-  delete(key: Uint8Array, rangeEnd: Uint8Array): void {
+  delete(key: Uint8Array, rangeEnd: Uint8Array, options?: AskOptions): void {
     const schemas = [DeleteRangeRequestSchema, DeleteRangeResponseSchema] as const;
-    this.#exchange.write('KV/DeleteRange', schemas, { key, rangeEnd }, (answer) => {
-      return `deleted ${answer.deleted} ${at(answer)}`;
-    });
+    const line = (answer: DeleteRangeResponse) => `deleted ${answer.deleted} ${at(answer)}`;
+    this.#exchange.write('KV/DeleteRange', { schemas, request: { key, rangeEnd }, line }, options);
   }
 
-  txn(request: MessageInitShape<typeof TxnRequestSchema>): void {
-    this.#exchange.write('KV/Txn', [TxnRequestSchema, TxnResponseSchema], request, (answer) => {
-      return `${answer.succeeded} [${answer.responses.map(opLine).join('; ')}] ${at(answer)}`;
-    });
+  txn(request: MessageInitShape<typeof TxnRequestSchema>, options?: AskOptions): void {
+    const line = (answer: TxnResponse) =>
+      `${answer.succeeded} [${answer.responses.map(opLine).join('; ')}] ${at(answer)}`;
+    this.#exchange.write('KV/Txn', { schemas: [TxnRequestSchema, TxnResponseSchema], request, line }, options);
   }
 
   compact(revision: number, physical: boolean): void {
-    const number = this.#exchange.number + 1;
-    const schemas = [CompactionRequestSchema, CompactionResponseSchema] as const;
-    this.#exchange.write('KV/Compact', schemas, { revision: BigInt(revision), physical }, (answer) => {
-      if (!physical) return `compacted ${at(answer)}`;
-      // A physical compaction answers with the revision at the time when it has finished.
-      this.#checker.saw(revisionOf(answer), revision);
-      const outcome = this.#checker.outcomeOf(number);
-      return outcome.startsWith('compacted') ? outcome : 'compacted';
+    this.#exchange.write('KV/Compact', {
+      schemas: [CompactionRequestSchema, CompactionResponseSchema],
+      request: { revision: BigInt(revision), physical },
+      line: (answer, number) => {
+        if (!physical) return `compacted ${at(answer)}`;
+        // A physical compaction answers with the revision at the time when it has finished.
+        this.#checker.saw(revisionOf(answer), revision);
+        const outcome = this.#checker.outcomeOf(number);
+        return outcome.startsWith('compacted') ? outcome : 'compacted';
+      },
     });
   }
 
@@ -83,11 +85,11 @@ export class KvClient {
     const { key, rangeEnd, revision, limit, serializable } = asked;
     const floor = serializable ? 0 : this.#checker.floor;
     const request = { key, rangeEnd, revision: BigInt(revision), limit: BigInt(limit), serializable };
-    const verify = (call: SimCall) => {
+    const verify: Answered = (call, position) => {
       const answer = this.#exchange.answerOf(call, RangeResponseSchema);
-      if (typeof answer === 'string') this.#refusedRevision(revision, serializable, answer);
+      if (typeof answer === 'string') this.checkRefusal(revision, serializable, answer);
       else if (answer !== undefined) {
-        this.#checker.saw(revisionOf(answer), floor);
+        this.#checker.saw(revisionOf(answer), Math.max(floor, position.revision));
         const keys = { key: keyText(key), end: endOf(rangeEnd), limit };
         this.#checker.read({ ...keys, revision: revision || revisionOf(answer) }, answerLine(answer));
       }
@@ -96,10 +98,13 @@ export class KvClient {
     this.#exchange.ask('KV/Range', bytes, verify, { host });
   }
 
-  #refusedRevision(revision: number, local: boolean, refusal: string): void {
+  /** Checks why a range at `revision` was refused. `local`: it was serializable. */
+  checkRefusal(revision: number, local: boolean, refusal: string): void {
     // A member that lags may refuse a revision as future although other members have already returned it.
     if (local && refusal.endsWith(errors.futureRevision.text)) return;
     if (refusal.endsWith(errors.notSupportedForLearner.text)) return;
+    // Users or roles have changed while it ran.
+    if (refusal.endsWith(errors.authOldRevision.text) && this.#checker.model.auth.wasEnabled) return;
     const { compacted } = this.#checker.model.store;
     const rightly = revision > 0 && revision < compacted && refusal.endsWith(errors.compacted.text);
     rule(rightly, () => `range at ${revision} of ${compacted}: ${refusal}`);
@@ -107,10 +112,10 @@ export class KvClient {
 
   hash(revision: number): void {
     const request = create(HashKVRequestSchema, { revision: BigInt(revision) });
-    this.#exchange.ask('Maintenance/HashKV', toBinary(HashKVRequestSchema, request), (call) => {
+    this.#exchange.ask('Maintenance/HashKV', toBinary(HashKVRequestSchema, request), (call, asked) => {
       const answer = this.#exchange.answerOf(call, HashKVResponseSchema);
       if (answer === undefined || typeof answer === 'string') return;
-      this.#checker.saw(revisionOf(answer), 0);
+      this.#checker.saw(revisionOf(answer), asked.revision);
       this.#checker.hash(Number(answer.hashRevision), Number(answer.compactRevision), answer.hash);
     });
   }

@@ -18,44 +18,73 @@ import {
   MoveLeaderRequestSchema,
 } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { RecordingCall } from '../../server/fixtures/recording-call.js';
+import type { Wait } from '../checkers/waits.js';
 import type { SimHost } from '../machine/host.js';
 import type { Machine } from '../machine/machine.js';
 import type { SimCluster } from '../runs/cluster.js';
+import type { Workload } from '../workloads/workload.js';
 
 const membersMax = 7;
+/** A membership change may take as long as its caller is willing to wait. */
 const timeoutMs = 10_000;
 /** After this time a removal has either been applied or been lost. */
 const removalOverMs = 15_000;
-/** In some runs the membership never changes. */
-const never = 0;
+
+export interface OperatorPlan {
+  /**
+   * With `learners` and `downToOne`, it makes one change at a time, and often the next as soon as it has the answer.
+   * `learners` leaves the voters alone. `downToOne` keeps between one and three of them.
+   */
+  readonly changes: 'any' | 'learners' | 'downToOne';
+  /** The mean time between two changes. With 0, the membership never changes. */
+  readonly everyMs: number;
+  readonly keepsDisks?: boolean;
+}
 
 interface PendingChange {
   readonly host: SimHost;
   readonly call: RecordingCall;
   readonly done: () => void;
-  /** When the operator cancels the call. A membership change may take as long as its caller is willing to wait. */
-  readonly untilMs: number;
+  readonly sinceMs: number;
 }
 
-export class Operator {
+export class Operator implements Workload {
   readonly counts = { added: 0, promoted: 0, removed: 0, lost: 0, moved: 0 };
   readonly #cluster: SimCluster;
   readonly #random: Random;
-  readonly #everyMs: number;
+  readonly #plan: OperatorPlan;
   #calls: PendingChange[] = [];
   #names: number;
   /** When a removal was last requested. */
   #removalMs = Number.NEGATIVE_INFINITY;
 
-  constructor(
-    cluster: SimCluster,
-    readonly losesDisks = true,
-  ) {
+  constructor(cluster: SimCluster) {
     this.#cluster = cluster;
     this.#random = cluster.random.fork();
     this.#names = cluster.machines.length;
-    this.#everyMs = this.#random.pick(cluster.replicas > 0 ? [1000, 4000] : [never, 1000, 1500, 4000]);
-    if (this.#everyMs !== never) this.#later();
+    this.#plan = cluster.plan.operator;
+    if (this.#plan.everyMs === 0) return;
+    cluster.every(this.#plan.everyMs, () => {
+      this.#settle();
+      this.startAdded();
+      this.#act();
+    });
+  }
+
+  listen(host: SimHost): void {
+    if (this.#plan.changes === 'any' || !this.#calls.some((each) => each.host === host && each.call.ended)) return;
+    this.#settle();
+    if (this.#random.oneIn(2)) this.#cluster.schedule.after(1, () => this.#cluster.healing || this.#act());
+  }
+
+  waits(): Wait[] {
+    const open = this.#plan.changes === 'learners' ? this.#calls.filter(({ call }) => !call.ended) : [];
+    return open.map(({ call, sinceMs }) => ({ what: `a call of ${call.path}`, sinceMs }));
+  }
+
+  leave(host: SimHost): void {
+    for (const { call, done } of this.#calls.filter((each) => each.host === host)) if (call.status?.code === 0) done();
+    this.#calls = this.#calls.filter((each) => each.host !== host);
   }
 
   /**
@@ -70,21 +99,11 @@ export class Operator {
     return lost === undefined;
   }
 
-  #later(): void {
-    this.#cluster.schedule.after(this.#random.below(2 * this.#everyMs), () => {
-      if (this.#cluster.healing) return;
-      this.#settle();
-      this.startAdded();
-      this.#act();
-      this.#later();
-    });
-  }
-
   #settle(): void {
     for (const { call, done } of this.#calls) if (call.status?.code === 0) done();
     const { nowMs } = this.#cluster;
-    for (const { call, untilMs } of this.#calls) if (!call.ended && nowMs >= untilMs) call.cancel();
-    this.#calls = this.#calls.filter(({ call, host }) => !call.ended && this.#cluster.serving.includes(host));
+    for (const { call, sinceMs } of this.#calls) if (!call.ended && nowMs >= sinceMs + timeoutMs) call.cancel();
+    this.#calls = this.#calls.filter(({ call }) => !call.ended);
   }
 
   /** Starts the members that are in the store but do not have a machine yet. */
@@ -106,9 +125,10 @@ export class Operator {
     const voters = members.filter(({ isLearner }) => !isLearner);
     const learners = members.filter(({ isLearner }) => isLearner);
     const lost = this.#lost();
+    if (this.#plan.changes !== 'any') return this.#makeOneChange(voters, learners);
     const dice = random.below(12);
     if (lost !== undefined && dice < 6) this.#remove(lost.id);
-    else if (learners.length < this.#cluster.replicas && members.length < membersMax) this.#add(true);
+    else if (learners.length < this.#cluster.plan.replicas && members.length < membersMax) this.#add(true);
     else if (dice < 3 && members.length < membersMax) this.#add(random.oneIn(2));
     else if (dice < 5 && learners.length > 0) this.#promote(random.pick(learners).id);
     else if (dice < 6 && lost === undefined && voters.length >= 3) this.#loseOneOf(voters);
@@ -119,10 +139,32 @@ export class Operator {
     else this.#update(random.pick(members));
   }
 
+  #makeOneChange(voters: readonly ClusterMember[], [learner]: readonly ClusterMember[]): void {
+    const random = this.#random;
+    const { leader } = this.#cluster;
+    const changesVoters = this.#plan.changes === 'downToOne';
+    const { nowMs, plan } = this.#cluster;
+    // A member that does not answer must not hold up all changes of learners.
+    const waitsMs = changesVoters || plan.isHealthy ? timeoutMs : 300;
+    if (this.#calls.some(({ sinceMs }) => nowMs < sinceMs + waitsMs)) return;
+    if (random.oneIn(6)) this.#update(random.pick(voters));
+    else if (learner !== undefined && changesVoters && !random.oneIn(4)) this.#promote(learner.id);
+    else if (learner !== undefined) this.#remove(learner.id);
+    else if (!changesVoters || random.below(3) >= 2 * voters.length - 3) this.#add(!changesVoters || random.oneIn(2));
+    else if (voters.length > 2) this.#remove(random.pick(voters).id);
+    else if (leader !== undefined) this.#leaveOnly(leader, voters);
+  }
+
+  /** Only the voter that stays can say that it no longer needs the other one, whose machine is then turned off. */
+  #leaveOnly({ id, host }: Machine, voters: readonly ClusterMember[]): void {
+    const other = this.#cluster.machine(voters.find((voter) => voter.id !== id)?.id ?? id);
+    if (other !== undefined) this.#remove(other.id, host, () => other.lose());
+  }
+
   /** Destroys the disk of one voter, together with its machine. */
   #loseOneOf(voters: readonly ClusterMember[]): void {
     // If a removal is still in progress, the quorum could lose two members.
-    if (!this.losesDisks || this.#cluster.nowMs - this.#removalMs < removalOverMs) return;
+    if (this.#plan.keepsDisks || this.#cluster.nowMs - this.#removalMs < removalOverMs) return;
     const machine = this.#cluster.machine(this.#random.pick(voters).id);
     if (machine === undefined) return;
     this.counts.lost++;
@@ -144,10 +186,14 @@ export class Operator {
     this.#ask('Cluster/MemberPromote', MemberPromoteRequestSchema, { ID }, () => this.counts.promoted++);
   }
 
-  #remove(ID: MemberId): void {
+  #remove(ID: MemberId, host?: SimHost, removed = () => {}): void {
     this.#removalMs = this.#cluster.nowMs;
     this.#cluster.removals.add(ID);
-    this.#ask('Cluster/MemberRemove', MemberRemoveRequestSchema, { ID }, () => this.counts.removed++);
+    const done = () => {
+      this.counts.removed++;
+      this.#cluster.schedule.after(0, removed);
+    };
+    this.#ask('Cluster/MemberRemove', MemberRemoveRequestSchema, { ID }, done, host);
   }
 
   #update({ id, peerUrls }: ClusterMember): void {
@@ -166,19 +212,14 @@ export class Operator {
     schema: Q,
     request: MessageInitShape<Q>,
     done: () => void,
-    asked = this.#someHost(),
+    asked = this.#cluster.someHost(this.#random),
   ): void {
     if (asked === undefined) return;
     const bytes = toBinary(schema, create(schema, request));
     this.#cluster.reach(asked, () => {
       const call = asked.call(`/etcdserverpb.${name}`);
-      this.#calls.push({ host: asked, call, done, untilMs: this.#cluster.nowMs + timeoutMs });
+      this.#calls.push({ host: asked, call, done, sinceMs: this.#cluster.nowMs });
       call.write(bytes);
     });
-  }
-
-  #someHost() {
-    const { serving } = this.#cluster;
-    return serving.length > 0 ? this.#random.pick(serving) : undefined;
   }
 }

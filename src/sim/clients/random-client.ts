@@ -122,7 +122,7 @@ export class RandomClient {
     const { random, checker, watches } = this.#parts;
     const [key, rangeEnd] = this.#someKeys();
     const start = random.oneIn(2) ? 0 : 1 + random.below(checker.seenRevision + 1);
-    watches.add(new WatchClient(checker, { key: keyText(key), end: endOf(rangeEnd) }, start));
+    watches.add(new WatchClient(checker, { key: keyText(key), end: endOf(rangeEnd), prevKv: random.oneIn(3) }, start));
   }
 
   /** Draws a revision. Some of them are compacted. */

@@ -37,8 +37,6 @@ export class ScriptedClient {
   readonly #checker: Checker;
   readonly #exchange: Exchange;
   readonly #watches: Watches;
-  /** Opening a watch makes the process act, which calls `join` or `listen` again. This flag prevents the recursion. */
-  #opening = false;
 
   constructor({ checker, nowMs, reach, firstNumber }: ScriptedClientParts) {
     const random = new NeverGiveUp(1);
@@ -79,14 +77,14 @@ export class ScriptedClient {
    */
   watch(next = 0): WatchClient {
     const watch = new WatchClient(this.#checker, { key: '', end: '' }, next);
-    this.#open(() => this.#watches.add(watch));
+    this.#watches.add(watch);
     return watch;
   }
 
   join(host: SimHost): void {
     if (this.#exchange.hosts.includes(host)) return;
     this.#exchange.join(host);
-    this.#open(() => this.#watches.reopen());
+    this.#watches.reopen();
   }
 
   leave(host: SimHost): void {
@@ -97,13 +95,6 @@ export class ScriptedClient {
   listen(host: SimHost): void {
     this.#exchange.listen(host);
     this.#watches.listen(host);
-    this.#open(() => this.#watches.reopen());
-  }
-
-  #open(open: () => void): void {
-    if (this.#opening) return;
-    this.#opening = true;
-    open();
-    this.#opening = false;
+    this.#watches.reopen();
   }
 }

@@ -1,13 +1,14 @@
 /**
  * A watch of one client that survives its processes. The client knows the next revision that it needs, and requests it
  * again from every new process. It compares each answer with the history: every event arrives once and in order, and no
- * revision is split.
+ * revision is split. A progress notification never passes an event that has not arrived, and never goes backwards.
  */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { noBytes } from '../../base/bytes.js';
 import { WatchRequestSchema, type WatchResponse, WatchResponseSchema } from '../../gen/etcdserverpb/rpc_pb.js';
-import { type Event, Event_EventType as EventType } from '../../gen/mvccpb/kv_pb.js';
+import { type Event, Event_EventType as EventType, type KeyValue } from '../../gen/mvccpb/kv_pb.js';
 import { keyBytes, keyText } from '../../server/fixtures/key-text.js';
+import type { Fact } from '../../server/fixtures/naive-store.js';
 import { errors } from '../../wire/errors.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { type Checker, rule, same } from '../checkers/checker.js';
@@ -19,6 +20,7 @@ export interface WatchedKeys {
   readonly key: string;
   /** As in the model: undefined for a single key, empty for all keys from `key` on. */
   readonly end: string | undefined;
+  readonly prevKv?: boolean;
 }
 
 export class WatchClient {
@@ -30,6 +32,8 @@ export class WatchClient {
   #next: number;
   #call: SimCall | undefined;
   #read = 0;
+  /** The newest revision that the present call has told of. */
+  #told = 0;
   /** The process that serves the watch; undefined if that process has ended. */
   host: SimHost | undefined;
 
@@ -39,9 +43,19 @@ export class WatchClient {
     this.#next = next;
   }
 
+  get call(): SimCall | undefined {
+    return this.#call;
+  }
+
+  /** The revision of the oldest event that has not arrived. */
+  get oldestMissing(): number | undefined {
+    const { key, end } = this.#keys;
+    return this.#next === 0 ? undefined : this.#checker.events(key, end, this.#next, this.#checker.revision)[0]?.main;
+  }
+
   /** Whether all events so far have arrived. */
   get caughtUp(): boolean {
-    return this.#next > 0 && this.#missing(this.#checker.revision).length === 0;
+    return this.#next > 0 && this.oldestMissing === undefined;
   }
 
   /** Opens the watch again. `call` is a new call of the watch method on `host`. */
@@ -49,10 +63,10 @@ export class WatchClient {
     this.close();
     this.host = host;
     this.#call = call;
-    const { key, end } = this.#keys;
+    const { key, end, prevKv = false } = this.#keys;
     const rangeEnd = end === undefined ? noBytes : Uint8Array.of(0);
-    const value = { key: keyBytes(key), rangeEnd, startRevision: BigInt(this.#next), progressNotify: true };
-    this.#read = 0;
+    const value = { key: keyBytes(key), rangeEnd, startRevision: BigInt(this.#next), progressNotify: true, prevKv };
+    this.#read = this.#told = 0;
     this.#send({ case: 'createRequest', value });
   }
 
@@ -87,11 +101,15 @@ export class WatchClient {
     rule(revision <= this.#checker.revision, () => `a watch is told of revision ${revision}`);
     if (created) {
       if (this.#next === 0) this.#next = revision + 1;
+      this.#told = revision;
       return;
     }
     const to = events.length === 0 ? revision : Number(events.at(-1)?.kv?.modRevision ?? 0n);
-    const wanted = this.#missing(to);
-    same(`events from ${this.#next} to ${to}`, events.map(eventLine).join(', '), wanted.join(', '));
+    rule(events.length > 0 || to >= this.#told, () => `the progress of a watch goes back from ${this.#told} to ${to}`);
+    this.#told = Math.max(this.#told, to);
+    const wanted = this.#checker.events(this.#keys.key, this.#keys.end, this.#next, to);
+    same(`events from ${this.#next} to ${to}`, events.map(eventLine).join(', '), wanted.map(factLine).join(', '));
+    if (this.#keys.prevKv) for (const [at, fact] of wanted.entries()) this.#checkPrevious(fact, events[at]?.prevKv);
     this.events += events.length;
     this.#next = Math.max(this.#next, to + 1);
     this.#checker.saw(revision, 0);
@@ -109,9 +127,11 @@ export class WatchClient {
     this.close();
   }
 
-  #missing(to: number): string[] {
-    const { key, end } = this.#keys;
-    return this.#checker.events(key, end, this.#next, to).map(factLine);
+  /** As in etcd, an event lacks the previous value if the revision before it has been compacted. */
+  #checkPrevious(fact: Fact, found: KeyValue | undefined): void {
+    if (found === undefined && fact.main <= this.#checker.model.store.compacted) return;
+    const wanted = this.#checker.previous(fact);
+    same(`the value before ${factLine(fact)}`, found ? kvLine(found) : 'none', wanted ? factLine(wanted) : 'none');
   }
 
   #send(requestUnion: MessageRequest): void {

@@ -8,6 +8,8 @@ export class Watches {
   readonly all: WatchClient[] = [];
   readonly #exchange: Exchange;
   readonly #random: Random;
+  /** Opening a call makes its process act, which leads to `reopen` again. */
+  #isOpening = false;
 
   constructor(exchange: Exchange, random: Random) {
     this.#exchange = exchange;
@@ -20,7 +22,7 @@ export class Watches {
   }
 
   reopen(): void {
-    if (this.#exchange.hosts.length === 0) return;
+    if (this.#isOpening) return;
     for (const watch of this.all) if (watch.host === undefined) this.#open(watch);
   }
 
@@ -29,8 +31,13 @@ export class Watches {
     if (exchange.hosts.length === 0) return;
     const host = this.#random.pick(exchange.hosts);
     const metadata = exchange.drawMetadata();
-    watch.close();
-    watch.open(host, exchange.open(host, 'Watch/Watch', metadata));
+    this.#isOpening = true;
+    try {
+      watch.close();
+      watch.open(host, exchange.open(host, 'Watch/Watch', metadata));
+    } finally {
+      this.#isOpening = false;
+    }
   }
 
   /** Simulates a broken connection: one watch moves to another process. */

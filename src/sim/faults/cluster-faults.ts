@@ -16,6 +16,7 @@ import { messageType } from '../../wire/raftpb/types.js';
 import type { SimHost } from '../machine/host.js';
 import type { SimNetwork } from '../network/network.js';
 import { type Fault, faults, repairFaults } from './faults.js';
+import { isPastFault, type PastFaultName, pastFaults } from './past-faults.js';
 
 /** What each fault changes in a process when it starts. */
 const plants = {
@@ -235,7 +236,7 @@ type Tampering = keyof typeof tamperings;
 const isPlant = (fault: string): fault is Plant => Object.hasOwn(plants, fault);
 const isTampering = (fault: string): fault is Tampering => Object.hasOwn(tamperings, fault);
 
-export type ClusterFault = Plant | Tampering | Fault;
+export type ClusterFault = Plant | Tampering | Fault | PastFaultName;
 
 const leaseEndsEarly = /^lease \d+ ends at/;
 const eventsDiffer = /^events from \d+ to \d+:/;
@@ -254,7 +255,7 @@ export const clusterViolations = {
   neverExpires: [/^timed out waiting for: the end of all leases/],
   confChangeLost: [/^configuration of member/],
   keepAliveByFollower: [leaseEndsEarly],
-  refusedButDone: [/^request \d+ was refused: .* and is in the log/],
+  refusedButDone: [/^request \d+ was refused: .* and is in the log/, /^request \d+ is proposed after its call/],
   watchLosesEvents: [eventsDiffer],
   progressTooEarly: [/^a watch is told of revision/],
   bitFlipped: [changesDiffer],
@@ -303,18 +304,19 @@ export const clusterViolations = {
   deletionAdvised: [/^rule 6/],
 } satisfies Record<Plant | Tampering, readonly RegExp[]> & Partial<Record<Fault, readonly RegExp[]>>;
 
-export type TestedFault = keyof typeof clusterViolations;
-const isTested = (fault: string): fault is TestedFault => Object.hasOwn(clusterViolations, fault);
+export type TestedFault = keyof typeof clusterViolations | PastFaultName;
 
-export const clusterFaults: readonly TestedFault[] = Object.keys(clusterViolations).filter(isTested);
+export const clusterFaults = Object.keys({ ...clusterViolations, ...pastFaults }) as readonly TestedFault[];
 
 /** Returns the part of a fault that is planted into a machine. */
 export function worldFault(fault: ClusterFault): Fault {
-  return fault === 'voteForgotten' ? fault : ([...faults, ...repairFaults].find((each) => each === fault) ?? 'none');
+  if (fault === 'voteForgotten' || fault === 'replacedEntriesReturn') return fault;
+  return [...faults, ...repairFaults].find((each) => each === fault) ?? 'none';
 }
 
 export function plant(fault: ClusterFault, host: SimHost, random: Random): void {
   if (isPlant(fault)) plants[fault](host, random);
+  else if (isPastFault(fault)) pastFaults[fault].plant(host);
 }
 
 export function tamper(fault: ClusterFault, network: SimNetwork): void {

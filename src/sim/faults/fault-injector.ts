@@ -1,6 +1,6 @@
 /**
  * Injects faults into a simulated cluster: into links, processes, disks and clocks. Each fault starts at a time drawn
- * from the seed, lasts for a while and ends by itself. The mix of faults differs from seed to seed.
+ * from the seed, lasts for a while and ends by itself. The run's plan says which kinds occur.
  *
  * Limits: only the operator (`operator.ts`) destroys disks, and never those of a quorum. Every other fault may hit all
  * members at once.
@@ -14,7 +14,7 @@ import type { SimCluster } from '../runs/cluster.js';
 
 const modes: readonly CrashMode[] = ['drop', 'keep', 'tear', 'tear', 'tear'];
 
-type Kind =
+export type FaultKind =
   | 'quality'
   | 'oneWay'
   | 'isolate'
@@ -32,9 +32,14 @@ type Kind =
   | 'allDisksFull'
   | 'slowDisk'
   | 'wallJump'
-  | 'moveLeader';
+  | 'moveLeader'
+  | 'takeLead'
+  | 'slowCpu'
+  | 'verySlowCpu'
+  | 'away'
+  | 'slowThenAway';
 
-const kinds: readonly Kind[] = [
+const kinds: readonly FaultKind[] = [
   'quality',
   'oneWay',
   'isolate',
@@ -52,40 +57,30 @@ const kinds: readonly Kind[] = [
   'slowDisk',
   'wallJump',
   'moveLeader',
+  'slowCpu',
+  'away',
 ];
+
+/** Each run has only some kinds of faults, so that every kind has runs in which the others do not mask it. */
+export function drawFaultKinds(random: Random): FaultKind[] {
+  const chosen = random.shuffle([...kinds]).slice(0, 2 + random.below(kinds.length - 2));
+  return [...chosen, ...chosen.slice(0, 3), 'quality', ...(random.oneIn(3) ? (['allPowerFails'] as const) : [])];
+}
 
 export class FaultInjector {
   readonly #cluster: SimCluster;
   readonly #random: Random;
-  /** The faults of this run. One that is listed more often is more likely. */
-  readonly #bag: readonly Kind[];
-  readonly #everyMs: number;
-  readonly counts = new Map<Kind, number>();
+  #awayUntilMs = 0;
 
   constructor(cluster: SimCluster) {
+    const { faults, faultEveryMs } = cluster.plan;
     this.#cluster = cluster;
     this.#random = cluster.random.fork();
-    const random = this.#random;
-    // Each run has only a few kinds of faults, so that every kind has some runs in which the others do not mask it.
-    const chosen = random.shuffle([...kinds]).slice(0, 2 + random.below(kinds.length - 2));
-    this.#bag = [...chosen, ...chosen.slice(0, 3), 'quality', ...(random.oneIn(3) ? (['allPowerFails'] as const) : [])];
-    this.#everyMs = random.pick([300, 800, 2000, 5000]);
-    this.#later();
+    if (faults.length > 0) cluster.every(faultEveryMs, () => this.strike(this.#random.pick(faults)));
   }
 
-  #later(): void {
-    const { schedule } = this.#cluster;
-    schedule.after(this.#random.below(2 * this.#everyMs), () => {
-      if (this.#cluster.healing) return;
-      this.#strike(this.#random.pick(this.#bag));
-      this.#later();
-    });
-  }
-
-  #strike(kind: Kind): void {
-    this.counts.set(kind, (this.counts.get(kind) ?? 0) + 1);
+  strike(kind: FaultKind, victim = this.#victim()): void {
     const random = this.#random;
-    const victim = this.#victim();
     if (victim === undefined) return;
     switch (kind) {
       case 'quality':
@@ -127,6 +122,16 @@ export class FaultInjector {
         return;
       case 'moveLeader':
         return this.#moveLeader();
+      case 'takeLead':
+        return this.#moveLeader(victim.id);
+      case 'slowCpu':
+        return this.#slowDown(victim, random.pick([10, 50, 200]), 300 + random.below(4000));
+      case 'verySlowCpu':
+        return this.#slowDown(victim, 400, 1500 + random.below(2500));
+      case 'away':
+        return this.#keepAway();
+      case 'slowThenAway':
+        return this.#keepAway(500 + random.below(1500));
     }
   }
 
@@ -136,6 +141,40 @@ export class FaultInjector {
     if (leader !== undefined && this.#random.oneIn(2)) return leader;
     const there = this.#cluster.machines.filter(({ retired }) => !retired);
     return there.length > 0 ? this.#random.pick(there) : undefined;
+  }
+
+  #follower(): Machine | undefined {
+    const { machines, leader } = this.#cluster;
+    return this.#random.pick(machines.filter((machine) => machine !== leader && !machine.retired));
+  }
+
+  #slowDown(victim: Machine, turnMs: number, forMs: number): void {
+    const { schedule, plan } = this.#cluster;
+    if (victim.turnMs >= turnMs) return;
+    victim.turnMs = turnMs;
+    schedule.after(forMs, () => {
+      if (victim.turnMs === turnMs) victim.turnMs = plan.turnMs;
+    });
+  }
+
+  /**
+   * Cuts a follower off for so long that the leader stops keeping entries for it. The others keep their quorum. With
+   * `slowBeforeMs`, it first builds up a backlog of work, and still has that when it is back.
+   */
+  #keepAway(slowBeforeMs = 0): void {
+    const { network, nowMs, schedule } = this.#cluster;
+    const random = this.#random;
+    const victim = this.#follower();
+    if (victim === undefined || nowMs < this.#awayUntilMs) return;
+    const awayMs = 1200 + random.below(1000);
+    this.#awayUntilMs = nowMs + slowBeforeMs + awayMs;
+    if (slowBeforeMs > 0)
+      this.#slowDown(victim, random.pick([400, 800]), slowBeforeMs + awayMs + 500 + random.below(2000));
+    schedule.after(slowBeforeMs, () => {
+      if (this.#cluster.healing) return;
+      this.#isolate(victim, 2, awayMs);
+      network.ended(victim.id);
+    });
   }
 
   #other(than: Machine): MemberId {
@@ -152,24 +191,31 @@ export class FaultInjector {
   }
 
   /** Blocks the given directions for a while, or until the run heals. */
-  #cut(ways: readonly (readonly [MemberId, MemberId])[]): void {
+  #cut(ways: readonly (readonly [MemberId, MemberId])[], forMs?: number): void {
     const { network, schedule } = this.#cluster;
     const random = this.#random;
     for (const [from, to] of ways) network.block(from, to);
-    schedule.after(100 + random.below(random.pick([500, 3000, 12_000])), () => {
+    schedule.after(forMs ?? 100 + random.below(random.pick([500, 3000, 12_000])), () => {
       for (const [from, to] of ways) network.open(from, to);
     });
   }
 
   /** `way`: 0 blocks messages from the victim, 1 blocks messages to it, and 2 blocks both. */
-  #isolate(victim: Machine, way = this.#random.below(3)): void {
+  #isolate(victim: Machine, way = this.#random.below(3), forMs?: number): void {
     const ways: [MemberId, MemberId][] = [];
     for (const { id } of this.#cluster.machines) {
       if (id === victim.id) continue;
       if (way !== 1) ways.push([victim.id, id]);
       if (way !== 0) ways.push([id, victim.id]);
     }
-    this.#cut(ways);
+    this.#cut(ways, forMs);
+    // Clients that know only this member keep trying.
+    const { schedule, clients } = this.#cluster;
+    for (let times = 8; times > 0; times--)
+      schedule.after(
+        this.#random.below(forMs ?? 3000),
+        () => this.#cluster.healing || (victim.host && clients.writeTo(victim.host)),
+      );
   }
 
   #split(): void {
@@ -198,8 +244,8 @@ export class FaultInjector {
   }
 
   /**
-   * Lets a leader sleep or isolates it until there is another one. Then clients read from it, before it learns that it
-   * was deposed.
+   * Lets a leader sleep or isolates it until there is another one. Its clients go on writing to it. Then they read from
+   * it, before it learns that it was deposed.
    */
   #depose(): void {
     const { leader, schedule, clients } = this.#cluster;
@@ -209,6 +255,7 @@ export class FaultInjector {
     const asleep = random.oneIn(2);
     if (asleep) leader.sleep();
     else this.#isolate(leader, 2);
+    for (let times = random.pick([0, 20, 60]); times > 0; times--) clients.writeTo(host);
     const ms = 1000 + random.below(3000);
     schedule.after(ms, () => {
       for (let times = 3; times > 0; times--) clients.readFrom(host);
@@ -258,10 +305,10 @@ export class FaultInjector {
     });
   }
 
-  #moveLeader(): void {
+  #moveLeader(wanted?: MemberId): void {
     const { leader } = this.#cluster;
     if (leader === undefined) return;
-    const to = this.#other(leader);
+    const to = wanted ?? this.#other(leader);
     leader.enter((host) => host.assembled.member.node.transferLeader(to));
   }
 }

@@ -47,8 +47,8 @@ const logUnreadable = /^a start finds damage: \S+\/wal/;
 const fileMissing = /^a start finds damage: \S+\.values: bytes \d+ to \d+ are missing/;
 const blockDamaged = /\.values: bytes \d+ to \d+ are damaged/;
 const valuesBehindLog = /^a start finds damage: .* does not match with snapshot/;
-/** A revision, a range, a watch or the leases differ from the model. */
-const stateDiffers = /^(revision \d+ is|range |events from|keys of \d+:|leases:)/;
+/** A revision, a range, a write's outcome, a watch or the leases differ from the model. */
+const stateDiffers = /^(revision \d+ is|range |request \d+: found|events from|keys of \d+:|leases:)/;
 
 /** The violations that each fault must cause in a member without peers. */
 export const memberViolations: Readonly<Record<MemberFault, readonly RegExp[]>> = {
@@ -102,5 +102,8 @@ export const repairFaults = [
   ...incidentFaults,
 ] as const;
 
-/** `voteForgotten`: a start does not recover the vote. A member without peers does not notice this fault. */
-export type Fault = MemberFault | (typeof repairFaults)[number] | 'voteForgotten' | 'none';
+/**
+ * `voteForgotten`: a start does not recover the vote. `replacedEntriesReturn`: see `past-faults.ts`. A member without
+ * peers notices neither.
+ */
+export type Fault = MemberFault | (typeof repairFaults)[number] | 'voteForgotten' | 'replacedEntriesReturn' | 'none';

@@ -8,9 +8,14 @@ import { entryHeaderBytes } from '../../disk/values/entry-table.js';
 import { headerBytes } from '../../disk/values/manifest-format.js';
 import { StoredValues } from '../../disk/values/stored-values.js';
 import { buckets } from '../../mvcc/buckets.js';
+import { decodeEntry } from '../../wire/raftpb/codec.js';
+import type { Entry } from '../../wire/raftpb/types.js';
+import { recordType } from '../../wire/wal/format.js';
 import { openWalAt, walExists } from '../../wire/wal/open.js';
+import { SegmentReader } from '../../wire/wal/segment-reader.js';
+import { SegmentWindow } from '../../wire/wal/segment-window.js';
 import { SnapDirectory } from '../../wire/wal/snap-directory.js';
-import type { SimCall } from '../machine/disk.js';
+import type { SimCall, SimDisk } from '../machine/disk.js';
 import type { SimIo } from '../machine/io.js';
 import { logFolder, readingOnly, snapFolder } from '../machine/repairs.js';
 import { valuesFolder } from '../machine/stored-files.js';
@@ -77,6 +82,8 @@ export function plantInStorage({ disk, options: { fault } }: SimWorld, io: SimIo
   storage.takeRecovered = () => {
     const { hardState, entries, ...rest } = takeRecovered.call(storage);
     const kept = fault === 'voteForgotten' && hardState ? { ...hardState, vote: noMember } : hardState;
+    if (fault === 'replacedEntriesReturn' && entries.length === 0)
+      return { ...rest, hardState, entries: lastEntriesAfter(disk, rest.snapshot.index) };
     return {
       ...rest,
       hardState: fault === 'hardStateForgotten' ? undefined : kept,
@@ -95,6 +102,24 @@ export function plantInStorage({ disk, options: { fault } }: SimWorld, io: SimIo
       });
     };
   plantInValues(fault, io, values);
+}
+
+/** Reads the log as if only an entry after the snapshot could replace others. */
+function lastEntriesAfter(disk: SimDisk, snapshotIndex: number): Entry[] {
+  const entries: Entry[] = [];
+  const reader = new SegmentReader(crc32c);
+  const window = new SegmentWindow(readingOnly(disk));
+  const names = disk.peekNames(logFolder).filter((name) => name.endsWith('.wal'));
+  for (const name of names.sort()) {
+    for (const _ of window.records(`${logFolder}/${name}`, reader, name === names.at(-1))) {
+      const entry =
+        reader.type === recordType.entry && decodeEntry(reader.bytes.slice(), reader.dataStart, reader.dataEnd);
+      if (typeof entry !== 'object' || entry.index <= snapshotIndex) continue;
+      entries.length = entry.index - snapshotIndex - 1;
+      entries.push(entry);
+    }
+  }
+  return entries;
 }
 
 function plantInValues(fault: Fault, io: SimIo, values: StoredValues): void {

@@ -25,6 +25,8 @@ export interface SimCall {
   readonly bytes?: number;
   /** The data of a write to the start of a file. */
   readonly head?: Bytes | undefined;
+  /** A read that only fills the page cache. */
+  readonly isAhead?: boolean;
 }
 
 export class SimDisk implements Disk {

@@ -29,6 +29,7 @@ const signs = {
   storesReplaced: is('rename', /\/values\.next$/),
   reserveResized: is('truncate', /\/reserve\/space$/),
   blocksRewritten: is('sync', valueFile, true),
+  piecesReadAhead: ({ isAhead }) => isAhead === true,
 } satisfies Record<string, Sign>;
 
 export type PathCounts = Record<keyof typeof signs, number>;

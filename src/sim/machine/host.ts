@@ -6,6 +6,7 @@
  * directly.
  */
 
+import type { Passwords } from '../../auth/passwords.js';
 import type { MemberId } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import type { Storage } from '../../disk/storage.js';
@@ -27,6 +28,7 @@ import { Server, type ServerOptions } from '../../server/server.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import { snapDbName } from '../../wire/wal/snap-file.js';
 import { rule } from '../checkers/checker.js';
+import { HalfReplacedState } from '../checkers/half-replaced-state.js';
 import { MemberInvariants } from '../checkers/member-invariants.js';
 import { simulatedQuotas } from '../checkers/quota-usage.js';
 import { promisesSettled } from '../schedule.js';
@@ -39,6 +41,8 @@ import type { LogObserver, SimWorld } from './world.js';
 const indexOptions = { chunkPagesLog2: 2, chunkRecordsLog2: 7 };
 /** The time of day at which a simulation begins. */
 export const startedWallMs = 1_700_000_000_000;
+/** The common name in the certificate of the simulated clients. */
+export const certificateUser = 'app';
 /** A process that has not started or settled after this many turns never will. */
 const turnsMax = 20_000;
 
@@ -50,6 +54,7 @@ export interface HostParts {
   /** Called with the host before the member does anything. */
   readonly assembled?: (host: SimHost) => void;
   readonly link?: LifecycleLink | undefined;
+  readonly passwords?: Passwords | undefined;
 }
 
 export class SimHost implements PeerProcess {
@@ -65,7 +70,10 @@ export class SimHost implements PeerProcess {
   readonly hasHadView: () => boolean;
   /** The last two snapshots that this process has saved, and the last index up to which it has released its log. */
   readonly logMarks = { previous: 0, snapshot: 0, released: 0 };
+  /** How many turns have ended. */
+  turns = 0;
   readonly #world: SimWorld;
+  readonly #halfReplaced = new HalfReplacedState();
   readonly #directory: RepairDirectory | undefined;
   readonly #startedMs: number;
   /** Undefined until the server has been assembled. */
@@ -80,7 +88,7 @@ export class SimHost implements PeerProcess {
     return new SimHost({ world, io, storage, witness });
   }
 
-  constructor({ world, io, storage, witness, assembled, link }: HostParts) {
+  constructor({ world, io, storage, witness, assembled, link, passwords = plainPasswords }: HostParts) {
     const { options, site, counts } = world;
     const directory = link?.directory;
     this.io = io;
@@ -108,7 +116,7 @@ export class SimHost implements PeerProcess {
       savedIndex: port.loadIndex?.(),
       around: noProcess,
       defragment: (done) => storage.defragment(io.guard(done)),
-      passwords: plainPasswords,
+      passwords,
       link,
     });
     this.snapshots = snapshotInboxOf(
@@ -116,6 +124,7 @@ export class SimHost implements PeerProcess {
       snapshotStoreOf(storage, () => this.server, directory, io),
     );
     this.invariants = new MemberInvariants(this.server);
+    this.#halfReplaced.watch(this.assembled);
     if (options.fault === 'votesTooEarly') this.assembled.member.node.abstains = false;
     if (options.fault === 'conflictIgnored') this.assembled.member.historyGuard = undefined;
     if (options.fault === 'abstainerCounted') this.assembled.repair.surveyAll = (done) => done(new Map());
@@ -158,9 +167,9 @@ export class SimHost implements PeerProcess {
         if (saved !== undefined) world.counts.indexesKept++;
         return saved;
       },
-      restore: (index, done) => storage.restore(index, within(done)),
+      restore: (index, done) => storage.restore(index, within(this.#halfReplaced.begin(done))),
       ...world.site.network.begin(this),
-      values: storage.values,
+      values: this.#halfReplaced.guardValues(storage.values),
       logFiles: files && {
         ...files,
         read: (segment, offset, length, done) => files.read(segment, offset, length, io.guard(done)),
@@ -209,10 +218,10 @@ export class SimHost implements PeerProcess {
   get quiet(): boolean {
     const { member, hub, store, mode } = this.assembled;
     return (
+      mode.current !== 'restoring' &&
       this.#world.disk.idle &&
       !hub.isBehind &&
       store.compactor.idle &&
-      mode.current !== 'restoring' &&
       !member.isApplying
     );
   }
@@ -221,7 +230,8 @@ export class SimHost implements PeerProcess {
   call(path: string, headers: Readonly<Record<string, string>> = {}): RecordingCall {
     const method = this.server.services.methods.get(path);
     if (method === undefined) throw new Error(`there is no ${path}`);
-    return new RecordingCall(method, path, headers);
+    const hasCertificate = this.#world.options.member?.usersByCertificate === true;
+    return new RecordingCall(method, path, headers, hasCertificate ? certificateUser : undefined);
   }
 
   /**
@@ -285,8 +295,9 @@ export class SimHost implements PeerProcess {
     this.invariants.ticked();
   }
 
-  isUnary(path: string): boolean {
-    return this.server.services.methods.get(path)?.kind === 'unary';
+  takesOneRequest(path: string): boolean {
+    const kind = this.server.services.methods.get(path)?.kind;
+    return kind === 'unary' || kind === 'serverStream';
   }
 
   received(message: Message): void {
@@ -320,6 +331,7 @@ export class SimHost implements PeerProcess {
    * once, `Infinity` for none.
    */
   endTurn(): number {
+    this.turns++;
     this.server.endTurn();
     // Before the first commit no applied index is recorded, and the member would fail before its data can be compared.
     const commitsPart = this.#world.options.fault === 'partCommitted' && this.#world.paths.catalogSyncs > 0;

@@ -27,6 +27,8 @@ export interface SimIoParts {
   readonly isVolumeTight?: boolean;
   nowMs(): number;
   scaled(bytes: number): number;
+  /** How long a blocking read of a file takes. */
+  readMsOf?(path: string): number;
   /** Called for each call that reaches the disk. */
   called(call: SimCall, isBlocking: boolean): void;
   /** Called for the work of the codec on the main thread, and when that has waited for the next turn. */
@@ -48,7 +50,7 @@ export class SimIo implements Io {
   failures = 0;
   /** When a call has last failed, or has found the disk short of space. */
   failedAtMs = Number.NEGATIVE_INFINITY;
-  /** The time that blocking writes have taken. The log places its writes by it. */
+  /** The time that blocking calls have taken. The log places its writes by it, and the values are read ahead by it. */
   blockedMs = 0;
   readonly #parts: SimIoParts;
   readonly #disk: SimDisk;
@@ -113,6 +115,7 @@ export class SimIo implements Io {
   /** Makes a blocking call. Returns false if it must have no effect. */
   begin(call: SimCall): boolean {
     const failure = this.#count(call, true);
+    if (call.kind === 'read') this.blockedMs += this.#parts.readMsOf?.(call.path) ?? 0;
     if (failure !== undefined) throw failure;
     return !this.hasEnded && !this.#disk.ignores(call);
   }
@@ -389,7 +392,7 @@ class SimOpenFile implements OpenFile {
   }
 
   prefetch(_offset: number, length: number): Promise<void> {
-    return this.io.promised(this.#call('read', length), () => this.#checkOpen());
+    return this.io.promised({ ...this.#call('read', length), isAhead: true }, () => this.#checkOpen());
   }
 
   writeNow(bytes: Bytes, offset: number): void {

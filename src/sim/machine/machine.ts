@@ -9,6 +9,7 @@
  * when all of them are late.
  */
 
+import type { Passwords } from '../../auth/passwords.js';
 import { check, isBug } from '../../base/check.js';
 import type { MemberId } from '../../base/ids.js';
 import type { Random } from '../../base/random.js';
@@ -31,6 +32,7 @@ import type { Schedule } from '../schedule.js';
 import { type CrashMode, SimCrash } from './disk.js';
 import { SimHost } from './host.js';
 import { SimExit, type SimIo } from './io.js';
+import { queuedPasswords } from './passwords.js';
 import type { PeerProcess } from './peer-process.js';
 import { HaltedProcess, repairDirectoryOf, stoppedFilesOf } from './repairs.js';
 import { openStorage } from './storage.js';
@@ -71,6 +73,11 @@ export class Machine implements NetworkHost {
   /** The speed of the disk in milliseconds per call. */
   diskMs = 0.3;
   diskStallsToMs = 0;
+  /** The time that a turn takes beyond the usual millisecond. Each slice of a long task takes a turn. */
+  turnMs = 0;
+  /** The time that each range adds to the turn after it. */
+  rangeMs = 0;
+  #ranges = 0;
   /** The last time at which a fault kept the process from working at full speed. */
   #disturbedMs = 0;
   readonly #parts: MachineParts;
@@ -124,7 +131,7 @@ export class Machine implements NetworkHost {
     return this.state === 'serving';
   }
 
-  /** Since when the process has been awake, on a disk that is fast and has room. */
+  /** Since when the process has been awake, at full speed, on a disk that is fast and has room. */
   get calmSinceMs(): number {
     this.#noteDisturbance();
     return this.#disturbedMs + 1;
@@ -132,7 +139,7 @@ export class Machine implements NetworkHost {
 
   #noteDisturbance(): void {
     const { nowMs } = this.#parts.schedule;
-    const isSlow = this.asleep || this.diskMs > 2 || this.diskStallsToMs > nowMs || this.#isLeaving;
+    const isSlow = this.asleep || this.turnMs > 0 || this.diskMs > 2 || this.diskStallsToMs > nowMs || this.#isLeaving;
     if (isSlow || Number.isFinite(this.world.disk.capacityBytes)) this.#disturbedMs = nowMs;
   }
 
@@ -234,7 +241,8 @@ export class Machine implements NetworkHost {
     });
     const opened = io.guard((storage: Storage) => {
       try {
-        new SimHost({ world, io, storage, witness: checker.viewOf(this.id), assembled, link: this.#supervisor });
+        const witness = checker.viewOf(this.id);
+        new SimHost({ world, io, storage, witness, assembled, link: this.#supervisor, passwords: this.#passwords() });
       } catch (cause) {
         if (this.#supervisor?.damageOf(cause) === undefined) throw cause;
         return void storage.close(undefined).then(() => failed(cause), io.end);
@@ -242,6 +250,13 @@ export class Machine implements NetworkHost {
       done();
     });
     openStorage(world, io).then(opened, failed);
+  }
+
+  #passwords(): Passwords | undefined {
+    const { passwordMs } = this.world.options;
+    return passwordMs === undefined
+      ? undefined
+      : queuedPasswords((act) => this.#after(passwordMs, () => this.enter(act)));
   }
 
   #close(io: SimIo, done: () => void): void {
@@ -458,7 +473,10 @@ export class Machine implements NetworkHost {
     const { schedule, random } = this.#parts;
     if (more && this.host !== undefined && !this.#turnDue) {
       this.#turnDue = true;
-      this.#after(random.below(1500) / 1000, () => {
+      const { ranges } = this.host.assembled.counters.mvcc;
+      const readingMs = this.rangeMs * Math.max(0, ranges - this.#ranges);
+      this.#ranges = ranges;
+      this.#after(this.turnMs + readingMs + random.below(1500) / 1000, () => {
         this.#turnDue = false;
         this.#endTurn();
       });

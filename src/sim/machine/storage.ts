@@ -22,7 +22,7 @@ export async function openStorage(world: SimWorld, io: SimIo): Promise<Storage> 
   const { options, site } = world;
   const { walsMax, snapshotsMax, cacheBytes } = options;
   const settings = { dir: dataDir, walDir: '', unsafeNoFsync: false, walsMax, snapshotsMax };
-  const parts = { io, log: storageLog(world), counters: new DiskCounters() };
+  const parts = { io, log: storageLog(world), counters: new DiskCounters(), pageCacheBytes: () => 1 << 30 };
   plantBeforeOpening(world, io);
   const identity = async () => ({ memberId: site.own.id, clusterId: site.clusterId });
   const storage = await diskStorage({ ...settings, ...parts, ...(cacheBytes && { cacheBytes }) }, identity).catch(

@@ -24,6 +24,8 @@ import { StoredFiles, valuesFolder } from './stored-files.js';
 /** Exists and is durable before the member starts for the first time. */
 export const dataDir = '/data';
 
+const coldReadMs = 0.1;
+
 export interface WorldOptions {
   readonly fault: Fault;
   readonly snapshotCount: number;
@@ -41,7 +43,11 @@ export interface WorldOptions {
   readonly member?: Partial<MemberOptions>;
   /** The limit of disk calls completed per turn, exclusive. */
   readonly diskPace: number;
-  /** Members repair themselves, and their disks may be damaged. */
+  /** Reads of the values miss the page cache, so that the engine reads ahead. */
+  readonly hasColdReads?: boolean;
+  /** How long hashing or checking a password takes in a cluster. By default, it takes no time. */
+  readonly passwordMs?: number;
+  /** Members repair themselves. */
   readonly repairs?: boolean;
   readonly progressNotifyMs?: number;
   readonly hasQuotas?: boolean;
@@ -121,6 +127,7 @@ export class SimWorld {
       random: this.random.fork(),
       nowMs: () => this.nowMs * this.clockRate,
       isVolumeTight: options.isVolumeTight === true,
+      readMsOf: (path) => (options.hasColdReads && path.startsWith(`${valuesFolder}/`) ? coldReadMs : 0),
       scaled,
       stirred,
       called: (call, isBlocking) => {

@@ -1,5 +1,11 @@
-/** A bug that Quorate once had when a response was still being read after several compactions. */
+/** Bugs that Quorate once had when a response was still being read after several compactions, or after a snapshot. */
+import { create, toBinary } from '@bufbuild/protobuf';
 import { utf8 } from '../../base/bytes.js';
+import { Random } from '../../base/random.js';
+import { RangeRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
+import { grpcCode } from '../../wire/grpc/service.js';
+import { rule } from '../checkers/checker.js';
+import { ClientWire } from '../clients/calls.js';
 import { op } from '../clients/random-client.js';
 import { readShapes, SlowReader } from '../clients/slow-reader.js';
 import type { Scenario } from '../runs/scenario.js';
@@ -9,8 +15,49 @@ import type { ScriptedCluster } from '../runs/scripted-cluster.js';
 const keys = Array.from({ length: 1200 }, (_, at) => `${String(at).padStart(4, '0')}/${'k'.repeat(110)}`);
 const putsPerTxn = 120;
 const lease = 7n;
+const rangePath = '/etcdserverpb.KV/Range';
+
+/** A connection with it has the smallest window. */
+class FirstChoice extends Random {
+  override pick<T>(choices: readonly T[]): T {
+    return choices[0] as T;
+  }
+}
 
 export const slowReaders: readonly Scenario[] = [
+  {
+    holds: 'a range that a snapshot interrupts in the middle of its message ends as Unavailable for its client',
+    cluster: { world: { blockBytes: 4096, fileBytes: 1 << 20, segmentBytes: 1 << 20 } },
+    /** The status is sent although a part of the message is out. */
+    fault({ server }) {
+      const method = server.services.methods.get(rangePath);
+      if (method === undefined) return;
+      const { message } = method;
+      method.message = (call, ...request) =>
+        message.call(method, Object.defineProperty(call, 'isInMessage', { value: false }), ...request);
+    },
+    seen: /an interrupted range ends with unexpected EOF/,
+    async play(cluster) {
+      const { leader, follower, schedule } = cluster;
+      for (let i = 0; i < 30; i++) cluster.clientOf(leader).put(`large${i}`, 'v'.repeat(15_000));
+      await cluster.settle();
+      const host = cluster.hostOf(follower);
+      const reach = cluster.reach.bind(cluster);
+      const wire = new ClientWire(host, { schedule, random: new FirstChoice(1), reach, heard() {} });
+      const call = wire.call(rangePath, {});
+      const everyKey = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), serializable: true };
+      call.write(toBinary(RangeRequestSchema, create(RangeRequestSchema, everyKey)));
+      await cluster.run(1000);
+      await cluster.fallBehind(follower);
+      cluster.network.openAll();
+      await cluster.until(() => cluster.checker.received > 0, 'a snapshot');
+      for (let rounds = 0; rounds < 10_000 && !call.ended; rounds++) {
+        wire.flush();
+        await cluster.run(5);
+      }
+      rule(call.status?.code === grpcCode.unavailable, () => `an interrupted range ends with ${call.status?.text}`);
+    },
+  },
   {
     holds: 'a slow reader of any request gets its whole response across several compactions',
     cluster: { size: 1, snapshotCount: 100 },

@@ -1,31 +1,35 @@
-/** Runs whole clusters: faults for a minute, then recovery, with the checker watching all the time. */
+/** Runs whole clusters: faults and load for a while, then recovery, with the checker watching all the time. */
 
 import { Violation } from '../checkers/checker.js';
 import { type ClusterFault, clusterViolations, type TestedFault } from '../faults/cluster-faults.js';
 import { DamageInjector, noDamageCounts } from '../faults/damage-injector.js';
 import { firstSeedThatShows } from '../faults/detection.js';
-import { FaultInjector } from '../faults/fault-injector.js';
 import { incidentFaults, repairFaults } from '../faults/faults.js';
+import { isPastFault, pastFaults } from '../faults/past-faults.js';
 import { addPathCounts, noPathCounts, type PathCounts } from '../machine/engine-paths.js';
 import { usesV2 } from '../v2/users.js';
-import { SimCluster } from './cluster.js';
+import { noRunCounts, SimCluster } from './cluster.js';
 import { simulateIncident } from './incidents.js';
+import { damagePlanOf, type ProfileName, planOf } from './profiles.js';
 import { seedsFrom } from './runs.js';
+import { withSizes } from './sizes.js';
 
-export const clusterRunMs = 60_000;
+export interface RunOptions {
+  /** By default, the seed chooses it. */
+  readonly profile?: ProfileName | undefined;
+  /** How long faults and load last. By default, the profile says. */
+  readonly ms?: number | undefined;
+  readonly fault?: ClusterFault;
+}
 
-export interface ClusterTotals extends PathCounts {
+type RunCounts = ReturnType<typeof noRunCounts>;
+
+export interface ClusterTotals extends PathCounts, RunCounts {
   runs: number;
   simulatedSeconds: number;
-  starts: number;
-  powerFailures: number;
-  kills: number;
-  diskFailures: number;
-  removed: number;
-  /** Members that found at a start that they were removed, and set their data aside. */
-  quarantined: number;
-  /** How often a read replica began to serve clients. */
-  replicasServing: number;
+  ambushes: number;
+  /** The longest wait on a healthy cluster. */
+  waitMsMax: number;
   /** How often a leader began to hand over to a voter of higher priority. */
   handOvers: number;
   elections: number;
@@ -56,7 +60,7 @@ export interface ClusterTotals extends PathCounts {
 }
 
 export function noClusterTotals(): ClusterTotals {
-  const none = { runs: 0, simulatedSeconds: 0, starts: 0, powerFailures: 0, kills: 0, diskFailures: 0, removed: 0 };
+  const none = { runs: 0, simulatedSeconds: 0, ambushes: 0, waitMsMax: 0, ...noRunCounts() };
   const more = {
     handOvers: 0,
     elections: 0,
@@ -67,7 +71,7 @@ export function noClusterTotals(): ClusterTotals {
     compactions: 0,
     expired: 0,
   };
-  const members = { added: 0, promoted: 0, left: 0, lost: 0, moved: 0, quarantined: 0, replicasServing: 0 };
+  const members = { added: 0, promoted: 0, left: 0, lost: 0, moved: 0 };
   return {
     ...none,
     ...more,
@@ -86,17 +90,14 @@ export function noClusterTotals(): ClusterTotals {
   };
 }
 
-export async function simulateCluster(
-  seed: number,
-  totals: ClusterTotals,
-  fault: ClusterFault = 'none',
-  ms = clusterRunMs,
-): Promise<void> {
-  const cluster = new SimCluster(seed, fault);
-  new FaultInjector(cluster);
-  await cluster.run(ms);
-  await cluster.heal();
-  add(cluster, totals);
+export function simulateCluster(seed: number, totals: ClusterTotals, options: RunOptions = {}): Promise<void> {
+  const plan = planOf(seed, options.profile);
+  return withSizes(plan.sizes, async () => {
+    const cluster = new SimCluster(seed, plan, options.fault);
+    await cluster.run(options.ms ?? plan.ms);
+    await cluster.heal();
+    add(cluster, totals);
+  });
 }
 
 export const noRepairTotals = () => ({
@@ -113,18 +114,17 @@ export type RepairTotals = ReturnType<typeof noRepairTotals>;
  * Runs one incident, and then a cluster as `simulateCluster` does, but with damage to its disks too. With too much
  * damage, that cluster need not recover.
  */
-export async function simulateDamage(
-  seed: number,
-  totals: RepairTotals,
-  fault: ClusterFault = 'none',
-  ms = clusterRunMs,
-): Promise<void> {
+export async function simulateDamage(seed: number, totals: RepairTotals, options: RunOptions = {}): Promise<void> {
+  const { fault = 'none' } = options;
   const ofIncident = incidentFaults.find((each) => each === fault);
   if (ofIncident !== undefined || fault === 'none') await simulateIncident(seed, ofIncident);
   if (ofIncident !== undefined) return;
   totals.incidents++;
-  const cluster = new SimCluster(seed, fault, true);
-  new FaultInjector(cluster);
+  const plan = damagePlanOf(seed);
+  await withSizes(plan.sizes, () => runDamaged(new SimCluster(seed, plan, fault), options.ms ?? plan.ms, totals));
+}
+
+async function runDamaged(cluster: SimCluster, ms: number, totals: RepairTotals): Promise<void> {
   const damages = new DamageInjector(cluster);
   await cluster.run(ms);
   try {
@@ -142,31 +142,32 @@ export async function simulateDamage(
   for (name in damages.counts) totals[name] += damages.counts[name];
 }
 
-/** Returns the first seed whose run reports a violation expected of the fault. Throws if a run fails in another way. */
-export async function seedThatShows(
-  fault: TestedFault,
-  seedsMax: number,
-  ms = clusterRunMs,
-): Promise<number | undefined> {
+/**
+ * Returns the first seed whose run reports a violation expected of the fault. Throws if a run fails in another way. A
+ * fault that Quorate once had is sought in the profile that it names, and any other in broad runs of `ms`.
+ */
+export async function seedThatShows(fault: TestedFault, seedsMax: number, ms = 60_000): Promise<number | undefined> {
   const seeds = seedsFrom(1, seedsMax).filter((seed) => !fault.startsWith('v2') || usesV2(seed));
   const simulate = repairFaults.some((each) => each === fault) ? simulateDamage : simulateCluster;
-  const run = (seed: number) => simulate(seed, noRepairTotals(), fault, ms);
-  return firstSeedThatShows(clusterViolations[fault], seeds, run);
+  const options: RunOptions = isPastFault(fault) ? { profile: pastFaults[fault].profile } : { profile: 'broad', ms };
+  const violations = isPastFault(fault) ? pastFaults[fault].violations : clusterViolations[fault];
+  return firstSeedThatShows(violations, seeds, (seed) => simulate(seed, noRepairTotals(), { ...options, fault }));
 }
 
 function add(cluster: SimCluster, totals: ClusterTotals): void {
   const { counts, checker, clients, network } = cluster;
   totals.runs++;
   totals.simulatedSeconds += Math.round(cluster.nowMs / 1000);
-  for (const name of ['starts', 'powerFailures', 'kills', 'diskFailures', 'removed', 'quarantined'] as const)
-    totals[name] += counts[name];
-  totals.replicasServing += counts.replicasServing;
+  let name: keyof RunCounts;
+  for (name in counts) totals[name] += counts[name];
+  totals.ambushes += cluster.ambushes.strikes;
+  totals.waitMsMax = Math.max(totals.waitMsMax, Math.round(cluster.waits.longestMs));
   for (const { transfers } of cluster.preferredLeaders ?? []) totals.handOvers += transfers;
   totals.elections += checker.raft.counts.elections;
   totals.entries += checker.lastIndex;
   totals.answers += clients.answers;
   totals.unknown += clients.unknown;
-  for (const { events } of clients.watches) totals.watchEvents += events;
+  for (const { events } of clients.watches.all) totals.watchEvents += events;
   if (checker.model.store.compacted > 0) totals.compactions++;
   totals.expired += checker.expired;
   for (const { world } of cluster.machines) {

@@ -9,7 +9,9 @@ import { checkTotals, forRuns } from './runs.js';
 
 test('clusters keep their rules under faults, and recover', async () => {
   const totals = noClusterTotals();
-  await forRuns('node tools/sim.js cluster', [11, 12, 13, 23], (seed) => simulateCluster(seed, totals));
+  await forRuns('node tools/sim.js cluster --profile broad', [11, 12, 13, 23], (seed) =>
+    simulateCluster(seed, totals, { profile: 'broad' }),
+  );
   checkTotals(totals, { elections: 6, entries: 300, answers: 300, starts: 12 });
   checkTotals(totals, { v2Changes: 100, v2Expired: 5, v2Events: 100 });
 });

@@ -5,12 +5,13 @@ import { test } from 'node:test';
 import { messageType } from '../../wire/raftpb/types.js';
 import { SimCluster } from './cluster.js';
 import { noClusterTotals, simulateCluster } from './cluster-run.js';
+import { planOf } from './profiles.js';
 import { checkTotals, forRuns } from './runs.js';
 
 test('a cluster keeps its rules under faults, and recovers', async () => {
   const totals = noClusterTotals();
-  await forRuns('node tools/sim.js cluster --seconds 30', [3, 13], (seed) =>
-    simulateCluster(seed, totals, 'none', 30_000),
+  await forRuns('node tools/sim.js cluster --profile broad --seconds 30', [3, 13], (seed) =>
+    simulateCluster(seed, totals, { profile: 'broad', ms: 30_000 }),
   );
   checkTotals(totals, { elections: 2, entries: 100, answers: 50, starts: 4, v2Changes: 30, v2Events: 30 });
   checkTotals(totals, { replicasServing: 1, handOvers: 1 });
@@ -18,7 +19,7 @@ test('a cluster keeps its rules under faults, and recovers', async () => {
 
 // A member rightly refuses requests while the leader changes, and the checker once took that for a fault.
 test('the final inspection waits for the end of a leadership transfer', async () => {
-  const cluster = new SimCluster(1);
+  const cluster = new SimCluster(1, { ...planOf(1, 'broad'), founders: 3, faults: [], ambushes: [] });
   await cluster.run(3000);
   // The clients stop, so that only the transfer can delay the inspection.
   cluster.healing = true;
@@ -46,7 +47,7 @@ test('the final inspection waits for the end of a leadership transfer', async ()
 
 test('the same seed gives the same run', async () => {
   const [once, again] = [noClusterTotals(), noClusterTotals()];
-  await simulateCluster(7, once, 'none', 5000);
-  await simulateCluster(7, again, 'none', 5000);
+  await simulateCluster(7, once, { ms: 5000 });
+  await simulateCluster(7, again, { ms: 5000 });
   equal(JSON.stringify(once), JSON.stringify(again));
 });

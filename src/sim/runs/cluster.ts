@@ -21,22 +21,26 @@ import { ClusterChecker, clockRateMax } from '../checkers/cluster-checker.js';
 import { debtOf } from '../checkers/debt.js';
 import { DebtUnderLoad, sampleMs } from '../checkers/debt-under-load.js';
 import { Inspection } from '../checkers/inspection.js';
-import { hasQuotas } from '../checkers/quota-usage.js';
-import { Administrator, storeText } from '../clients/administrator.js';
+import { type Wait, Waits } from '../checkers/waits.js';
 import { ClientWire, DirectCall, type Metadata, type RunInProcess, type SimCall } from '../clients/calls.js';
 import { Clients } from '../clients/clients.js';
 import { Operator } from '../clients/operator.js';
-import { isOrdinary, ordinaryOptions } from '../clients/ordinary-client.js';
+import { Ambushes } from '../faults/ambushes.js';
 import { type ClusterFault, plant, tamper, worldFault } from '../faults/cluster-faults.js';
 import { behaveLikeEtcd } from '../faults/damage-injector.js';
+import { FaultInjector } from '../faults/fault-injector.js';
 import type { SimHost } from '../machine/host.js';
 import { Machine } from '../machine/machine.js';
 import type { PeerProcess } from '../machine/peer-process.js';
 import { founder } from '../machine/site.js';
-import { SimWorld, storeSizes, type WorldOptions } from '../machine/world.js';
+import { SimWorld, type WorldOptions } from '../machine/world.js';
 import { SimNetwork } from '../network/network.js';
 import { Schedule } from '../schedule.js';
-import { usesV2, V2Users } from '../v2/users.js';
+import { V2Users } from '../v2/users.js';
+import { storeText } from '../workloads/administrator.js';
+import type { Workload } from '../workloads/workload.js';
+import { startWorkloads } from '../workloads/workloads.js';
+import type { Plan } from './profiles.js';
 
 /** An election takes one or two seconds, and the first one may end without a leader. */
 const leaderWithinMs = 20_000;
@@ -49,35 +53,44 @@ const revisionsMax = 6;
 /** The longest lease ends within this time, because nothing renews leases any more. */
 const leasesEndWithinMs = 25_000;
 
-/** In every seventh run, the learners are read replicas, and the operator keeps adding them up to this many. */
-const replicasOf = (seed: number): number => (seed % 7 === 3 ? 1 + (seed % 3) : 0);
-
-/** In every fifth run, the members have three different priorities, and a leader hands over soon. */
-const hasPriorities = (seed: number): boolean => seed % 5 === 3;
+/** How soon a leader hands over, if the members have priorities. */
 const handOverWaitMs = 200;
+
+/** How often things have happened in a run. */
+export const noRunCounts = () => ({
+  starts: 0,
+  powerFailures: 0,
+  kills: 0,
+  diskFailures: 0,
+  removed: 0,
+  /** Members that found at a start that they were removed, and set their data aside. */
+  quarantined: 0,
+  /** How often a read replica began to serve clients. */
+  replicasServing: 0,
+  /** Snapshots from a leader whose installation took longer than an election timeout. */
+  slowInstalls: 0,
+  locksGranted: 0,
+  leadersNamed: 0,
+  logins: 0,
+  snapshotsSaved: 0,
+  defragmentations: 0,
+});
 
 export class SimCluster {
   readonly schedule = new Schedule();
+  readonly plan: Plan;
   readonly random: Random;
   readonly network: SimNetwork;
   readonly checker: ClusterChecker;
   readonly debt: DebtUnderLoad;
+  readonly waits = new Waits();
   readonly clients: Clients;
+  readonly ambushes: Ambushes;
   readonly machines: Machine[] = [];
   /** The members whose removal was requested. */
   readonly removals = new Set<MemberId>();
-  readonly counts = {
-    starts: 0,
-    powerFailures: 0,
-    kills: 0,
-    diskFailures: 0,
-    removed: 0,
-    quarantined: 0,
-    replicasServing: 0,
-  };
+  readonly counts = noRunCounts();
   readonly operator: Operator;
-  /** How many read replicas the cluster should have. */
-  readonly replicas: number;
   /** Those of all processes that have served, if the members have priorities. */
   readonly preferredLeaders: PreferredLeader[] | undefined;
   readonly v2: V2Users | undefined;
@@ -87,28 +100,22 @@ export class SimCluster {
   #isProbing = false;
   readonly #fault: ClusterFault;
   readonly #options: WorldOptions;
+  readonly #workloads: readonly Workload[];
   readonly #serving = new Set<SimHost>();
   readonly #wires = new Map<SimHost, ClientWire[]>();
   readonly #founders: readonly ClusterMember[];
 
-  constructor(seed: number, fault: ClusterFault = 'none', repairs = false) {
+  constructor(seed: number, plan: Plan, fault: ClusterFault = 'none') {
     this.random = new Random(seed);
     const { random, schedule } = this;
+    this.plan = plan;
     this.#fault = fault;
-    this.replicas = replicasOf(seed);
-    this.preferredLeaders = hasPriorities(seed) ? [] : undefined;
-    const learnersMax = this.replicas + 1;
-    // Runs with damage are many and short.
-    const ordinary = isOrdinary(seed) && !repairs;
-    const options = worldOptions(random.fork(), fault);
-    this.#options = {
-      ...options,
-      repairs,
-      hasQuotas: hasQuotas(seed),
-      ...(ordinary && ordinaryOptions),
-      member: { ...options.member, servesV2: usesV2(seed), learnersMax },
-    };
+    this.preferredLeaders = plan.hasPriorities ? [] : undefined;
+    const learnersMax = plan.replicas + 1;
+    const member = { ...plan.member, servesV2: plan.hasV2, usersByCertificate: plan.hasAuth, learnersMax };
+    this.#options = { ...plan.world, fault: worldFault(fault), member };
     this.network = new SimNetwork(schedule, random.fork());
+    this.network.quality.latencyMs = plan.latencyMs;
     if (random.oneIn(4)) this.network.unannounced = ['format-4', 'lease-batches', 'bound-proposals'];
     tamper(fault, this.network);
     const nowMs = () => schedule.nowMs;
@@ -116,25 +123,54 @@ export class SimCluster {
     this.checker.model.v2.allowLearners(learnersMax);
     this.debt = new DebtUnderLoad(this.checker.model.store);
     this.clients = new Clients(random.fork(), this.checker, nowMs, {
-      ordinary,
+      ordinary: plan.hasOrdinaryClient,
+      isImpatient: plan.isImpatient,
+      after: (ms, act) => schedule.after(ms, act),
       open: (host, path, metadata) => this.#open(host, path, metadata),
     });
     this.network.onSend = (from, message) => this.checker.sends(from, message);
-    const size = random.pick(repairs ? [3, 3, 3, 3, 3, 5, 5, 4] : [3, 3, 3, 3, 5, 5, 5, 1, 2, 4, 7]);
-    this.#founders = Array.from({ length: size }, (_, at) => founder(`m${at + 1}`, `http://m${at + 1}:2380`));
-    if (repairs && random.oneIn(4))
+    this.#founders = Array.from({ length: plan.founders }, (_, at) => founder(`m${at + 1}`, `http://m${at + 1}:2380`));
+    if (plan.damagesDisks && random.oneIn(4))
       for (const { id } of this.#founders.slice(1 + random.below(2))) this.network.likeEtcd.add(id);
     this.checker.founded(this.#founders.map(foundingEntry));
     for (const own of this.#founders) this.add(own, this.#founders, []);
+    this.operator = new Operator(this);
+    this.v2 = plan.hasV2 ? new V2Users(this, seed) : undefined;
+    this.ambushes = new Ambushes(this, new FaultInjector(this));
+    this.#workloads = [this.operator, this.ambushes, ...(this.v2 ? [this.v2] : []), ...startWorkloads(this)];
     for (const machine of this.machines) machine.start();
-    this.operator = new Operator(this, !repairs || random.oneIn(5));
-    new Administrator(this, seed);
-    if (usesV2(seed)) this.v2 = new V2Users(this, seed);
     this.#beat();
     this.#whileLoaded(random.pick([700, 2000, 5000]), () => this.clients.compact());
     this.#whileLoaded(sampleMs, () => {
       for (const machine of this.machines) this.debt.look(machine, this.nowMs);
     });
+    if (plan.isHealthy) this.every(100, () => this.#checkWaits());
+  }
+
+  /** Calls `act` at random intervals until the faults end. */
+  every(meanMs: number, act: () => void): void {
+    this.schedule.after(this.random.below(2 * meanMs), () => {
+      if (this.healing) return;
+      act();
+      this.every(meanMs, act);
+    });
+  }
+
+  someHost(random: Random): SimHost | undefined {
+    return random.pick(this.serving);
+  }
+
+  #checkWaits(): void {
+    const { clients, checker } = this;
+    const lags = clients.watches.all.flatMap(({ oldestMissing }) =>
+      oldestMissing === undefined ? [] : { what: 'the event of a watch', sinceMs: checker.appliedMsOf(oldestMissing) },
+    );
+    const waits = [...clients.exchange.waits(), ...lags, ...this.#workloadWaits()];
+    this.waits.look(this.nowMs, this.leader?.host?.assembled.member.term, waits);
+  }
+
+  #workloadWaits(): Wait[] {
+    return this.#workloads.flatMap((workload) => [...(workload.waits?.() ?? [])]);
   }
 
   /** Processes that serve clients. */
@@ -171,7 +207,7 @@ export class SimCluster {
     const port = { begin: (host: PeerProcess) => attached.begin(host) };
     const site = { own, clusterId, founders, known, network: port };
     const priority = this.preferredLeaders && { leaderPriority: (this.machines.length % 3) - 1, handOverWaitMs };
-    const member = { ...this.#options.member, ...priority, readReplica: own.isLearner && this.replicas > 0 };
+    const member = { ...this.#options.member, ...priority, readReplica: own.isLearner && this.plan.replicas > 0 };
     const world = new SimWorld(random.fork(), { ...this.#options, member }, site);
     world.clockRate = clockRateMax - random.below(60) / 1000;
     const machine = new Machine(world, {
@@ -181,6 +217,8 @@ export class SimCluster {
       checker,
       begun: (host) => {
         this.counts.starts++;
+        this.#countSlowInstalls(host);
+        for (const workload of this.#workloads) workload.begun?.(host);
         plant(this.#fault, host, random);
         if (network.likeEtcd.has(own.id)) behaveLikeEtcd(host);
       },
@@ -191,9 +229,24 @@ export class SimCluster {
       },
       ended: (ended, host, how) => this.#ended(ended, host, how),
     });
+    machine.turnMs = this.plan.turnMs;
+    machine.rangeMs = this.plan.rangeMs;
+    machine.diskMs = random.pick(this.plan.diskMs);
     const attached = network.attach(machine);
     this.machines.push(machine);
     return machine;
+  }
+
+  #countSlowInstalls({ assembled: { restoring, options } }: SimHost): void {
+    let beganMs = 0;
+    restoring.follow({
+      began: () => {
+        beganMs = this.nowMs;
+      },
+      ended: () => {
+        if (this.nowMs - beganMs > options.electionMs) this.counts.slowInstalls++;
+      },
+    });
   }
 
   async run(ms: number): Promise<void> {
@@ -220,7 +273,7 @@ export class SimCluster {
       machine.world.disk.capacityBytes = Number.POSITIVE_INFINITY;
       machine.world.failingReads = machine.world.readsFailUntilMs = 0;
       machine.diskMs = 0.3;
-      machine.diskStallsToMs = 0;
+      machine.diskStallsToMs = machine.turnMs = machine.rangeMs = 0;
       machine.wake();
       if (!machine.up && !machine.retired) machine.start();
     }
@@ -233,13 +286,13 @@ export class SimCluster {
       },
       'a leader',
       // Damage is proven and repaired first, by one member after the other.
-      this.#options.repairs === true ? restWithinMs : leaderWithinMs,
+      this.plan.damagesDisks ? restWithinMs : leaderWithinMs,
     );
     await this.until(() => this.operator.tidy(), 'a machine for each member');
     // A damaged member may be lost only now, and others cannot halt for their repair until it is removed.
     const answered = () =>
       this.until(
-        () => this.operator.tidy() && this.#atRest() && !clients.waiting,
+        () => this.operator.tidy() && this.#atRest() && !clients.waiting && this.#workloadWaits().length === 0,
         'clients that have been answered, and members at rest',
       );
     await answered();
@@ -249,14 +302,14 @@ export class SimCluster {
     await answered();
     await this.#probe();
     await answered();
-    await this.until(() => clients.watches.every((watch) => watch.caughtUp), 'watches that have seen all');
+    await this.until(() => clients.watches.all.every((watch) => watch.caughtUp), 'watches that have seen all');
     await this.until(() => this.v2?.atRest !== false, 'users of the v2 store that know of all events');
     const settle = () => this.until(() => this.#atRest(), 'members at rest');
     await settle();
     this.#compare();
-    const { repairs = false } = this.#options;
+    const { damagesDisks } = this.plan;
     for (const { host, world } of this.#members()) {
-      if (host === undefined || (repairs && world.counts.rebuilds === 0)) continue;
+      if (host === undefined || (damagesDisks && world.counts.rebuilds === 0)) continue;
       const until = (holds: () => boolean, what: string) => this.until(holds, what);
       const reach = (act: () => void) => this.reach(host, act);
       await new Inspection(host, checker, this.random, { until, settle, reach, revisionsMax }).run();
@@ -270,7 +323,7 @@ export class SimCluster {
       const isDrained = () => this.operator.tidy() && left() === undefined;
       rule(await this.schedule.run(restWithinMs, isDrained), () => `invariant: ${left()} are left at rest`);
     }
-    if (repairs) return;
+    if (damagesDisks) return;
     const isForV2 = (lease: bigint) => lease >> 48n === storeLease >> 48n;
     await this.until(() => [...checker.model.leases.keys()].every(isForV2), 'the end of all leases', leasesEndWithinMs);
     await this.v2?.endAll((holds, what) => this.until(holds, what));
@@ -295,8 +348,9 @@ export class SimCluster {
     this.#isProbing = false;
   }
 
-  /** Describes each member in one line, for debugging a failure. */
+  /** Describes each member in one line, and what the clients wait for, for debugging a failure. */
   dump(): string {
+    const waits = [...this.clients.exchange.waits(), ...this.#workloadWaits()].map(({ what }) => `waiting: ${what}`);
     return this.machines
       .map((machine) => {
         const { member } = machine.host?.assembled ?? {};
@@ -309,6 +363,7 @@ export class SimCluster {
           `${raft.log} applied=${member.applied} pending=${member.pendingProposals} ready=${machine.host?.ready} voters=${voters}`
         );
       })
+      .concat([...new Set(waits)])
       .join('\n');
   }
 
@@ -364,7 +419,8 @@ export class SimCluster {
   #open(host: SimHost, path: string, metadata: Metadata): SimCall {
     const { random, schedule } = this;
     const reach: RunInProcess = (to, act) => this.reach(to, act);
-    if (random.oneIn(2)) return new DirectCall(host, reach, path, metadata);
+    // A connection may have a tiny window, and delays its bytes.
+    if (this.plan.isHealthy || random.oneIn(2)) return new DirectCall(host, reach, path, metadata);
     const wires = (this.#wires.get(host) ?? []).filter((wire) => !wire.isCut);
     this.#wires.set(host, wires);
     if (wires.length < wiresMax)
@@ -381,7 +437,7 @@ export class SimCluster {
     for (const wire of this.#wires.get(host) ?? []) wire.flush();
     if (this.#serving.has(host)) {
       this.clients.listen(host);
-      this.v2?.listen(host);
+      for (const workload of this.#workloads) workload.listen?.(host);
     } else if (host.ready && this.machine(host.id)?.host === host) {
       this.#serving.add(host);
       if (host.assembled.events.isReadReplica) this.counts.replicasServing++;
@@ -401,10 +457,10 @@ export class SimCluster {
       for (const wire of this.#wires.get(host) ?? []) wire.cut(false);
       this.#wires.delete(host);
       this.clients.leave(host);
-      this.v2?.leave(host);
+      for (const workload of this.#workloads) workload.leave?.(host);
     }
     if (machine.retired || how === 'halted') return;
-    const downMs = this.healing ? 100 : 20 + random.below(random.pick([200, 2000, 8000]));
+    const downMs = this.healing ? 100 : 20 + random.below(random.pick(this.plan.downMs));
     schedule.after(downMs, () => {
       if (!machine.up && !machine.retired) machine.start();
     });
@@ -417,7 +473,7 @@ export class SimCluster {
 
   /** Lets clients send requests at random intervals. */
   #beat(): void {
-    this.schedule.after(this.random.below(120), () => {
+    this.schedule.after(this.random.below(2 * this.plan.requestEveryMs), () => {
       if (this.#isLoaded) this.clients.act();
       if (!this.healing && this.random.oneIn(100)) this.#breakWire();
       this.#beat();
@@ -449,30 +505,4 @@ export function foundingEntry(member: ClusterMember, at: number): Entry {
   const context = encodeContext({ member, isPromote: false });
   const change = { id: 0n, type: confChangeType.addNode, nodeId: member.id, context };
   return { ...encodeConfChange(change), term: 1, index: at + 1 };
-}
-
-function worldOptions(random: Random, fault: ClusterFault): WorldOptions {
-  return {
-    fault: worldFault(fault),
-    snapshotCount: 10 + random.below(random.pick([30, 300])),
-    catchUpEntries: random.below(random.pick([2, 20, 200])),
-    segmentBytes: random.pick([8192, 32_768, 65_536]),
-    ...storeSizes(random),
-    walsMax: 1 + random.below(3),
-    snapshotsMax: 1 + random.below(3),
-    compactionBatchLimit: random.pick([5, 1000]),
-    diskPace: 3,
-    member: {
-      // With little memory, lagging followers are served from the log's files.
-      logBytesMax: random.pick([1500, 1 << 24]),
-      preVote: !random.oneIn(3),
-      strictReconfigCheck: random.oneIn(3),
-      fastLeaseKeepAlive: !random.oneIn(3),
-      leaseCheckpointMs: random.pick([0, 0, 1000]),
-      leaseCheckpointPersist: random.oneIn(2),
-      corruptCheckMs: random.pick([0, 3000]),
-      compactHashCheckMs: random.pick([0, 2000]),
-      sliceCost: random.pick([40, 400, 8000]),
-    },
-  };
 }

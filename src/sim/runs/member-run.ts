@@ -19,6 +19,7 @@ import { type CrashMode, SimCrash } from '../machine/disk.js';
 import { addPathCounts, noPathCounts, type PathCounts } from '../machine/engine-paths.js';
 import { SimHost } from '../machine/host.js';
 import { SimWorld, storeSizes, type WorldOptions } from '../machine/world.js';
+import { drawSizes, withSizes } from './sizes.js';
 
 const modes: readonly CrashMode[] = ['drop', 'keep', 'tear'];
 /** Torn writes find the most faults, so they are drawn more often. */
@@ -153,7 +154,7 @@ class Run {
     const { clients, checker } = this;
     await host.until(() => {
       clients.listen(host);
-      return !clients.waiting && host.atRest && clients.watches.every((watch) => watch.caughtUp);
+      return !clients.waiting && host.atRest && clients.watches.all.every((watch) => watch.caughtUp);
     }, 'clients that have been answered');
     rule(checker.revision === host.assembled.member.revision, () => 'revisions differ at the end');
   }
@@ -170,7 +171,7 @@ class Run {
     totals.entries += checker.lastIndex;
     totals.answers += clients.answers;
     totals.unknown += clients.unknown;
-    for (const { events } of clients.watches) totals.watchEvents += events;
+    for (const { events } of clients.watches.all) totals.watchEvents += events;
     if (checker.model.store.compacted > 0) totals.compactions++;
     totals.expired += checker.expired;
     totals.indexesKept += indexesKept;
@@ -181,7 +182,8 @@ class Run {
 /** Nothing damages the disk of a single member, so any damage that it finds is a lost write. */
 export async function simulate(seed: number, totals: Totals, fault: Fault = 'none'): Promise<void> {
   try {
-    await simulateLives(seed, totals, fault);
+    const sizes = drawSizes(new Random(seed + 0x30000), isOrdinary(seed) ? 64 : 1);
+    await withSizes(sizes, () => simulateLives(seed, totals, fault));
   } catch (cause) {
     throw cause instanceof DamagedFile ? new Violation(`a read finds damage: ${cause.message}`, { cause }) : cause;
   }

@@ -11,7 +11,7 @@ const runMs = 6000;
 test('clusters keep their rules while disks are damaged, and recover', async () => {
   const totals = noRepairTotals();
   const command = `node tools/sim.js cluster --damage --seconds ${runMs / 1000}`;
-  await forRuns(command, seedsFrom(1, 40), (seed) => simulateDamage(seed, totals, 'none', runMs));
+  await forRuns(command, seedsFrom(1, 40), (seed) => simulateDamage(seed, totals, { ms: runMs }));
   checkTotals(totals, { repaired: 15, damagedValues: 10, damagedLogs: 10, damagedDuringRepair: 3, damagedTwo: 1 });
 });
 

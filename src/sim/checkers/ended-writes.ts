@@ -1,0 +1,38 @@
+/**
+ * Checks that a member does not pass a write on once its call has ended there. The client may have repeated the write
+ * and moved on, so a late one would overwrite newer data.
+ *
+ * Raft has a write when a leader appends it to its log, or a follower forwards it.
+ */
+import type { Entry } from '../../wire/raftpb/types.js';
+import type { SimCall } from '../clients/calls.js';
+import type { SimHost } from '../machine/host.js';
+import { numberOf, rule } from './checker.js';
+import { decodeRequest } from './model.js';
+
+export class EndedWrites {
+  /** By number: the writes that Raft has not had yet, and whose calls are open. */
+  readonly #open = new Map<number, { readonly host: SimHost; readonly call: SimCall }>();
+  readonly #ended = new Set<number>();
+
+  opened(number: number, host: SimHost, call: SimCall): void {
+    if (call.hasEndedAtMember !== undefined) this.#open.set(number, { host, call });
+  }
+
+  /** Must be called whenever a process has done something. */
+  look(host: SimHost): void {
+    for (const [number, open] of this.#open) {
+      if (open.host.id !== host.id || (open.host === host && !open.call.hasEndedAtMember)) continue;
+      this.#open.delete(number);
+      this.#ended.add(number);
+    }
+  }
+
+  reachesRaft(entry: Entry): void {
+    const request = decodeRequest(entry);
+    const number = request && numberOf(request);
+    if (number === undefined) return;
+    rule(!this.#ended.has(number), () => `request ${number} is proposed after its call has ended`);
+    this.#open.delete(number);
+  }
+}

@@ -1,0 +1,264 @@
+/**
+ * Faults that Quorate once had between two steps of its work, and that random runs did not find then. Each is planted
+ * by undoing its fix in the parts of a process. They test the profiles: their seeds must keep finding these faults.
+ */
+import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
+import { type Caller, callerOf } from '../../auth/caller.js';
+import { type Bytes, text } from '../../base/bytes.js';
+import { type LeaseId, noLease } from '../../base/ids.js';
+import { DeleteRangeRequestSchema, TxnRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
+import { requestField } from '../../member/ports/member-api.js';
+import { entryType, messageType } from '../../wire/raftpb/types.js';
+import type { SimHost } from '../machine/host.js';
+import type { ProfileName } from '../runs/profiles.js';
+
+export interface PastFault {
+  /** The profile that is most likely to find it. */
+  readonly profile: ProfileName;
+  readonly violations: readonly RegExp[];
+  plant(host: SimHost): void;
+}
+
+const halfReplaced = /^half-replaced state/;
+const hasWaited = (what: string) => new RegExp(`^on a healthy cluster, (${what}) has waited`);
+
+export const pastFaults = {
+  /** A membership change that is applied late undoes the configuration of a snapshot that Raft has accepted. */
+  lateChangeUndoesSnapshot: {
+    profile: 'slowApplying',
+    violations: [/^configuration of member/],
+    plant({ assembled: { events, member } }) {
+      const { changed } = events;
+      events.changed = (change, before) => {
+        if (member.applied + 1 < member.node.raft.log.firstIndex()) member.node.applyConfChange(change);
+        changed.call(events, change, before);
+      };
+    },
+  },
+
+  /** The key of a Lock or Campaign call is deleted if the call has ended before its entry is applied. */
+  endedLockCallDeletesKey: {
+    profile: 'contention',
+    violations: [/was granted and not released/],
+    plant({ assembled: { member } }) {
+      const { propose } = member;
+      member.propose = (field, bytes, start, end, waiter) => {
+        const txn = field === requestField.txn ? fromBinary(TxnRequestSchema, bytes.subarray(start, end)) : undefined;
+        const first = txn?.success[0]?.request;
+        if (first?.case !== 'requestPut' || !/^(Lock|Election)\//.test(text(first.value.key)))
+          return propose.call(member, field, bytes, start, end, waiter);
+        const { key } = first.value;
+        const deletion = toBinary(DeleteRangeRequestSchema, create(DeleteRangeRequestSchema, { key }));
+        const { applied } = waiter;
+        waiter.applied = (outcome) => {
+          const isFirst = txn?.failure.length !== 0 && outcome.kind === 'txn' && hasSucceeded(outcome.body[0]);
+          if (isFirst && waiter.gone?.() === true)
+            member.propose(requestField.deleteRange, deletion, 0, deletion.length, { applied() {}, failed() {} });
+          applied.call(waiter, outcome);
+        };
+        return propose.call(member, field, bytes, start, end, waiter);
+      };
+    },
+  },
+
+  /** A write that waits for a leader is proposed although its client has given up. */
+  abandonedWriteProposed: {
+    profile: 'unstableLeaders',
+    violations: [/is proposed after its call has ended/],
+    plant({ assembled: { member } }) {
+      const { proposals } = member.waiting;
+      proposals.isAbandoned = (id) => ![...proposals.all()].some((each) => 'id' in each && each.id === id);
+    },
+  },
+
+  /** Watchers are sent progress notifications while a snapshot is installed. */
+  progressDuringInstall: {
+    profile: 'slowInstalls',
+    violations: [halfReplaced],
+    plant({ server, assembled: { mode } }) {
+      server.scheduler.add({
+        duringInstall: true,
+        run: (nowMs) => mode.current === 'restoring' && server.services.watch.tick(nowMs),
+      });
+    },
+  },
+
+  /** A call that sets a password keeps the user that it had before it queued for the hash. */
+  revokedTokenSetsPassword: {
+    profile: 'authentication',
+    violations: [/with a token of \w+ that it has revoked/],
+    plant({ server, assembled: { guard } }) {
+      const { passwords } = server.services;
+      const [{ hash }, { identify }] = [passwords, guard];
+      const callers = new WeakMap<object, Caller>();
+      const queued = new WeakSet<object>();
+      passwords.hash = (call, ...rest) => {
+        queued.add(call);
+        hash.call(passwords, call, ...rest);
+      };
+      guard.identify = (call) => {
+        const caller = (queued.has(call) && callers.get(call)) || identify.call(guard, call);
+        if (typeof caller !== 'string') callers.set(call, caller);
+        return caller;
+      };
+    },
+  },
+
+  /** The search for the leader of an election reads each slice at the newest revision. */
+  electionSearchUnpinned: {
+    profile: 'contention',
+    violations: [/^an election names/],
+    plant({ assembled: { store } }) {
+      const { visitSome } = store;
+      store.visitSome = (key, end, revision, ...rest) =>
+        visitSome.call(store, key, end, text(key).startsWith('Election/') ? store.revision : revision, ...rest);
+    },
+  },
+
+  /** A large range that a snapshot interrupts is refused as compacted. */
+  interruptedReadCompacted: {
+    profile: 'slowInstalls',
+    violations: [/^range at .* has been compacted$/],
+    plant: ({ server }) => fix(server.scheduler.longTasks, 'pauses', 0),
+  },
+
+  /** A list of leases goes on with the slots that it had before a snapshot was installed. */
+  leaseListKeepsSlots: {
+    profile: 'slowInstalls',
+    violations: [/^leases: \d+ existed throughout/],
+    plant({ server, assembled: { deadlines, leases } }) {
+      const { longTasks } = server.scheduler;
+      const { compute } = longTasks;
+      const { inOrder } = deadlines;
+      let slots: number[] | undefined;
+      // The list begins again after the installation, and is then given the slots of its first attempt.
+      longTasks.compute = (begin, done, usage) => {
+        let first: number[] | undefined;
+        const attempt: typeof begin = (budget) => {
+          first ??= Array.from({ length: leases.slotsEnd }, (_, slot) => slot).filter(
+            (slot) => leases.idOf(slot) !== noLease,
+          );
+          slots = first;
+          return begin(budget);
+        };
+        compute.call(longTasks, attempt, done as (result: unknown) => void, usage);
+      };
+      deadlines.inOrder = function* (budget) {
+        const kept = new Set(slots);
+        return (yield* inOrder.call(deadlines, budget)).filter(
+          (id) => !leases.has(id as LeaseId) || kept.has(leases.slotOf(id as LeaseId)),
+        );
+      };
+    },
+  },
+
+  /** The header of an answer that arrives during an installation has the revision of the half-loaded store. */
+  headerDuringInstall: {
+    profile: 'slowInstalls',
+    violations: [halfReplaced],
+    plant({ assembled: { member, store } }) {
+      Object.defineProperty(member, 'revision', { get: () => store.revision });
+    },
+  },
+
+  /** Snapshots and defragmentation begin only in a turn that ends with nothing left to apply. */
+  snapshotsStarve: {
+    profile: 'saturation',
+    violations: [hasWaited('a call of Maintenance/(Snapshot|Defragment)')],
+    plant(host) {
+      const { betweenEntries, member } = host.assembled;
+      const { endTurn } = host;
+      const waiting: (() => void)[] = [];
+      betweenEntries.run = (then) => (member.isApplying ? void waiting.push(then) : then());
+      host.endTurn = () => {
+        if (!member.isApplying) for (const then of waiting.splice(0)) then();
+        return endTurn.call(host);
+      };
+    },
+  },
+
+  /** Watchers that are behind get one slice a turn, however much is applied. */
+  watchersFallBehind: {
+    profile: 'saturation',
+    violations: [hasWaited('the event of a watch|the next holder of \\w+')],
+    plant: ({ assembled: { hub } }) => fix(hub, 'isOwed', false),
+  },
+
+  /** Applying gets one slice a turn, however long the reads of the turn take. */
+  readersDelayApplying: {
+    profile: 'saturation',
+    violations: [hasWaited('.*')],
+    plant: ({ server }) => fix(server.scheduler.longTasks, 'readCost', 0),
+  },
+
+  /** The leader has at most 16 revocations of expired leases in flight. */
+  expiryLimitedPerCommit: {
+    profile: 'slowCommits',
+    violations: [hasWaited('the end of a lease')],
+    plant({ assembled: { deadlines, leaseTasks } }) {
+      const [{ takeDue }, { expiry }] = [deadlines, leaseTasks];
+      const { ended } = expiry;
+      let inFlight = 0;
+      deadlines.takeDue = (...asked) => {
+        const due = inFlight < 16 ? takeDue.apply(deadlines, asked) : [];
+        inFlight += due.length;
+        return due;
+      };
+      expiry.ended = () => {
+        inFlight--;
+        ended.call(expiry);
+      };
+    },
+  },
+
+  /** A membership change is applied before the log has stored that it is committed. */
+  changeAppliedBeforeCommitStored: {
+    profile: 'churn',
+    violations: [/^timed out waiting for: a leader/],
+    plant: ({ assembled: { member } }) => fix(member.loop.logWriter, 'storedCommit', Number.POSITIVE_INFINITY),
+  },
+
+  /** A leader gives Raft a forwarded membership change before it has applied the previous one, and Raft drops it. */
+  secondChangeDropped: {
+    profile: 'slowCommits',
+    violations: [hasWaited('a call of /etcdserverpb.Cluster/\\w+')],
+    plant({ assembled: { member } }) {
+      const { received } = member;
+      member.received = (message) => {
+        const isChange =
+          message.type === messageType.prop && message.entries.some(({ type }) => type !== entryType.normal);
+        if (isChange && member.isLeader) member.node.step(message);
+        else received.call(member, message);
+      };
+    },
+  },
+
+  /** While authentication is off, a certificate names no user. */
+  certificateIgnoredWithoutAuth: {
+    profile: 'authentication',
+    violations: [/^a client with a certificate is refused/],
+    plant({ assembled: { guard } }) {
+      const { identify } = guard;
+      guard.identify = (call) => (guard.isOpen ? callerOf(call, '', 0) : identify.call(guard, call));
+    },
+  },
+
+  /** Entries that a new leader has replaced return at a start, if the replacement is not after the snapshot. */
+  replacedEntriesReturn: {
+    profile: 'unstableLeaders',
+    violations: [/^the terms fall in the log/],
+    // See `storage-faults.ts`.
+    plant(_host) {},
+  },
+} satisfies Record<string, PastFault>;
+
+export type PastFaultName = keyof typeof pastFaults;
+export const isPastFault = (name: string): name is PastFaultName => Object.hasOwn(pastFaults, name);
+
+/** Gives a property a value that nothing can change. */
+function fix<T extends object, Name extends keyof T>(object: T, name: Name, value: T[Name]): void {
+  Object.defineProperty(object, name, { get: () => value, set() {} });
+}
+
+/** Whether the body of a transaction's response begins with the field `succeeded`. */
+const hasSucceeded = (body: Bytes | undefined): boolean => body?.[0] === 0x10;

@@ -1,0 +1,299 @@
+/**
+ * What a run of a cluster consists of. A seed chooses a profile, which draws the plan of the run.
+ *
+ * With all faults at once, a cluster spends its time recovering, and never stays in one condition for long. So each
+ * profile but `broad` names a condition, and has only the faults and workloads that bring it about or matter in it.
+ */
+import { Random } from '../../base/random.js';
+import { cost, sliceCost } from '../../base/work.js';
+import type { MemberOptions } from '../../member/config/options.js';
+import { hasQuotas } from '../checkers/quota-usage.js';
+import type { OperatorPlan } from '../clients/operator.js';
+import { isOrdinary, ordinaryOptions } from '../clients/ordinary-client.js';
+import { type Ambush, allMoments, type Moment } from '../faults/ambushes.js';
+import { drawFaultKinds, type FaultKind } from '../faults/fault-injector.js';
+import { storeSizes, type WorldOptions } from '../machine/world.js';
+import { usesV2 } from '../v2/users.js';
+import type { WorkloadName } from '../workloads/workloads.js';
+import { dividedSizes, drawSizes, drawSizesWith, type Sizes } from './sizes.js';
+
+export interface Plan {
+  /** How long faults and load last. */
+  readonly ms: number;
+  readonly founders: number;
+  readonly sizes: Sizes;
+  readonly world: Omit<WorldOptions, 'fault' | 'member'>;
+  readonly member: Partial<MemberOptions>;
+  /** The usual time of a turn, of a range within it, and of a message. */
+  readonly turnMs: number;
+  readonly rangeMs: number;
+  readonly latencyMs: number;
+  /** The usual time of a disk call. Each machine draws one of these. */
+  readonly diskMs: readonly number[];
+
+  /** One that is listed more often is more likely. */
+  readonly faults: readonly FaultKind[];
+  readonly faultEveryMs: number;
+  readonly ambushes: readonly Ambush[];
+  /** A process that has ended is started again within one of these times. */
+  readonly downMs: readonly number[];
+  readonly damagesDisks: boolean;
+  /** Nothing fails and clients read at once, so every wait is bounded. See `checkers/waits.ts`. */
+  readonly isHealthy: boolean;
+
+  readonly operator: OperatorPlan;
+  /** The mean time between two rounds of the random client. */
+  readonly requestEveryMs: number;
+  readonly workloads: readonly WorkloadName[];
+  /** Many clients give up within milliseconds, and try again. */
+  readonly isImpatient: boolean;
+  readonly hasAuth: boolean;
+  readonly hasOrdinaryClient: boolean;
+  readonly hasV2: boolean;
+  /** The learners are read replicas, and the operator keeps adding them up to this many. */
+  readonly replicas: number;
+  /** The members have three different priorities, and a leader hands over soon. */
+  readonly hasPriorities: boolean;
+}
+
+/** `world` and `member` are added to the usual ones. */
+type Profile = (random: Random, seed: number) => Partial<Omit<Plan, 'world'>> & { world?: Partial<Plan['world']> };
+
+const crashes: readonly FaultKind[] = ['kill', 'kill', 'powerFails', 'stop'];
+const anyStrike: readonly FaultKind[] = [...crashes, 'isolate', 'sleep', 'slowCpu', 'slowDisk', 'takeLead'];
+const ambush = (at: Moment, kinds: readonly FaultKind[], pauseMs: number): Ambush => ({ at, kinds, pauseMs });
+const someOf = <T>(random: Random, all: readonly T[]): T[] => all.filter(() => random.oneIn(2));
+const tinyLog = (random: Random) => ({ snapshotCount: 1 + random.below(8), catchUpEntries: random.below(2) });
+
+const profiles = {
+  /** Any faults, on any cluster. */
+  broad(random, seed) {
+    const replicas = seed % 7 === 3 ? 1 + (seed % 3) : 0;
+    const ordinary = isOrdinary(seed);
+    return {
+      ms: random.pick([20_000, 20_000, 60_000]),
+      founders: random.pick([3, 3, 3, 3, 5, 5, 5, 1, 2, 4, 7]),
+      faults: drawFaultKinds(random),
+      faultEveryMs: random.pick([300, 800, 2000, 5000]),
+      ambushes: random.oneIn(2) ? [ambush(random.pick(allMoments), anyStrike, 5000)] : [],
+      downMs: [200, 2000, 8000],
+      operator: { changes: 'any', everyMs: random.pick(replicas > 0 ? [1000, 4000] : [0, 1000, 1500, 4000]) },
+      world: { hasQuotas: hasQuotas(seed), ...(ordinary && ordinaryOptions) },
+      ...(ordinary && { sizes: drawSizes(random, 64), member: { sliceCost: random.pick([40, 400, sliceCost]) } }),
+      hasOrdinaryClient: ordinary,
+      hasV2: usesV2(seed),
+      replicas,
+      hasPriorities: seed % 5 === 3,
+    };
+  },
+
+  /** Members apply more slowly than the cluster commits, and the log is too short to wait for them. */
+  slowApplying: (random) => ({
+    // Reads earn a member more slices of applying, by their share of a slice.
+    sizes: drawSizesWith(random, { readCost: sliceCost, keptAfterSnapshotMs: 500 }),
+    world: tinyLog(random),
+    member: { sliceCost: random.pick([1, 16]) },
+    faults: ['slowThenAway', 'slowThenAway', 'slowThenAway', ...someOf<FaultKind>(random, ['slowCpu'])],
+    faultEveryMs: 500,
+    ambushes: someOf(random, [ambush('entryPartlyApplied', crashes, 8000)]),
+    operator: { changes: 'learners', everyMs: random.pick([200, 600]) },
+    requestEveryMs: 40,
+    workloads: random.pick<WorkloadName[]>([[], [], ['longRequests'], ['locks']]),
+  }),
+
+  /** Followers keep falling behind the log, and take seconds to install a snapshot while their clients go on. */
+  slowInstalls(random) {
+    const hasAuth = random.oneIn(4);
+    return {
+      sizes: drawSizesWith(random, { loadedRevisions: 1, keptAfterSnapshotMs: 500 }),
+      latencyMs: random.pick([1, 10, 20]),
+      world: { ...tinyLog(random), progressNotifyMs: random.pick([100, 500]), hasQuotas: !hasAuth && random.oneIn(2) },
+      faults: ['away', 'away', 'slowThenAway', ...someOf<FaultKind>(random, ['moveLeader', 'kill'])],
+      faultEveryMs: 700,
+      ambushes: [
+        ambush('installBegins', ['slowCpu', 'verySlowCpu', 'verySlowCpu', 'slowDisk'], 0),
+        ...someOf(random, [ambush('installBegins', anyStrike, 6000), ambush('installEnds', anyStrike, 6000)]),
+      ],
+      workloads: ['longRequests', ...random.pick<WorkloadName[]>([[], [], ['locks'], ['elections']])],
+      isImpatient: random.oneIn(3),
+      hasAuth,
+      hasV2: !hasAuth && random.oneIn(3),
+    };
+  },
+
+  /** Leaders come and go, and members restart just after they have done something, with a snapshot every few entries. */
+  unstableLeaders: (random) => ({
+    ms: 15_000,
+    founders: random.pick([3, 3, 5]),
+    world: tinyLog(random),
+    faults: ['depose', 'depose', 'isolate', 'moveLeader'],
+    faultEveryMs: 2000,
+    ambushes: [
+      ambush('snapshotTaken', crashes, 700),
+      ...someOf(random, [ambush('elected', anyStrike, 4000), ambush('callAnswered', crashes, 4000)]),
+    ],
+    requestEveryMs: random.pick([60, 400, 400]),
+    isImpatient: !random.oneIn(3),
+  }),
+
+  /** The membership changes all the time, down to one voter. */
+  churn: (random) => ({
+    founders: random.pick([1, 2, 2, 3]),
+    member: { strictReconfigCheck: random.oneIn(6) },
+    faults: someOf<FaultKind>(random, ['slowDisk', 'slowCpu', 'moveLeader']),
+    faultEveryMs: 3000,
+    ambushes: [ambush('membersChange', crashes, random.pick([500, 2000]))],
+    operator: { changes: 'downToOne', everyMs: random.pick([150, 400]) },
+  }),
+
+  /** Clients compete for locks and give up early, while commits are delayed. */
+  contention: (random) => ({
+    founders: random.pick([1, 3, 3, 3]),
+    sizes: drawSizesWith(random, { scannedKeys: 1 }),
+    turnMs: random.pick([3, 10]),
+    requestEveryMs: 200,
+    faults: ['slowDisk', ...someOf<FaultKind>(random, ['sleep', 'slowCpu', 'away', 'moveLeader', 'stop'])],
+    faultEveryMs: 3000,
+    workloads: random.pick<WorkloadName[]>([['locks'], ['elections'], ['elections'], ['locks', 'elections']]),
+    isImpatient: !random.oneIn(4),
+  }),
+
+  /** Users, roles and tokens change while they are in use, and passwords queue for their hashes. */
+  authentication: (random) => ({
+    founders: random.pick([1, 3, 3, 3]),
+    world: { passwordMs: random.pick([5, 60, 150]) },
+    faults: someOf<FaultKind>(random, ['slowCpu', 'slowDisk', 'away', 'moveLeader', 'stop']),
+    faultEveryMs: 2000,
+    workloads: someOf(random, ['locks', 'longRequests']),
+    hasAuth: true,
+  }),
+
+  /** A healthy cluster whose members are always busy applying. One of them may be as busy with reads. */
+  saturation(random) {
+    const divisor = random.pick([50, 100]);
+    const sliceMs = 1500 / divisor;
+    return {
+      ms: 15_000,
+      founders: random.pick([1, 1, 3]),
+      sizes: dividedSizes(divisor),
+      member: { sliceCost: sliceCost / divisor },
+      world: { ...ordinaryOptions, snapshotCount: 100 },
+      turnMs: sliceMs,
+      rangeMs: (sliceMs * cost.request * divisor) / sliceCost,
+      // Long reads would arrive faster than the long turns of the busy readers' member could serve them.
+      workloads: random.oneIn(3) ? ['bulkLoad', 'busyReaders'] : ['bulkLoad', 'longRequests', 'locks'],
+      isHealthy: true,
+    };
+  },
+
+  /** A healthy cluster whose members are far apart, or have disks of different speeds. */
+  slowCommits: (random) => ({
+    ms: 12_000,
+    sizes: dividedSizes(1),
+    member: { sliceCost },
+    world: { ...ordinaryOptions, segmentBytes: 65_536, snapshotCount: 300 },
+    ...(random.oneIn(2)
+      ? { latencyMs: 120, workloads: ['shortLeases'] }
+      : { diskMs: [0.3, 0.3, 10], workloads: someOf<WorkloadName>(random, ['locks', 'elections']) }),
+    operator: { changes: 'learners', everyMs: 1000 },
+    isHealthy: true,
+  }),
+} satisfies Record<string, Profile>;
+
+export type ProfileName = keyof typeof profiles;
+export const profileNames = Object.keys(profiles) as readonly ProfileName[];
+
+/** The profiles of consecutive seeds. Its length is a prime, because `broad` takes other remainders of the seed. */
+const mix: readonly ProfileName[] = [...profileNames, 'slowApplying', 'slowInstalls', 'unstableLeaders', 'contention'];
+
+export const profileOf = (seed: number): ProfileName => mix[seed % mix.length] as ProfileName;
+
+export function planOf(seed: number, profile = profileOf(seed)): Plan {
+  const random = new Random(seed + 0x30000);
+  const usual = usualPlan(random);
+  const own: ReturnType<Profile> = profiles[profile](random, seed);
+  return { ...usual, ...own, world: { ...usual.world, ...own.world }, member: { ...usual.member, ...own.member } };
+}
+
+/** A broad run in which disks are damaged too. Such runs are many and short, so they have few keys. */
+export function damagePlanOf(seed: number): Plan {
+  const random = new Random(seed + 0x40000);
+  const { sizes, world, member } = usualPlan(random);
+  const broad = planOf(seed, 'broad');
+  return {
+    ...broad,
+    founders: random.pick([3, 3, 3, 3, 3, 5, 5, 4]),
+    sizes,
+    world: { ...world, hasQuotas: hasQuotas(seed) },
+    member: { ...member, scrubIntervalMs: 1000 },
+    damagesDisks: true,
+    operator: { ...broad.operator, keepsDisks: !random.oneIn(5) },
+    hasOrdinaryClient: false,
+  };
+}
+
+function usualPlan(random: Random): Plan {
+  return {
+    ms: 10_000,
+    founders: 3,
+    sizes: drawSizes(random),
+    world: {
+      snapshotCount: 10 + random.below(random.pick([30, 300])),
+      catchUpEntries: random.below(random.pick([2, 20, 200])),
+      segmentBytes: random.pick([8192, 32_768, 65_536]),
+      ...storeSizes(random),
+      walsMax: 1 + random.below(3),
+      snapshotsMax: 1 + random.below(3),
+      compactionBatchLimit: random.pick([5, 1000]),
+      diskPace: 3,
+      repairs: true,
+      hasColdReads: random.oneIn(2),
+      progressNotifyMs: random.pick([500, 5000]),
+      passwordMs: 20,
+    },
+    member: usualOptions(random),
+    turnMs: 0,
+    rangeMs: 0,
+    latencyMs: 1,
+    diskMs: [0.3],
+    faults: [],
+    faultEveryMs: 0,
+    ambushes: [],
+    downMs: [200, 200, 1000],
+    damagesDisks: false,
+    isHealthy: false,
+    operator: { changes: 'any', everyMs: 0 },
+    requestEveryMs: 60,
+    workloads: [],
+    isImpatient: false,
+    hasAuth: false,
+    hasOrdinaryClient: false,
+    hasV2: false,
+    replicas: 0,
+    hasPriorities: false,
+  };
+}
+
+function usualOptions(random: Random): Partial<MemberOptions> {
+  return {
+    // With little memory, lagging followers are served from the log's files.
+    logBytesMax: random.pick([1500, 1 << 24]),
+    preVote: !random.oneIn(3),
+    strictReconfigCheck: random.oneIn(3),
+    fastLeaseKeepAlive: !random.oneIn(3),
+    leaseCheckpointMs: random.pick([0, 0, 1000]),
+    leaseCheckpointPersist: random.oneIn(2),
+    corruptCheckMs: random.pick([0, 3000]),
+    compactHashCheckMs: random.pick([0, 2000]),
+    hashCheckMs: random.pick([3000, 60_000]),
+    scrubIntervalMs: 20_000,
+    sliceCost: random.pick([1, 40, 400, sliceCost]),
+    commitEntries: random.pick([2, 10_000, 10_000]),
+    commitIntervalMs: random.pick([100, 100, 900]),
+    autoCompaction: random.pick<MemberOptions['autoCompaction']>([
+      undefined,
+      { mode: 'periodic', retentionMs: 1500 },
+      { mode: 'revision', retention: 20 },
+    ]),
+  };
+}

@@ -1,0 +1,92 @@
+/** Lowers the sizes of the core's slices for a run, so that its few keys take the paths of a million. */
+import type { Random } from '../../base/random.js';
+import { workSizes } from '../../base/work-sizes.js';
+import { type HubLimits, usualLimits } from '../../mvcc/watch/hub-limits.js';
+
+type WorkSizes = typeof workSizes;
+
+export interface Sizes {
+  readonly work: Partial<WorkSizes>;
+  readonly watch: Partial<HubLimits>;
+}
+
+/** One step of each kind of work. */
+const smallestWork: WorkSizes = {
+  readCost: 2,
+  scannedKeys: 1,
+  wholeRangeKeys: 1,
+  wholeRangeBytes: 16,
+  windowKeys: 1,
+  spareEntries: 1,
+  firstChunkKeys: 1,
+  smallTxnCost: 1,
+  smallTxnRangeBytes: 16,
+  heldTxnBytes: 16,
+  checkedOps: 1,
+  leaseChainKeys: 1,
+  recheckedLeaseKeys: 1,
+  listedNodes: 1,
+  hashedBytes: 1000,
+  plannedDumpBytes: 200,
+  loadedRevisions: 1,
+  revisionCompactionMs: 500,
+  keptAfterSnapshotMs: 500,
+  logChunkBytes: 512,
+  repairPageBytes: 64,
+};
+
+const smallestWatch = {
+  watchersMax: 1,
+  spreadMax: 1,
+  slicesMax: 1,
+  collectingSlicesMax: 1,
+  revisionsMax: 1,
+  valuesMax: 1,
+  encodedMax: 1,
+  newsMax: 1,
+  bytesMax: 64,
+  sentBytesMax: 64,
+} satisfies Partial<HubLimits>;
+
+const shipped = { work: { ...workSizes }, watch: { ...usualLimits } };
+
+function mapSizes<Name extends string>(
+  smallest: Record<Name, number>,
+  full: Record<NoInfer<Name>, number>,
+  size: (smallest: number, full: number) => number,
+): Record<Name, number> {
+  const sizes = { ...smallest };
+  for (const name in sizes) sizes[name] = Math.min(full[name], size(smallest[name], full[name]));
+  return sizes;
+}
+
+/** Draws each size by itself, from `stepsMin` steps up to its shipped value. */
+export function drawSizes(random: Random, stepsMin = 1): Sizes {
+  const draw = (smallest: number) => smallest * stepsMin * random.pick([1, 1, 1, 2, 4, 16, Number.POSITIVE_INFINITY]);
+  return { work: mapSizes(smallestWork, shipped.work, draw), watch: mapSizes(smallestWatch, shipped.watch, draw) };
+}
+
+export function drawSizesWith(random: Random, fixed: Sizes['work']): Sizes {
+  const { work, watch } = drawSizes(random);
+  return { work: { ...work, ...fixed }, watch };
+}
+
+/** Divides the slices of reads and of watchers alike. Whether these keep up with applying depends on the proportions. */
+export function dividedSizes(divisor: number): Sizes {
+  const watch = mapSizes(smallestWatch, shipped.watch, (_, full) => Math.ceil(full / divisor));
+  return { work: { readCost: shipped.work.readCost / divisor }, watch };
+}
+
+/** The sizes are those of the whole process, so only one run may be in progress. */
+export async function withSizes(sizes: Sizes, run: () => Promise<void>): Promise<void> {
+  const use = ({ work, watch }: Sizes) => {
+    Object.assign(workSizes, work);
+    Object.assign(usualLimits, watch);
+  };
+  use(sizes);
+  try {
+    await run();
+  } finally {
+    use(shipped);
+  }
+}

@@ -1,0 +1,31 @@
+/** Writers that keep the members busy with large transactions, each after its last one, and watchers of their keys. */
+import { utf8 } from '../../base/bytes.js';
+import type { Random } from '../../base/random.js';
+import { op } from '../clients/random-client.js';
+import { WatchClient } from '../clients/watch-client.js';
+import type { SimCluster } from '../runs/cluster.js';
+
+const prefix = 'w/';
+const keysMax = 40;
+
+export function startBulkLoad(cluster: SimCluster): void {
+  const { clients, checker, schedule } = cluster;
+  const random = cluster.random.fork();
+  const keys = Array.from({ length: keysMax }, (_, at) => utf8(`${prefix}${at}`));
+  const write = () => {
+    if (cluster.healing) return;
+    // The slowest member sets the pace, or it would fall behind for good.
+    const [host] = cluster.serving.toSorted((a, b) => a.assembled.member.applied - b.assembled.member.applied);
+    if (host === undefined) return schedule.after(100, write);
+    const value = utf8(`v${clients.exchange.number + 1}`);
+    const success = someOf(keys, random).map((key) => op('requestPut', { key, value }));
+    clients.kv.txn({ success }, { host, ended: () => schedule.after(1, write) });
+  };
+  for (let writers = 2 + random.below(2); writers > 0; writers--) write();
+  for (let watchers = 2 + random.below(3); watchers > 0; watchers--) {
+    const watched = { key: `${prefix}${random.below(2)}`, end: random.oneIn(4) ? undefined : '' };
+    clients.watches.add(new WatchClient(checker, { ...watched, prevKv: !random.oneIn(3) }, 0));
+  }
+}
+
+const someOf = <T>(all: T[], random: Random): T[] => random.shuffle(all).slice(random.below(all.length / 2));

@@ -1,0 +1,38 @@
+/** Many clients of one member, each of which reads a key again as soon as it has the answer. */
+import { noBytes, utf8 } from '../../base/bytes.js';
+import type { Random } from '../../base/random.js';
+import type { SimHost } from '../machine/host.js';
+import type { SimCluster } from '../runs/cluster.js';
+import type { Workload } from './workload.js';
+
+const request = { key: utf8('a'), rangeEnd: noBytes, revision: 0, limit: 0, serializable: true };
+
+export class BusyReaders implements Workload {
+  readonly #cluster: SimCluster;
+  readonly #random: Random;
+  readonly #readers: number;
+  #host: SimHost | undefined;
+  #turns = 0;
+
+  constructor(cluster: SimCluster) {
+    this.#cluster = cluster;
+    this.#random = cluster.random.fork();
+    this.#readers = this.#random.pick([10, 30]);
+  }
+
+  /** A member sends its answers at the end of a turn. */
+  listen(host: SimHost): void {
+    const cluster = this.#cluster;
+    this.#host ??= cluster.someHost(this.#random);
+    if (host !== this.#host || host.turns === this.#turns || cluster.healing) return;
+    this.#turns = host.turns;
+    cluster.schedule.after(0, () => {
+      for (let count = this.#readers; count > 0 && host === this.#host; count--)
+        cluster.clients.kv.range(request, host);
+    });
+  }
+
+  leave(host: SimHost): void {
+    if (host === this.#host) this.#host = undefined;
+  }
+}

@@ -1,0 +1,138 @@
+/**
+ * Users that log in with a password, and go on using their tokens while passwords, roles and permissions change.
+ *
+ *     a login             succeeds only with a password that was right at some time during the call
+ *     a read              succeeds only if the token was valid, and its user permitted, at some time during the call
+ *     a write             has the outcome that the model computes for the user in its entry
+ *     a revoked token     makes no proposal at a member that has applied the revocation
+ */
+import { create, toBinary } from '@bufbuild/protobuf';
+import { type Bytes, utf8 } from '../../base/bytes.js';
+import type { Random } from '../../base/random.js';
+import {
+  AuthenticateRequestSchema,
+  AuthenticateResponseSchema,
+  RangeRequestSchema,
+  TxnRequestSchema,
+} from '../../gen/etcdserverpb/rpc_pb.js';
+import { errors } from '../../wire/errors.js';
+import { grpcCode } from '../../wire/grpc/service.js';
+import type { AuthState } from '../checkers/auth-model.js';
+import { numberIn, rule } from '../checkers/checker.js';
+import type { AskOptions } from '../clients/exchange.js';
+import { op } from '../clients/random-client.js';
+import type { SimHost } from '../machine/host.js';
+import type { SimCluster } from '../runs/cluster.js';
+import { type Administrator, guardedKeys, userNames } from './administrator.js';
+import type { Workload } from './workload.js';
+
+/** No password is used twice, so a token is revoked for good once its user has another one. */
+interface Login {
+  readonly name: string;
+  readonly password: string;
+  readonly token: string;
+}
+
+const isValid = (state: AuthState, { name, password }: Login): boolean => state.hasPassword(name, password);
+
+export class TokenUsers implements Workload {
+  readonly #cluster: SimCluster;
+  readonly #random: Random;
+  readonly #administrator: Administrator;
+  #logins: Login[] = [];
+  /** By the number of a write: the login that it was sent with. */
+  readonly #writes = new Map<number, Login>();
+
+  constructor(cluster: SimCluster, administrator: Administrator) {
+    this.#cluster = cluster;
+    this.#random = cluster.random.fork();
+    this.#administrator = administrator;
+    cluster.every(this.#random.pick([40, 100]), () => this.#act());
+  }
+
+  /** Nothing outside a member shows when it has decided to make a proposal. */
+  begun({ assembled: { member } }: SimHost): void {
+    const { propose } = member;
+    member.propose = (field, bytes, start, end, waiter) => {
+      const login = this.#writes.get(numberIn(bytes.subarray(start, end)) ?? 0);
+      const [state] = login === undefined ? [] : this.#cluster.checker.model.auth.since(member.applied);
+      if (login !== undefined && state?.isEnabled === true && member.applied <= this.#cluster.checker.model.applied)
+        rule(
+          isValid(state, login),
+          () => `a member proposes a write with a token of ${login.name} that it has revoked`,
+        );
+      return propose.call(member, field, bytes, start, end, waiter);
+    };
+  }
+
+  #act(): void {
+    const random = this.#random;
+    const { clients } = this.#cluster;
+    const dice = random.below(20);
+    if (dice < 5 || this.#logins.length === 0) return this.#logIn(random.pick(userNames));
+    const login = random.pick(this.#logins);
+    const key = random.pick(guardedKeys);
+    if (dice < 13) this.#read(login, key);
+    else if (dice < 19) clients.kv.put({ key: utf8(key), value: utf8(login.name) }, this.#writeAs(login));
+    else this.#setPasswords(login);
+  }
+
+  /** A job sets several passwords at once. */
+  #setPasswords(login: Login): void {
+    const host = this.#cluster.someHost(this.#random);
+    for (let count = 1 + this.#random.below(4); count > 0; count--)
+      this.#administrator.setPassword(this.#random.pick(userNames), { ...this.#writeAs(login), host });
+  }
+
+  /** The options of the next write. */
+  #writeAs(login: Login): AskOptions {
+    this.#writes.set(this.#cluster.clients.exchange.number + 1, login);
+    return { metadata: { token: login.token } };
+  }
+
+  #logIn(name: string): void {
+    const { clients, checker, counts } = this.#cluster;
+    const { auth, applied } = checker.model;
+    const known = this.#administrator.passwords.get(name) ?? [];
+    const right = known.findLast((each) => auth.now.hasPassword(name, each));
+    const password = (this.#random.oneIn(4) ? this.#random.pick(known.slice(-3)) : right) ?? 'guessed';
+    const request = toBinary(AuthenticateRequestSchema, create(AuthenticateRequestSchema, { name, password }));
+    clients.exchange.ask('Auth/Authenticate', request, (call) => {
+      const answer = clients.exchange.answerOf(call, AuthenticateResponseSchema);
+      if (typeof answer !== 'object') return;
+      const login = { name, password, token: answer.token };
+      const wasRight = auth.since(applied).some((state) => state.isEnabled && isValid(state, login));
+      rule(wasRight, () => `${name} logs in with a password that was wrong throughout the call`);
+      this.#logins = [...this.#logins.slice(-3), login];
+      counts.logins++;
+    });
+  }
+
+  #read(login: Login, key: string): void {
+    const { clients, checker } = this.#cluster;
+    const { auth, applied } = checker.model;
+    const [name, request] = readRequest(utf8(key), this.#random);
+    const isPermitted = (state: AuthState) => state.permits(login.name, 'read', key);
+    clients.exchange.ask(
+      name,
+      request,
+      ({ status }) => {
+        const states = auth.since(applied);
+        const wasAllowed = states.some((state) => !state.isEnabled || (isValid(state, login) && isPermitted(state)));
+        rule(status?.code !== grpcCode.ok || wasAllowed, () => `${login.name} reads ${key} without permission`);
+        const isDenied = status?.text === errors.permissionDenied.text;
+        rule(!isDenied || !states.every(isPermitted), () => `${login.name} is denied ${key} despite a permission`);
+      },
+      { metadata: { token: login.token } },
+    );
+  }
+}
+
+function readRequest(key: Bytes, random: Random): [string, Bytes] {
+  if (random.oneIn(3))
+    return ['KV/Txn', toBinary(TxnRequestSchema, create(TxnRequestSchema, { success: [op('requestRange', { key })] }))];
+  return [
+    random.pick(['KV/Range', 'KV/RangeStream']),
+    toBinary(RangeRequestSchema, create(RangeRequestSchema, { key })),
+  ];
+}

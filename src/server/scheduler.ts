@@ -22,7 +22,7 @@ export interface PeriodicTask {
   readonly needs?: 'leader' | 'leadership';
   /** The task goes on while a snapshot replaces the state. It must then read no key, lease or revision. */
   readonly duringInstall?: true;
-  run(nowMs: number): void;
+  readonly run: (nowMs: number) => void;
 }
 
 export interface SchedulerParts {
@@ -32,10 +32,19 @@ export interface SchedulerParts {
   readonly restoring: Pick<Restoring, 'follow'>;
 }
 
+/** All of these have one shape, unlike the rows of the table, so a tick reads them quickly. */
+interface Scheduled {
+  readonly run: (nowMs: number) => void;
+  readonly everyMs: number;
+  readonly needs: PeriodicTask['needs'];
+  readonly duringInstall: boolean;
+  dueMs: number;
+}
+
 export class Scheduler {
   readonly longTasks: TaskQueue;
   readonly #parts: SchedulerParts;
-  readonly #periodic: { readonly task: PeriodicTask; dueMs: number }[] = [];
+  readonly #periodic: Scheduled[] = [];
 
   constructor(parts: SchedulerParts) {
     this.#parts = parts;
@@ -43,27 +52,26 @@ export class Scheduler {
     parts.restoring.follow({ began: () => this.longTasks.pause(), ended: () => this.longTasks.resume() });
   }
 
-  add(task: PeriodicTask): void {
-    const { everyMs } = task;
-    if (everyMs === undefined || everyMs > 0)
-      this.#periodic.push({ task, dueMs: this.#parts.member.nowMs() + (everyMs ?? 0) });
+  add({ run, everyMs, needs, duringInstall }: PeriodicTask): void {
+    if (everyMs !== undefined && !(everyMs > 0)) return;
+    const dueMs = this.#parts.member.nowMs() + (everyMs ?? 0);
+    this.#periodic.push({ run, everyMs: everyMs ?? 0, needs, duringInstall: duringInstall === true, dueMs });
   }
 
   /** Called once per heartbeat interval. */
   tick(): void {
     const { member, boundary } = this.#parts;
     const nowMs = member.nowMs();
-    for (const entry of this.#periodic) {
-      if (nowMs < entry.dueMs) continue;
-      const { task } = entry;
-      entry.dueMs = nowMs + (task.everyMs ?? 0);
+    for (const task of this.#periodic) {
+      if (nowMs < task.dueMs) continue;
+      task.dueMs = nowMs + task.everyMs;
       if (this.#mayRun(task)) boundary.run(() => task.run(nowMs));
     }
   }
 
-  #mayRun({ needs, duringInstall }: PeriodicTask): boolean {
+  #mayRun({ needs, duringInstall }: Scheduled): boolean {
     const { member, mode } = this.#parts;
-    if (mode.current === 'restoring' && duringInstall !== true) return false;
+    if (mode.current === 'restoring' && !duringInstall) return false;
     return needs === undefined || (needs === 'leader' ? member.leader !== noMember : member.isLeader);
   }
 

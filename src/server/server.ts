@@ -185,12 +185,13 @@ export class Server {
     member.endTurn();
     resources.endTurn();
     const { longTasks } = this.scheduler;
-    this.#readCost = member.isApplying || hub.isOwed ? this.#readCost + longTasks.readCost : 0;
+    const { isApplying } = member;
+    this.#readCost = isApplying || hub.isOwed ? this.#readCost + longTasks.readCost : 0;
     longTasks.readCost = 0;
     if (hub.isBehind) this.#catchUp.wake();
     if (store.compactor.isBehind) this.#compaction.wake();
     else if (!store.compactor.idle) this.#compaction.wakeIfIdle();
-    return longTasks.busy || shares.hasWork || member.isApplying || restoring.wantsStep;
+    return longTasks.busy || shares.hasWork || isApplying || restoring.wantsStep;
   }
 
   /** The milliseconds until a turn must end even if nothing happens, or `Infinity`. */

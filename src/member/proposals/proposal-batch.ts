@@ -145,8 +145,11 @@ export class ProposalBatch {
     for (let at = 0; at < ids.length; at++) {
       const id = ids[at] as number;
       if (isAbandoned(id)) continue;
-      entries[kept] = entries[at] as Bytes;
-      ids[kept++] = id;
+      if (kept < at) {
+        entries[kept] = entries[at] as Bytes;
+        ids[kept] = id;
+      }
+      kept++;
     }
     if (kept === ids.length) return;
     entries.length = ids.length = kept;

@@ -142,7 +142,8 @@ export class RaftLoop {
   #apply(message: Message): void {
     const newest = message.entries.at(-1)?.index ?? 0;
     check(newest <= this.#parts.storage.lastIndex(), 'only entries that this member has stored are applied');
-    const commit = message.entries.findLast(({ type }) => type !== entryType.normal)?.index ?? 0;
+    let commit = 0;
+    for (const entry of message.entries) if (entry.type !== entryType.normal) commit = entry.index;
     if (commit === 0 && this.#waitingForCommit.length === 0) return this.listener?.committed(message);
     this.#waitingForCommit.push({ message, commit });
     if (commit > this.logWriter.storedCommit) this.logWriter.storeCommit();

@@ -103,7 +103,7 @@ test('slow commits do not lower the rate of revocations, stalled ones bound it, 
   deadlines.promote(0);
   for (let i = 1; i <= 1200; i++) store.grant(BigInt(i) as LeaseId, 1);
   const asked: LeaseId[] = [];
-  const expiry = new Expiry(deadlines, { revoke: (id) => asked.push(id) });
+  const expiry = new Expiry(deadlines, { revoke: (id) => asked.push(id), keyCountOf: () => 1 });
   const scanAt = (ms: number) => {
     nowMs = ms;
     expiry.tick(nowMs);
@@ -123,4 +123,17 @@ test('slow commits do not lower the rate of revocations, stalled ones bound it, 
   commit(1000);
   scanAt(4500);
   deepEqual(asked.slice(1200), [asked[15]]);
+});
+
+test('leases with many keys are revoked a few at a time, so that other writes come in between', () => {
+  const store = new LeaseStore(new MemoryValues(), 1);
+  const deadlines = new Deadlines(store, () => 0);
+  deadlines.promote(0);
+  for (let i = 1; i <= 500; i++) store.grant(BigInt(i) as LeaseId, 1);
+  let asked = 0;
+  const expiry = new Expiry(deadlines, { revoke: () => asked++, keyCountOf: () => 250 });
+  expiry.tick(1000);
+  equal(asked, 16);
+  expiry.ended();
+  equal(asked, 17);
 });

@@ -11,10 +11,14 @@ const scanEveryMs = 500;
 const duePerScanMax = 500;
 /** The scans keep their rate while a commit takes no longer than one of them. etcd's scans overlap instead. */
 const inFlightMax = duePerScanMax;
+/** Clients' writes queue behind the revocations in flight. Beyond etcd's 16, these may have only a few slices of keys. */
+const inFlightMin = 16;
+const keysInFlightMax = 2000;
 
 export interface Revoker {
   /** Proposes to revoke the lease, as root. `Expiry.ended` must be called once, when that was applied or has failed. */
   revoke(id: LeaseId): void;
+  keyCountOf(id: LeaseId): number;
 }
 
 export class Expiry {
@@ -23,7 +27,9 @@ export class Expiry {
   #scanMs = Number.NEGATIVE_INFINITY;
   /** How many more leases the present scan may revoke. */
   #allowed = 0;
-  #inFlight = 0;
+  /** The number of keys of each revocation in flight, oldest first, and their sum. */
+  readonly #inFlight: number[] = [];
+  #keysInFlight = 0;
   #revoking = false;
 
   constructor(deadlines: Deadlines, revoker: Revoker) {
@@ -40,21 +46,29 @@ export class Expiry {
   }
 
   ended(): void {
-    check(this.#inFlight > 0, 'a revocation ends only after it was proposed');
-    this.#inFlight--;
+    const keys = this.#inFlight.shift();
+    check(keys !== undefined, 'a revocation ends only after it was proposed');
+    this.#keysInFlight -= keys;
     this.#revoke();
+  }
+
+  get #hasRoom(): boolean {
+    const { length } = this.#inFlight;
+    return length < inFlightMin || (length < inFlightMax && this.#keysInFlight < keysInFlightMax);
   }
 
   #revoke(): void {
     // A proposal that is refused at once calls `ended` while the loop below is still running.
     if (this.#revoking) return;
     this.#revoking = true;
-    while (this.#inFlight < inFlightMax && this.#allowed > 0) {
+    while (this.#hasRoom && this.#allowed > 0) {
       // A lease is chosen only when its turn has come. By then its ID or the leadership may have changed hands.
       const [id] = this.#deadlines.takeDue(1, this.#scanMs);
       if (id === undefined) break;
       this.#allowed--;
-      this.#inFlight++;
+      const keys = this.#revoker.keyCountOf(id);
+      this.#inFlight.push(keys);
+      this.#keysInFlight += keys;
       this.#revoker.revoke(id);
     }
     this.#revoking = false;

@@ -176,6 +176,10 @@ export class LeaseStore implements LeaseAttachments {
     return this.#remainingSeconds[slot] as number;
   }
 
+  keyCountOf(slot: LeaseSlot): number {
+    return this.#keys.countOf(slot);
+  }
+
   /** Returns the attached keys. If there are more than `max`, it returns only `sample` of them. */
   fewKeysOf(slot: LeaseSlot, max: number, sample: number): { readonly keys: Bytes[]; readonly isAll: boolean } {
     const isAll = this.#keys.countOf(slot) <= max;

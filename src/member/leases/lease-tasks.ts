@@ -54,7 +54,10 @@ export class LeaseTasks {
     const { member, leases: store, deadlines, times, checkpointMs: intervalMs } = parts;
     this.leadership = new Leadership(member, times);
     this.revocations = new PendingRevocations(member);
-    this.expiry = new Expiry(deadlines, { revoke: (id) => this.#revoke(id) });
+    this.expiry = new Expiry(deadlines, {
+      revoke: (id) => this.#revoke(id),
+      keyCountOf: (id) => store.keyCountOf(store.slotOf(id)),
+    });
     if (intervalMs === 0) return;
     const propose = (checkpoints: readonly LeaseCheckpoint[]) => this.#checkpoint(checkpoints);
     this.#checkpointer = new Checkpointer({ store, deadlines, intervalMs, propose });

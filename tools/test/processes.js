@@ -3,8 +3,8 @@
  * Divides files of unit tests among processes. Most share one, because loading and warming up a member's code takes longer
  * than most files' tests.
  */
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { basename, join } from 'node:path';
 import { root } from '../run.js';
 import { coreFolders, filesWithManySeeds, folderOf, isLong, isSimulation } from './tiers.js';
 
@@ -50,13 +50,15 @@ export function scriptsFor(sources, { hasFewSeeds }) {
   const groups = new Map(sources.map((source) => [source, groupOf(source)]));
   /** @type {(group: string | undefined) => string[]} */
   const sourcesOf = (group) => sources.filter((source) => groups.get(source) === group);
-  mkdirSync(join(root, 'dist', 'all-tests'), { recursive: true });
+  // Another run in this checkout may choose other files of a group.
+  const folder = mkdtempSync(join(root, 'dist', 'tests-'));
+  process.once('exit', () => rmSync(folder, { recursive: true, force: true }));
   const shared = [...new Set(groups.values())].flatMap((group) => {
     if (group === undefined) return [];
     const lines = sourcesOf(group).map(
       (source) => `await runFile('${builtPath(source)}', ${hasFewSeeds && filesWithManySeeds.includes(source)});\n`,
     );
-    const path = `dist/all-tests/${group}.js`;
+    const path = `dist/${basename(folder)}/${group}.js`;
     writeFileSync(join(root, path), `import { runFile } from '../../tools/test/run-file.js';\n${lines.join('')}`);
     return path;
   });

@@ -2,10 +2,11 @@
 // and cannot fail unnoticed.
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { spawnSync } from 'node:child_process';
-import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { test } from 'node:test';
 import { root } from '../run.js';
+import { scriptsFor } from './processes.js';
 import { filesWithManySeeds, slowFiles, tiers } from './tiers.js';
 
 test('the tiers name only files that exist', () => {
@@ -63,4 +64,10 @@ test('a file that fails to load or to clean up is reported, and the others still
   );
   match(stdout, /FAILED .*\/0\.ts.*cannot load.*FAILED .*\/1\.ts.*cannot clean up.*tests: 2 passed, 2 failed/s);
   equal(status, 1);
+});
+
+test('a second run in the same checkout leaves the scripts of the first alone', () => {
+  const [first] = scriptsFor(['src/base/task-queue.test.ts'], { hasFewSeeds: false });
+  scriptsFor(['src/base/any-of.test.ts'], { hasFewSeeds: false });
+  match(readFileSync(join(root, first), 'utf8'), /runFile\('dist\/base\/task-queue/);
 });

@@ -39,7 +39,7 @@ import { storeMaintenance } from './store-maintenance.js';
 
 /** etcd accepts messages that are this much larger than `max-request-bytes`. */
 const overheadBytes = 512 * 1024;
-/** Further slices of applying in a turn. They take about one heartbeat interval, so they cost no leadership. */
+/** Further slices of applying and catching up in a turn. They take about one heartbeat interval, so they cost no leadership. */
 const extraSlicesMax = 48;
 /** Slices of catching up that may precede one slice of applying in a turn. */
 const owedSlicesMax = 4;
@@ -231,7 +231,7 @@ export class Server {
       left--
     ) {
       const isOwed = () => hub.isOwed && mode.current === 'running';
-      for (let slices = 0; slices < owedSlicesMax && isOwed(); slices++) this.#catchUpOnce();
+      for (let slices = 0; slices < owedSlicesMax && isOwed(); slices++, left--) this.#catchUpOnce();
       isApplying = isOwed() || member.applyMore();
     }
     this.#readCost = 0;

@@ -91,7 +91,7 @@ const requests: Readonly<Record<string, { readonly message: Uint8Array; readonly
     rootIsAskedThrice,
   ),
   'etcdserverpb.Cluster/MemberRemove': asked(pb.MemberRemoveRequestSchema, { ID: 99n }, rootIsAskedThrice),
-  'etcdserverpb.Cluster/MemberUpdate': asked(pb.MemberUpdateRequestSchema, { ID: 99n }, ['root']),
+  'etcdserverpb.Cluster/MemberUpdate': asked(pb.MemberUpdateRequestSchema, { ID: 99n }, rootIsAskedTwice),
   'etcdserverpb.Cluster/MemberPromote': asked(pb.MemberPromoteRequestSchema, { ID: 99n }, ['root']),
   'etcdserverpb.Maintenance/Status': { message: noBytes, questions: ['user'] },
   'etcdserverpb.Maintenance/Alarm': asked(pb.AlarmRequestSchema, { action: 2, alarm: 1 }, ['root']),

@@ -366,3 +366,20 @@ test('two additions that overlap never both pass the check of the quorum', () =>
       equal(leader.parts.members.list().length, 3, `${gapMs} ms apart at the ${role}`);
     }
 });
+
+test('a change that waits for another is refused if its caller loses permission, and times out', () => {
+  const few = new MemoryCluster(3);
+  const leader = few.untilLed();
+  few.settle();
+  few.isolate(Number(leader.id));
+  const update = (refusal: () => 'permissionDenied' | undefined) =>
+    toldOf((waiter) => leader.parts.reconfiguration.update(id(3), [url(9)], { ...waiter, refusal }));
+  const revokedMs = few.nowMs + 500;
+  const told = [
+    update(() => undefined),
+    update(() => undefined),
+    update(() => (few.nowMs > revokedMs ? 'permissionDenied' : undefined)),
+  ];
+  few.pass(leader.replica.requestTimeoutMs + 200);
+  deepEqual(told, [[], ['contextDeadlineExceeded'], ['permissionDenied']]);
+});

@@ -77,6 +77,7 @@ export class Reconfiguration {
   #forwarded: Forwarded[] = [];
   /** Each begins a change again that has met a pending one. */
   readonly #postponed: (() => void)[] = [];
+  readonly #postponedUntilMs = new WeakMap<ChangeWaiter, number>();
 
   /** `strict` refuses changes that would leave too few running members for a quorum. */
   constructor(parts: ReconfigurationParts, strict: boolean) {
@@ -105,6 +106,8 @@ export class Reconfiguration {
   update(id: MemberId, peerUrls: readonly string[], waiter: ChangeWaiter): void {
     const member = { id, peerUrls, isLearner: false, name: '', clientUrls: [] };
     const context = encodeContext({ member, isPromote: false });
+    const error = waiter.refusal?.();
+    if (error !== undefined) return waiter.failed(error);
     const again = () => this.update(id, peerUrls, waiter);
     if (!this.#postpones(again, waiter))
       this.#propose({ type: confChangeType.updateNode, nodeId: id, context }, waiter);
@@ -263,11 +266,15 @@ export class Reconfiguration {
     else confirm();
   }
 
-  /** Returns true if the change must not go on now. Unless its client has gone, the next tick calls `again`. */
+  /** Returns true if the change must not go on now. The next tick calls `again`, unless the call has ended or timed out. */
   #postpones(again: () => void, waiter: ChangeWaiter): boolean {
+    const { member } = this.#parts;
     if (waiter.gone?.() === true) return true;
-    if (!this.#parts.member.hasPendingChange) return false;
-    this.#postponed.push(again);
+    if (!member.hasPendingChange) return false;
+    const untilMs = this.#postponedUntilMs.get(waiter) ?? member.nowMs() + member.requestTimeoutMs;
+    this.#postponedUntilMs.set(waiter, untilMs);
+    if (member.nowMs() < untilMs) this.#postponed.push(again);
+    else waiter.failed('contextDeadlineExceeded');
     return true;
   }
 

@@ -30,7 +30,7 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
           cache: npm
-      - run: npm test
+      - run: npm test -- --core --host
       - run: node --test --test-reporter=spec tests/e2e/platforms/programs.test.js
       - run: npm run pack
 

@@ -168,20 +168,21 @@ const profiles = {
     hasAuth: true,
   }),
 
-  /** A healthy cluster whose members are always busy applying. One of them may be as busy with reads. */
+  /** A healthy cluster whose members are always busy applying. A single member may be as busy with reads. */
   saturation(random) {
     const divisor = random.pick([50, 100]);
     const sliceMs = 1500 / divisor;
+    // Their member's turns are long. It could not keep up with long reads too, or with writes through other members.
+    const hasReaders = random.oneIn(3);
     return {
       ms: 15_000,
-      founders: random.pick([1, 1, 3]),
+      founders: hasReaders ? 1 : random.pick([1, 3]),
       sizes: dividedSizes(divisor),
       member: { sliceCost: sliceCost / divisor },
       world: { ...ordinaryOptions, snapshotCount: 100 },
       turnMs: sliceMs,
       rangeMs: (sliceMs * cost.request * divisor) / sliceCost,
-      // Long reads would arrive faster than the long turns of the busy readers' member could serve them.
-      workloads: random.oneIn(3) ? ['bulkLoad', 'busyReaders'] : ['bulkLoad', 'longRequests', 'locks'],
+      workloads: hasReaders ? ['bulkLoad', 'busyReaders'] : ['bulkLoad', 'longRequests', 'locks'],
       isHealthy: true,
     };
   },

@@ -277,6 +277,7 @@ export const clusterViolations = {
     /^v2 (event|state) \d+/,
     /^a v2 listing is from index/,
     /^index of the first v2 event since/,
+    /^timed out waiting for: users of the v2 store that know of all events/,
     // Such a member also refuses writes to a node that should still exist, or should be gone.
     /^\w+ \S+ at v2 index \d+: found 10[05]\b/,
   ],

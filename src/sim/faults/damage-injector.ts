@@ -2,6 +2,9 @@
  * Damages the disks of a simulated cluster, in addition to all other faults. It aims at the worst moments: a member whose
  * repair is unfinished, two members at once, and a member that has entries which no other running member has.
  *
+ * A cluster that is beyond repair skips the final checks. So in most runs, damage spares a majority of the voters,
+ * except for single blocks that the members can repair from each other.
+ *
  * Limit: damage to a log that a start cannot tell from a torn write is taken back, because nothing can repair it.
  */
 
@@ -44,11 +47,13 @@ export class DamageInjector {
   readonly #cluster: SimCluster;
   readonly #random: Random;
   readonly #everyMs: number;
+  readonly #sparesMajority: boolean;
 
   constructor(cluster: SimCluster) {
     this.#cluster = cluster;
     this.#random = cluster.random.fork();
     this.#everyMs = this.#random.pick([500, 1000, 2500]);
+    this.#sparesMajority = !this.#random.oneIn(5);
     // The first election comes first.
     this.#later(1500 + this.#random.below(1000));
   }
@@ -130,7 +135,10 @@ export class DamageInjector {
 
   #failReads(machines: readonly Machine[]): void {
     const ms = this.#random.pick([0, 0, 300, 2000, 5000]);
-    for (const { world } of machines) {
+    for (const machine of machines) {
+      const { world } = machine;
+      // Errors that last for seconds count as damage, and so do shorter ones in a row.
+      if ((ms > 2000 || !machine.isServing) && !this.#mayDamage(machine)) continue;
       world.failingReads = 1;
       world.readsFailUntilMs = this.#cluster.nowMs + ms;
       this.counts.readErrors++;
@@ -166,9 +174,22 @@ export class DamageInjector {
     );
   }
 
+  #mayDamage(victim: Machine): boolean {
+    if (!this.#sparesMajority) return true;
+    const { store, nowMs } = this.#cluster;
+    const voters = store?.list().filter(({ isLearner }) => !isLearner) ?? [];
+    const sound = voters.filter(({ id }) => {
+      const machine = this.#cluster.machine(id);
+      if (machine === undefined || machine === victim || machine.retired) return false;
+      const { world, host } = machine;
+      return !world.isDamaged && world.readsFailUntilMs <= nowMs && host?.assembled.member.node.abstains !== true;
+    });
+    return 2 * sound.length > voters.length;
+  }
+
   #damage(machine: Machine, kind: Kind): boolean {
     const { world } = machine;
-    if (!this.#canRepair(machine)) return false;
+    if (!this.#canRepair(machine) || !this.#mayDamage(machine)) return false;
     const isDuringRepair = world.isDamaged;
     if (kind === 'flipped' || kind === 'lost') {
       if (!this.#damageBlock(machine, kind)) return false;

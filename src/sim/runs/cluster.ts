@@ -1,26 +1,18 @@
 /**
  * A whole cluster of production members in one process, driven by one seed: machines, the network between them, clients
- * and the checker.
- *
- *     safety     every rule holds while anything that can fail does fail
- *     liveness   soon after all faults have ended, there is a leader, all requests are answered, all members and
- *                watches catch up, and all leases end
+ * and the checker. Every rule must hold while anything that can fail does fail. `recovery.ts` checks what follows.
  */
 
-import { type MemberId, noMember } from '../../base/ids.js';
+import type { MemberId } from '../../base/ids.js';
 import { Random } from '../../base/random.js';
 import { clusterIdOf } from '../../cluster/ids.js';
 import { type Member as ClusterMember, encodeContext } from '../../cluster/member.js';
-import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { PreferredLeader } from '../../member/preferred-leader.js';
 import { encodeConfChange } from '../../raft/conf-change-codec.js';
-import { storeLease } from '../../v2/marker-leases.js';
 import { confChangeType, type Entry } from '../../wire/raftpb/types.js';
-import { rule, same } from '../checkers/checker.js';
+import { rule } from '../checkers/checker.js';
 import { ClusterChecker, clockRateMax } from '../checkers/cluster-checker.js';
-import { debtOf } from '../checkers/debt.js';
 import { DebtUnderLoad, sampleMs } from '../checkers/debt-under-load.js';
-import { Inspection } from '../checkers/inspection.js';
 import { type Wait, Waits } from '../checkers/waits.js';
 import { ClientWire, DirectCall, type Metadata, type RunInProcess, type SimCall } from '../clients/calls.js';
 import { Clients } from '../clients/clients.js';
@@ -37,22 +29,13 @@ import { SimWorld, type WorldOptions } from '../machine/world.js';
 import { SimNetwork } from '../network/network.js';
 import { Schedule } from '../schedule.js';
 import { V2Users } from '../v2/users.js';
-import { storeText } from '../workloads/administrator.js';
 import type { Workload } from '../workloads/workload.js';
 import { startWorkloads } from '../workloads/workloads.js';
 import type { Plan } from './profiles.js';
+import { Recovery } from './recovery.js';
 
-/** An election takes one or two seconds, and the first one may end without a leader. */
-const leaderWithinMs = 20_000;
-/** Requests sent while faults are injected time out after some seconds. The rest of the time is for catching up. */
-const restWithinMs = 60_000;
 /** The maximum number of connections to one process. */
 const wiresMax = 2;
-/** Each member is asked for this many revisions, and the other members for different ones. */
-const revisionsMax = 6;
-/** The longest lease ends within this time, because nothing renews leases any more. */
-const leasesEndWithinMs = 25_000;
-
 /** How soon a leader hands over, if the members have priorities. */
 const handOverWaitMs = 200;
 
@@ -97,7 +80,7 @@ export class SimCluster {
   /** Set when no more faults are injected. */
   healing = false;
   /** Set while clients go on after the faults have ended. */
-  #isProbing = false;
+  isProbing = false;
   readonly #fault: ClusterFault;
   readonly #options: WorldOptions;
   readonly #workloads: readonly Workload[];
@@ -165,11 +148,11 @@ export class SimCluster {
     const lags = clients.watches.all.flatMap(({ oldestMissing }) =>
       oldestMissing === undefined ? [] : { what: 'the event of a watch', sinceMs: checker.appliedMsOf(oldestMissing) },
     );
-    const waits = [...clients.exchange.waits(), ...lags, ...this.#workloadWaits()];
+    const waits = [...clients.exchange.waits(), ...lags, ...this.workloadWaits()];
     this.waits.look(this.nowMs, this.leader?.host?.assembled.member.term, waits);
   }
 
-  #workloadWaits(): Wait[] {
+  workloadWaits(): Wait[] {
     return this.#workloads.flatMap((workload) => [...(workload.waits?.() ?? [])]);
   }
 
@@ -253,104 +236,14 @@ export class SimCluster {
     await this.schedule.run(ms);
   }
 
-  /** Lets time pass until `holds` returns true. */
-  async until(holds: () => boolean, what: string, withinMs = restWithinMs): Promise<void> {
-    rule(await this.schedule.run(withinMs, holds), () => `timed out waiting for: ${what}\n${this.dump()}`);
-  }
-
-  /**
-   * Ends all faults, and checks that the cluster recovers completely within a limited time. After damage, only the
-   * repaired members are inspected, and the run does not wait for leases to end.
-   */
-  async heal(): Promise<void> {
-    const { network, clients, checker } = this;
-    this.healing = true;
-    network.openAll();
-    Object.assign(network.quality, { latencyMs: 1, lossOneIn: 0, doubleOneIn: 0 });
-    for (const machine of this.machines) {
-      machine.world.disk.fails = () => undefined;
-      machine.world.disk.crashAtCall = Number.POSITIVE_INFINITY;
-      machine.world.disk.capacityBytes = Number.POSITIVE_INFINITY;
-      machine.world.failingReads = machine.world.readsFailUntilMs = 0;
-      machine.diskMs = 0.3;
-      machine.diskStallsToMs = machine.turnMs = machine.rangeMs = 0;
-      machine.wake();
-      if (!machine.up && !machine.retired) machine.start();
-    }
-    const isLed = () => this.#members().some(({ host }) => host?.assembled.member.isLeader);
-    // An election may need members that have been added but not started yet.
-    await this.until(
-      () => {
-        this.operator.startAdded();
-        return isLed();
-      },
-      'a leader',
-      // Damage is proven and repaired first, by one member after the other.
-      this.plan.damagesDisks ? restWithinMs : leaderWithinMs,
-    );
-    await this.until(() => this.operator.tidy(), 'a machine for each member');
-    // A damaged member may be lost only now, and others cannot halt for their repair until it is removed.
-    const answered = () =>
-      this.until(
-        () => this.operator.tidy() && this.#atRest() && !clients.waiting && this.#workloadWaits().length === 0,
-        'clients that have been answered, and members at rest',
-      );
-    await answered();
-    // Members measure their free space once a second, and then tell each other.
-    const measuredMs = checker.mayLackSpace ? this.nowMs + 2000 : 0;
-    await this.until(() => this.nowMs >= measuredMs && !this.#lacksSpace(), 'the end of all refusals for space');
-    await answered();
-    await this.#probe();
-    await answered();
-    await this.until(() => clients.watches.all.every((watch) => watch.caughtUp), 'watches that have seen all');
-    await this.until(() => this.v2?.atRest !== false, 'users of the v2 store that know of all events');
-    const settle = () => this.until(() => this.#atRest(), 'members at rest');
-    await settle();
-    this.#compare();
-    const { damagesDisks } = this.plan;
-    for (const { host, world } of this.#members()) {
-      if (host === undefined || (damagesDisks && world.counts.rebuilds === 0)) continue;
-      const until = (holds: () => boolean, what: string) => this.until(holds, what);
-      const reach = (act: () => void) => this.reach(host, act);
-      await new Inspection(host, checker, this.random, { until, settle, reach, revisionsMax }).run();
-      await this.v2?.inspect(host, until);
-    }
-    for (const { host, world } of this.#members()) {
-      const debt = () => host && debtOf(host, world);
-      rule(await this.schedule.run(restWithinMs, () => debt() === undefined), () => `debt is left at rest: ${debt()}`);
-      const left = () => host?.invariants.leftover;
-      // A membership change that was lost waits until the operator gives up.
-      const isDrained = () => this.operator.tidy() && left() === undefined;
-      rule(await this.schedule.run(restWithinMs, isDrained), () => `invariant: ${left()} are left at rest`);
-    }
-    if (damagesDisks) return;
-    const isForV2 = (lease: bigint) => lease >> 48n === storeLease >> 48n;
-    await this.until(() => [...checker.model.leases.keys()].every(isForV2), 'the end of all leases', leasesEndWithinMs);
-    await this.v2?.endAll((holds, what) => this.until(holds, what));
-    await settle();
-    this.#compare();
-  }
-
-  #lacksSpace(): boolean {
-    return (
-      this.checker.model.full.size > 0 ||
-      this.serving.some(({ assembled }) => assembled.counters.server.refusesGrowth > 0)
-    );
-  }
-
-  /** Checks that writes succeed again. They go on until the debt has been checked under load, if the faults prevented that. */
-  async #probe(): Promise<void> {
-    const { checker, debt } = this;
-    const { revision } = checker;
-    checker.mayLackSpace = false;
-    this.#isProbing = true;
-    await this.until(() => checker.revision > revision && debt.checks > 0, 'writes after the end of the faults');
-    this.#isProbing = false;
+  /** Ends all faults, and checks that the cluster recovers. */
+  heal(): Promise<void> {
+    return new Recovery(this).run();
   }
 
   /** Describes each member in one line, and what the clients wait for, for debugging a failure. */
   dump(): string {
-    const waits = [...this.clients.exchange.waits(), ...this.#workloadWaits()].map(({ what }) => `waiting: ${what}`);
+    const waits = [...this.clients.exchange.waits(), ...this.workloadWaits()].map(({ what }) => `waiting: ${what}`);
     return this.machines
       .map((machine) => {
         const { member } = machine.host?.assembled ?? {};
@@ -367,46 +260,12 @@ export class SimCluster {
       .join('\n');
   }
 
-  /** Returns the machines of the cluster's members, according to the member that has applied most. */
-  #members(): readonly Machine[] {
-    const { store } = this;
-    return this.machines.filter(
-      ({ id, retired }) => !retired && (store === undefined || store.member(id) !== undefined),
-    );
-  }
-
   get store() {
     let newest: SimHost | undefined;
     for (const { host } of this.machines) {
       if (host !== undefined && host.assembled.member.applied >= (newest?.assembled.member.applied ?? 0)) newest = host;
     }
     return newest?.assembled.members;
-  }
-
-  #atRest(): boolean {
-    return this.#members().every(
-      ({ host, isStopping, world }) =>
-        !world.isDamaged &&
-        host?.ready === true &&
-        !isStopping &&
-        host.quiet &&
-        host.assembled.member.applied === this.checker.lastIndex &&
-        isSettled(host),
-    );
-  }
-
-  /** Checks that all members have the same state. */
-  #compare(): void {
-    const members = this.#members();
-    const [first] = members;
-    for (const { host } of members) {
-      if (host === undefined) continue;
-      same('users', storeText(host.assembled.auth), storeText((first?.host ?? host).assembled.auth));
-      same('applied', String(host.assembled.member.applied), String(this.checker.lastIndex));
-      const alarms = host.assembled.alarms.list(AlarmType.NONE).map(({ alarm }) => AlarmType[alarm]);
-      same('alarms', alarms.join(), '');
-      same('revision', String(host.assembled.member.revision), String(this.checker.revision));
-    }
   }
 
   /** Runs something in a process that comes from outside. Does nothing if the process has ended. */
@@ -481,7 +340,7 @@ export class SimCluster {
   }
 
   get #isLoaded(): boolean {
-    return !this.healing || this.#isProbing;
+    return !this.healing || this.isProbing;
   }
 
   #whileLoaded(everyMs: number, act: () => void): void {
@@ -490,15 +349,6 @@ export class SimCluster {
       this.#whileLoaded(everyMs, act);
     });
   }
-}
-
-/**
- * Whether the member knows the leader and no leadership transfer is in progress. During a transfer, requests would fail
- * because the leader changes.
- */
-function isSettled({ assembled }: SimHost): boolean {
-  const { raft } = assembled.member.node;
-  return raft.lead !== noMember && raft.leadTransferee === noMember;
 }
 
 export function foundingEntry(member: ClusterMember, at: number): Entry {

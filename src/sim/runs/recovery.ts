@@ -1,0 +1,183 @@
+/**
+ * Ends all faults of a simulated cluster, and checks that it recovers within a limited time: there is a leader, all
+ * requests are answered, all members and watches catch up, and all leases end.
+ */
+import { noMember } from '../../base/ids.js';
+import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
+import { storeLease } from '../../v2/marker-leases.js';
+import { rule, same } from '../checkers/checker.js';
+import { debtOf } from '../checkers/debt.js';
+import { Inspection } from '../checkers/inspection.js';
+import type { SimHost } from '../machine/host.js';
+import type { Machine } from '../machine/machine.js';
+import { storeText } from '../workloads/administrator.js';
+import type { SimCluster } from './cluster.js';
+
+/** An election takes one or two seconds, and the first one may end without a leader. */
+const leaderWithinMs = 20_000;
+/** Requests sent while faults are injected time out after some seconds. The rest of the time is for catching up. */
+const restWithinMs = 60_000;
+/** Each member is asked for this many revisions, and the other members for different ones. */
+const revisionsMax = 6;
+/** The longest lease ends within this time, because nothing renews leases any more. */
+const leasesEndWithinMs = 25_000;
+
+export class Recovery {
+  readonly #cluster: SimCluster;
+
+  constructor(cluster: SimCluster) {
+    this.#cluster = cluster;
+  }
+
+  /** After damage, only the repaired members are inspected, and the run does not wait for leases to end. */
+  async run(): Promise<void> {
+    const { network, clients, checker } = this.#cluster;
+    this.#cluster.healing = true;
+    network.openAll();
+    Object.assign(network.quality, { latencyMs: 1, lossOneIn: 0, doubleOneIn: 0 });
+    for (const machine of this.#cluster.machines) {
+      machine.world.disk.fails = () => undefined;
+      machine.world.disk.crashAtCall = Number.POSITIVE_INFINITY;
+      machine.world.disk.capacityBytes = Number.POSITIVE_INFINITY;
+      machine.world.failingReads = machine.world.readsFailUntilMs = 0;
+      machine.diskMs = 0.3;
+      machine.diskStallsToMs = machine.turnMs = machine.rangeMs = 0;
+      machine.wake();
+      if (!machine.up && !machine.retired) machine.start();
+    }
+    const isLed = () => this.#members().some(({ host }) => host?.assembled.member.isLeader);
+    // An election may need members that have been added but not started yet.
+    await this.#until(
+      () => {
+        this.#cluster.operator.startAdded();
+        return isLed();
+      },
+      'a leader',
+      // Damage is proven and repaired first, by one member after the other.
+      this.#cluster.plan.damagesDisks ? restWithinMs : leaderWithinMs,
+    );
+    await this.#until(() => this.#cluster.operator.tidy(), 'a machine for each member');
+    // A damaged member may be lost only now, and others cannot halt for their repair until it is removed.
+    const answered = () =>
+      this.#until(
+        () =>
+          this.#cluster.operator.tidy() &&
+          this.#atRest() &&
+          !clients.waiting &&
+          this.#cluster.workloadWaits().length === 0,
+        'clients that have been answered, and members at rest',
+      );
+    await answered();
+    // Members measure their free space once a second, and then tell each other.
+    const measuredMs = checker.mayLackSpace ? this.#cluster.nowMs + 2000 : 0;
+    await this.#until(
+      () => this.#cluster.nowMs >= measuredMs && !this.#lacksSpace(),
+      'the end of all refusals for space',
+    );
+    await answered();
+    await this.#probe();
+    await answered();
+    await this.#until(() => clients.watches.all.every((watch) => watch.caughtUp), 'watches that have seen all');
+    await this.#until(() => this.#cluster.v2?.atRest !== false, 'users of the v2 store that know of all events');
+    const settle = () => this.#until(() => this.#atRest(), 'members at rest');
+    await settle();
+    this.#compare();
+    const { damagesDisks } = this.#cluster.plan;
+    for (const { host, world } of this.#members()) {
+      if (host === undefined || (damagesDisks && world.counts.rebuilds === 0)) continue;
+      const until = (holds: () => boolean, what: string) => this.#until(holds, what);
+      const reach = (act: () => void) => this.#cluster.reach(host, act);
+      await new Inspection(host, checker, this.#cluster.random, { until, settle, reach, revisionsMax }).run();
+      await this.#cluster.v2?.inspect(host, until);
+    }
+    for (const { host, world } of this.#members()) {
+      const debt = () => host && debtOf(host, world);
+      rule(
+        await this.#cluster.schedule.run(restWithinMs, () => debt() === undefined),
+        () => `debt is left at rest: ${debt()}`,
+      );
+      const left = () => host?.invariants.leftover;
+      // A membership change that was lost waits until the operator gives up.
+      const isDrained = () => this.#cluster.operator.tidy() && left() === undefined;
+      rule(await this.#cluster.schedule.run(restWithinMs, isDrained), () => `invariant: ${left()} are left at rest`);
+    }
+    if (damagesDisks) return;
+    const isForV2 = (lease: bigint) => lease >> 48n === storeLease >> 48n;
+    await this.#until(
+      () => [...checker.model.leases.keys()].every(isForV2),
+      'the end of all leases',
+      leasesEndWithinMs,
+    );
+    await this.#cluster.v2?.endAll((holds, what) => this.#until(holds, what));
+    await settle();
+    this.#compare();
+  }
+
+  #lacksSpace(): boolean {
+    return (
+      this.#cluster.checker.model.full.size > 0 ||
+      this.#cluster.serving.some(({ assembled }) => assembled.counters.server.refusesGrowth > 0)
+    );
+  }
+
+  /** Checks that writes succeed again. They go on until the debt has been checked under load, if the faults prevented that. */
+  async #probe(): Promise<void> {
+    const { checker, debt } = this.#cluster;
+    const { revision } = checker;
+    checker.mayLackSpace = false;
+    this.#cluster.isProbing = true;
+    await this.#until(() => checker.revision > revision && debt.checks > 0, 'writes after the end of the faults');
+    this.#cluster.isProbing = false;
+  }
+
+  /** Lets time pass until `holds` returns true. */
+  async #until(holds: () => boolean, what: string, withinMs = restWithinMs): Promise<void> {
+    rule(
+      await this.#cluster.schedule.run(withinMs, holds),
+      () => `timed out waiting for: ${what}\n${this.#cluster.dump()}`,
+    );
+  }
+
+  /** Returns the machines of the cluster's members, according to the member that has applied most. */
+  #members(): readonly Machine[] {
+    const { store } = this.#cluster;
+    return this.#cluster.machines.filter(
+      ({ id, retired }) => !retired && (store === undefined || store.member(id) !== undefined),
+    );
+  }
+
+  #atRest(): boolean {
+    return this.#members().every(
+      ({ host, isStopping, world }) =>
+        !world.isDamaged &&
+        host?.ready === true &&
+        !isStopping &&
+        host.quiet &&
+        host.assembled.member.applied === this.#cluster.checker.lastIndex &&
+        isSettled(host),
+    );
+  }
+
+  /** Checks that all members have the same state. */
+  #compare(): void {
+    const members = this.#members();
+    const [first] = members;
+    for (const { host } of members) {
+      if (host === undefined) continue;
+      same('users', storeText(host.assembled.auth), storeText((first?.host ?? host).assembled.auth));
+      same('applied', String(host.assembled.member.applied), String(this.#cluster.checker.lastIndex));
+      const alarms = host.assembled.alarms.list(AlarmType.NONE).map(({ alarm }) => AlarmType[alarm]);
+      same('alarms', alarms.join(), '');
+      same('revision', String(host.assembled.member.revision), String(this.#cluster.checker.revision));
+    }
+  }
+}
+
+/**
+ * Whether the member knows the leader and no leadership transfer is in progress. During a transfer, requests would fail
+ * because the leader changes.
+ */
+function isSettled({ assembled }: SimHost): boolean {
+  const { raft } = assembled.member.node;
+  return raft.lead !== noMember && raft.leadTransferee === noMember;
+}

@@ -114,8 +114,10 @@ export class Inspection {
     const serializable = this.#random.oneIn(4);
     const asked = serializable ? 0 : checker.seenRevision;
     const request = { ...everyKey, revision: BigInt(revision), serializable };
+    const compactedBefore = checker.model.store.compacted;
     const answer = await this.#ask('KV/Range', RangeRequestSchema, request, RangeResponseSchema);
-    if (revision > 0 && revision < checker.model.store.compacted) {
+    // An automatic compaction may come during the call, before or after the read.
+    if (revision > 0 && revision < (typeof answer === 'string' ? checker.model.store.compacted : compactedBefore)) {
       same(`range at ${revision}`, typeof answer === 'string' ? answer : 'an answer', errors.compacted.text);
       return;
     }
@@ -170,6 +172,8 @@ export class Inspection {
     await this.#drive.settle();
     checker.follow(this.#host);
     watch.listen();
+    // An automatic compaction has canceled it.
+    if (watch.compactions > 0) return this.#watch();
     rule(watch.caughtUp, () => 'a watch from the oldest revision is not told of all');
     watch.close();
   }

@@ -154,7 +154,9 @@ export class Contenders implements Workload {
       attempt.call = host.call(path);
       attempt.call.write(request);
     });
-    const timeoutMs = cluster.clients.exchange.drawTimeoutMs();
+    // Some give up about when their entry is committed.
+    const isHasty = cluster.plan.isImpatient && random.oneIn(3);
+    const timeoutMs = isHasty ? random.below(5 + 4 * cluster.plan.turnMs) : cluster.clients.exchange.drawTimeoutMs();
     if (Number.isFinite(timeoutMs)) cluster.schedule.after(timeoutMs, () => this.#giveUp(contender, attempt));
   }
 
@@ -170,7 +172,7 @@ export class Contenders implements Workload {
 
   #retry(contender: Contender): void {
     contender.attempt = undefined;
-    this.#cluster.schedule.after(this.#random.below(this.#random.pick([1, 50])), () => this.#ask(contender));
+    this.#cluster.schedule.after(this.#random.below(this.#random.pick([1, 1, 50])), () => this.#ask(contender));
   }
 
   #answered(contender: Contender, { floor }: Attempt, call: RecordingCall): void {

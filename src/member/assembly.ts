@@ -248,7 +248,6 @@ function coreOf(options: MemberOptions, parts: AssemblyParts, counters: Counters
     boundary,
     store,
     alarms,
-    v2,
     member,
     snapshotSends,
   });

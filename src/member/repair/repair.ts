@@ -13,7 +13,6 @@ import type { Member } from '../../cluster/member.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { Store } from '../../mvcc/store.js';
 import { newMessage } from '../../raft/message.js';
-import type { V2Store } from '../../v2/store.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import type { MemberOptions } from '../config/options.js';
 import type { RepairDirectory } from '../damage/directory.js';
@@ -26,6 +25,7 @@ import type { Replica } from '../replica/replica.js';
 import type { ResourceMonitor } from '../resources/resource-monitor.js';
 import type { SnapshotSends } from '../snapshot/snapshot-sends.js';
 import type { StateCommitter } from '../state/state-committer.js';
+import type { StateSummary } from '../state/state-summary.js';
 import { HistoryGuard, type HistoryGuardParts, ownHistory } from './history-guard.js';
 import { isSpared } from './plan.js';
 import { type RevisionRange, type Revisions, readRevisions } from './revisions.js';
@@ -42,7 +42,7 @@ export interface RepairParts {
   readonly log: Logger;
   readonly member: Replica;
   readonly store: Store;
-  readonly v2: Pick<V2Store, 'state'>;
+  readonly summary: StateSummary;
   readonly alarms: AlarmStore;
   readonly members: MembershipStore;
   readonly committer: StateCommitter;
@@ -181,7 +181,7 @@ export class Repair {
   }
 
   describe(mark?: HistoryMark): RepairReport {
-    const { member, members, store, alarms, v2, mode, link } = this.#parts;
+    const { member, members, store, alarms, summary, mode, link } = this.#parts;
     const { memberId, clusterId, applied, isLeader } = member;
     // Peers must get this report during a restore too.
     const revision = mode.current !== 'running' || store.isChanging ? 0 : store.revision;
@@ -195,7 +195,7 @@ export class Repair {
       isCopy: this.isCopy,
       hasLatentDamage: link?.lifecycle.state === 'serving' && link.lifecycle.latent !== undefined,
       isCorrupt: alarms.corrupt,
-      lacksV2: v2.state === 'lost',
+      lacksV2: summary.figures.lacksV2,
       isStalled: member.isStalled,
       isFull: this.resources?.isFull === true,
       isStarting: link?.lifecycle.state === 'starting',

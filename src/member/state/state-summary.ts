@@ -4,6 +4,7 @@ import type { MembershipStore } from '../../cluster/store.js';
 import type { LeaseStore } from '../../lease/store.js';
 import type { Store } from '../../mvcc/store.js';
 import { memberMarker, storeLease } from '../../v2/marker-leases.js';
+import type { V2Store } from '../../v2/store.js';
 
 export interface StateFigures {
   readonly revision: number;
@@ -13,6 +14,8 @@ export interface StateFigures {
   readonly leases: number;
   /** Those of `leases` that stand for the v2 store. */
   readonly internalLeases: number;
+  /** The cluster has a v2 store, and this member does not. */
+  readonly lacksV2: boolean;
   readonly sizeBytes: number;
   readonly sizeInUseBytes: number;
 }
@@ -22,6 +25,7 @@ interface SummarizedState {
   readonly auth: AuthStore;
   readonly leases: LeaseStore;
   readonly members: MembershipStore;
+  readonly v2: Pick<V2Store, 'state'>;
 }
 
 export class StateSummary {
@@ -39,7 +43,7 @@ export class StateSummary {
 
   get figures(): StateFigures {
     if (this.#beforeInstall !== undefined) return this.#beforeInstall;
-    const { store, auth, leases, members } = this.#state;
+    const { store, auth, leases, members, v2 } = this.#state;
     const internal = [storeLease, ...members.list().map(({ id }) => memberMarker(id))];
     return {
       revision: store.revision,
@@ -48,6 +52,7 @@ export class StateSummary {
       keys: store.index.liveKeys,
       leases: leases.size,
       internalLeases: internal.filter((id) => leases.has(id)).length,
+      lacksV2: v2.state === 'lost',
       sizeBytes: store.values.sizeBytes(),
       sizeInUseBytes: store.values.sizeInUseBytes(),
     };

@@ -1,6 +1,8 @@
 /** Mistakes with the databases that arrive with snapshots. */
 
 import { utf8 } from '../../base/bytes.js';
+import { getRequest } from '../../member/ports/peers.js';
+import { repairPath } from '../../member/repair/survey.js';
 import { filePaths } from '../../net/peers/snapshot-files.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import { rule } from '../checkers/checker.js';
@@ -45,6 +47,26 @@ async function overtakenSnapshot(cluster: ScriptedCluster): Promise<void> {
 }
 
 export const snapshots: readonly Scenario[] = [
+  {
+    holds: 'a member that installs a snapshot tells its peers nothing of the half-loaded state',
+    /** The report says whether the v2 store is missing, from the store itself. */
+    fault({ assembled: { repair, v2 } }) {
+      const { describe } = repair;
+      repair.describe = (mark) => ({ ...describe.call(repair, mark), lacksV2: v2.state === 'lost' });
+    },
+    seen: /^half-replaced state: v2.state/,
+    async play(cluster) {
+      const host = cluster.hostOf(cluster.follower);
+      await cluster.fallBehind(cluster.follower);
+      cluster.network.openAll();
+      await cluster.until(() => host.assembled.restoring.wantsStep, 'a snapshot to be loaded');
+      for (const path of [repairPath, '/version']) {
+        let status = 0;
+        cluster.reach(host, () => host.serve(getRequest(path, 1000), (answer) => (status = answer.status)));
+        rule(status === 200, () => `${path} answers with ${status} during an installation`);
+      }
+    },
+  },
   {
     holds: 'a database that raft has not accepted is discarded if another needs its space',
     fault: without('removeDatabase'),

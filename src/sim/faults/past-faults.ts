@@ -49,10 +49,12 @@ export const pastFaults = {
           return propose.call(member, field, bytes, start, end, waiter);
         const { key } = first.value;
         const deletion = toBinary(DeleteRangeRequestSchema, create(DeleteRangeRequestSchema, { key }));
-        const { applied } = waiter;
+        const { applied, gone } = waiter;
+        // Otherwise no response would be built for an ended call.
+        Object.assign(waiter, { gone: () => !member.isApplying && gone?.() === true });
         waiter.applied = (outcome) => {
           const isFirst = txn?.failure.length !== 0 && outcome.kind === 'txn' && hasSucceeded(outcome.body[0]);
-          if (isFirst && waiter.gone?.() === true)
+          if (isFirst && gone?.() === true)
             member.propose(requestField.deleteRange, deletion, 0, deletion.length, { applied() {}, failed() {} });
           applied.call(waiter, outcome);
         };

@@ -31,6 +31,8 @@ const waitersCount = 3;
 const historyEvents = 1000;
 /** The request may or may not have been carried out. */
 const unknownOutcome = 300;
+/** A client sees that a response is incomplete, such as a long listing that a snapshot has interrupted. */
+const brokenOff: HttpResponse = { status: 500, headers: {}, body: `{"errorCode":${unknownOutcome},"index":0}` };
 
 interface Waiter {
   /** After a response without an event, the user does not ask again before this time. */
@@ -248,11 +250,9 @@ export class V2Users {
 
   #send(host: SimHost, method: string, path: string, query: string, verify: ResponseCheck): void {
     const head = { method, path: `/v2/keys${path}`, query, host: '', headers: {}, secure: false };
-    this.#cluster.reach(host, () =>
-      ask(host.server.http.client, { ...head, body: utf8('') }, (response) =>
-        this.#heard.push({ host, verify: () => verify(response) }),
-      ),
-    );
+    const heard = (response: HttpResponse) => this.#heard.push({ host, verify: () => verify(response) });
+    const request = { ...head, body: utf8('') };
+    this.#cluster.reach(host, () => ask(host.server.http.client, request, heard, () => heard(brokenOff)));
   }
 
   /** Until the first clock jumps, no leader may be ahead of time. */

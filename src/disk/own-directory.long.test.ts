@@ -57,10 +57,12 @@ for (const path of [...replaceable, 'log']) {
     for (const [i, change] of changes.entries()) {
       const { home, at, own, lost, value, segment } = running(t, path === 'log' ? 'log' : '');
       cpSync(at(path), at('copy'), { recursive: true });
+      equal(own.isLogInPlace, true);
       // A new folder could get the inode number of a deleted one.
       if (i % 2 === 0) rmSync(at(path), { recursive: true });
       else renameSync(at(path), at('aside'));
       cpSync(at('copy'), at(path), { recursive: true });
+      equal(own.isLogInPlace, path.includes('snap'));
       const files = filesIn(home);
       for (const each of [value, segment]) await rejects(async () => change(own.io, each), DirectoryLost);
       deepEqual(filesIn(home), files);

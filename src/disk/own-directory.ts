@@ -75,6 +75,11 @@ export class OwnDirectory {
     return found;
   }
 
+  /** A cheap part of `check`. The segment's path leads through the log's folder, and usually through `member`. */
+  get isLogInPlace(): boolean {
+    return this.#inodes.get(this.#segment)?.stateAt(this.#segment) === 'same';
+  }
+
   /** Throws if the member must not change anything any more. */
   require(): void {
     this.check();

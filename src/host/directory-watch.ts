@@ -9,6 +9,8 @@ import { type DirectoryLost, OwnDirectory } from '../disk/own-directory.js';
 import type { MemberFolders } from '../disk/quarantine-member.js';
 
 const checkEveryMs = 100;
+/** Acknowledged writes rest on the log alone, so the other folders are examined only at every tenth check. */
+const checksPerRound = 10;
 const lostExitCode = 1;
 
 export interface WatchedMember {
@@ -31,7 +33,9 @@ export class DirectoryWatch {
       if (isEmbedded) this.member?.failed(cause);
       else this.own.io.exit(lostExitCode);
     });
+    let checks = 0;
     this.#stopChecking = every(this.own.io, checkEveryMs, () => {
+      if (++checks % checksPerRound !== 0 && this.own.isLogInPlace) return;
       const found = this.own.check();
       if (found.state === 'incomplete') this.member?.missing(new DamagedFile(found.path, 'it is missing'));
     });

@@ -85,12 +85,14 @@ test('package.json denies the install script of every dependency', () => {
 });
 
 test('npm run pack, as the README has it', async (t) => {
-  const cwd = await freshClone('readme');
+  // The gate has just built its own clone, and has no time for a second build.
+  const cwd = process.env.TEST_ALL_INSTALLS ? await freshClone('readme') : root;
+  const changes = await git(cwd, 'status', '--porcelain');
   for (const command of readmeCommands('Install it')) await outputOf(pasted(shell, command), { cwd, env, group: true });
   match(await outputOf([join(prefix, 'bin', 'quoratectl'), 'version']), /^quoratectl version: /);
   ok(existsSync(join(cwd, 'dist', 'quorate-client.tgz')));
   await t.test('the README runs a member', (t) => checkReadmeRun(t, cwd));
-  equal(await git(cwd, 'status', '--porcelain'), '');
+  equal(await git(cwd, 'status', '--porcelain'), changes);
   await checkInstall(t, '--ignore-scripts', join(cwd, 'dist', 'quorate.tgz'));
 });
 
@@ -160,6 +162,7 @@ async function startServer(t, command, cwd) {
   const [port, peerPort] = [await freePort(), await freePort()];
   const [url, peerUrl] = [port, peerPort].map((number) => `http://127.0.0.1:${number}`);
   const urls = {
+    ETCD_DATA_DIR: tempDir(t),
     ETCD_LISTEN_CLIENT_URLS: url,
     ETCD_ADVERTISE_CLIENT_URLS: url,
     ETCD_LISTEN_PEER_URLS: peerUrl,

@@ -30,7 +30,8 @@ jobs:
         with:
           node-version: ${{ matrix.node }}
           cache: npm
-      - run: npm test -- --core --host
+      # PowerShell would drop the "--" of an npm command.
+      - run: node tools/test.js --core --host
       - run: node --test --test-reporter=spec tests/e2e/platforms/programs.test.js
       - run: npm run pack
 

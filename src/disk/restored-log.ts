@@ -9,7 +9,7 @@ import { join } from 'node:path';
 import { clusterIdOf } from '../cluster/ids.js';
 import { decodeEntry, decodeHardState } from '../wire/raftpb/codec.js';
 import { entryType } from '../wire/raftpb/types.js';
-import { listSegments } from '../wire/wal/directory.js';
+import { listSegments, type Segment } from '../wire/wal/directory.js';
 import { recordType, segmentName } from '../wire/wal/format.js';
 import { decodeMetadata, decodePosition, type SnapshotPosition } from '../wire/wal/records.js';
 import { SegmentReader } from '../wire/wal/segment-reader.js';
@@ -30,23 +30,51 @@ export function isRestoredLog(directory: string): boolean {
 
 /**
  * Describes the first segment of a restored log. Returns undefined for any other log, and if the segment is damaged. It
- * does so too if a member has used the log, unless `evenIfUsed`, which reads the whole segment.
+ * does so too if a member has used the log and that is its only segment, unless `evenIfUsed`. That saves most starts
+ * from reading the segment twice.
  */
 export function restoredSegmentIn(directory: string, { evenIfUsed = false } = {}): RestoredSegment | undefined {
   const [first, second] = listSegments(disk.list(directory) ?? []).segments;
   if (first?.name !== segmentName(0, 0)) return undefined;
-  const { restored, clusterId, lastIndex, isUnused, isWhole } = readSegment(join(directory, first.name), evenIfUsed);
+  const found = readSegment(join(directory, first.name), evenIfUsed || second !== undefined);
+  const { restored, clusterId, lastIndex, isUnused, isWhole } = found;
   if (restored === undefined || !isWhole) return undefined;
-  const continues = second?.sequence === 1 && second.firstIndex === lastIndex + 1;
   return {
     restoredIndex: restored.index,
     lastIndex,
     isUnused,
     // Our restore also puts the snapshot's digest into the ID.
     isByEtcd: clusterId === clusterIdOf(restored.confState?.voters ?? []),
-    later: second === undefined ? 'none' : continues ? 'continuing' : 'foreign',
+    later: second === undefined ? 'none' : isForeign(directory, second, found) ? 'foreign' : 'continuing',
   };
 }
+
+/** Behind a used segment, a later one is foreign only on proof. One that is damaged or follows a gap is left to a repair. */
+function isForeign(directory: string, later: Segment, first: ReturnType<typeof readSegment>): boolean {
+  const isNext = later.sequence === 1;
+  const followsByName = isNext && later.firstIndex === first.lastIndex + 1;
+  if (first.isUnused) return !followsByName;
+  const head = headOf(join(directory, later.name));
+  if (head === undefined) return false;
+  return head.clusterId !== first.clusterId || (isNext && !followsByName && head.sumBefore !== first.sum);
+}
+
+/** A segment begins with the checksum of all earlier ones, and then with its IDs. */
+function headOf(path: string): { readonly sumBefore: number; readonly clusterId: bigint } | undefined {
+  const reader = new SegmentReader(checksum);
+  let sumBefore = 0;
+  for (const _ of new SegmentWindow(disk, windowBytes).records(path, reader, true)) {
+    if (reader.type === recordType.crc) sumBefore = reader.sum;
+    else {
+      const clusterId = reader.type === recordType.metadata ? clusterIdIn(reader) : undefined;
+      return clusterId === undefined ? undefined : { sumBefore, clusterId };
+    }
+  }
+  return undefined;
+}
+
+const clusterIdIn = ({ bytes, dataStart, dataEnd }: SegmentReader): bigint | undefined =>
+  decodeMetadata(bytes.slice(dataStart, dataEnd))?.clusterId;
 
 function readSegment(path: string, evenIfUsed: boolean) {
   const found = {
@@ -55,12 +83,12 @@ function readSegment(path: string, evenIfUsed: boolean) {
     lastIndex: 0,
     isUnused: true,
     isWhole: false,
+    sum: 0,
   };
   const reader = new SegmentReader(checksum);
   for (const _ of new SegmentWindow(disk, windowBytes).records(path, reader, true)) {
     const data = [reader.bytes, reader.dataStart, reader.dataEnd] as const;
-    if (reader.type === recordType.metadata)
-      found.clusterId = decodeMetadata(reader.bytes.slice(reader.dataStart, reader.dataEnd))?.clusterId;
+    if (reader.type === recordType.metadata) found.clusterId = clusterIdIn(reader);
     else if (reader.type === recordType.snapshot) {
       const position = decodePosition(...data);
       if (position !== undefined && position.index > 0) found.restored ??= position;
@@ -77,5 +105,5 @@ function readSegment(path: string, evenIfUsed: boolean) {
     }
     if (found.restored !== undefined && !found.isUnused && !evenIfUsed) return found;
   }
-  return { ...found, isWhole: reader.end?.kind === 'clean' };
+  return { ...found, isWhole: reader.end?.kind === 'clean', sum: reader.sum };
 }

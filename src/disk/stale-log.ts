@@ -6,7 +6,7 @@
 import { Unservable } from '../base/unservable.js';
 import { isFromBackup } from '../member/log/recovered-log.js';
 import { withoutPayloads } from '../wire/wal/replay.js';
-import { hasGoDatabase } from './go-data-dir.js';
+import { hasGoDatabase, isGoDataDir } from './go-data-dir.js';
 import { logFolderOf, valuesFolderOf } from './member-folders.js';
 import { recoveredOf } from './member-log.js';
 import { appliedInDatabase } from './offline/conversion.js';
@@ -24,10 +24,12 @@ export function refuseStaleLog(dataDir: string, walDir: string): void {
   if (!logExists(inside) || !logExists(walDir)) return;
   const restoredAt = restoredIndexOf(inside);
   if (restoredAt === undefined || restoredIndexOf(walDir) !== undefined) return;
-  const applied = hasGoDatabase(dataDir)
-    ? appliedInDatabase(dataDir)
-    : checkCatalog(folderInUse(valuesFolderOf(dataDir)));
-  if (applied > restoredAt) return;
+  // After a copy there are two states, and either may be the restored one.
+  const applied = [
+    ...(hasGoDatabase(dataDir) ? [appliedInDatabase(dataDir)] : []),
+    ...(isGoDataDir(dataDir) ? [] : [checkCatalog(folderInUse(valuesFolderOf(dataDir)))]),
+  ];
+  if (applied.every((index) => index > restoredAt)) return;
   throw new Unservable(
     `${dataDir} was restored with its log in ${inside}, but ${walDir} has the log from before the restore; nothing was changed`,
     `move the old WAL out of ${walDir} and the files of ${inside} into it, or start without --wal-dir`,

@@ -46,9 +46,10 @@ export function planCopiedRestore(facts: CopiedRestoreFacts): CopiedRestorePlan 
   if (later === 'continuing' || facts.isSnapshotFile) return { do: 'nothing' };
   const isAhead = (applied = 0) => applied > lastIndex;
   if (!isUnused) {
-    // etcd has run on the restored folder before it was copied.
-    const isOfLog = database !== undefined && database > restoredIndex && !isAhead(database);
-    return isOfLog && isAhead(values) ? { do: 'keep', state: 'database' } : { do: 'nothing' };
+    // A member has run on the restored folder before it was copied.
+    const isOfLog = (applied = 0) => applied > restoredIndex && !isAhead(applied);
+    if (isOfLog(database) && isAhead(values)) return { do: 'keep', state: 'database' };
+    return isOfLog(values) && isAhead(database) ? { do: 'keep', state: 'values' } : { do: 'nothing' };
   }
   if (database === restoredIndex && values === restoredIndex) {
     // The values are the result of an interrupted conversion, which begins again.

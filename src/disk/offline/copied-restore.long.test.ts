@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { after, before, test } from 'node:test';
 import { silentLogger } from '../../base/logger.js';
 import type { Unservable } from '../../base/unservable.js';
-import { shortenSegments } from '../../cli/fixtures/filled-directory.js';
+import { putKeys, shortenSegments } from '../../cli/fixtures/filled-directory.js';
 import { startMember } from '../../host/embed.js';
 import { writeConflict } from '../../member/damage/marker.js';
 import { NodeDisk } from '../disk.js';
@@ -15,6 +15,7 @@ import { makeCopySources, putState, stateAt, utility } from '../fixtures/copied-
 import { failPowerAtEachCall, filesIn } from '../fixtures/power-failures.js';
 import { databaseIn } from '../go-data-dir.js';
 import { snapFolderOf, valuesFolderOf } from '../member-folders.js';
+import { restoredSegmentIn } from '../restored-log.js';
 import { refuseStaleLog } from '../stale-log.js';
 import { settleCopiedRestore } from './copied-restore.js';
 
@@ -118,12 +119,46 @@ test('a restored log without its database is refused', async () => {
   await refused(/is from a restore, but the data .* is from before it/);
 });
 
-test('a restore over a member whose log is elsewhere is refused', () => {
-  stage(sources.old.ours);
-  const walDir = join(root, 'wal');
-  cpSync(join(dir, 'member', 'wal'), walDir, { recursive: true });
-  copyOver(sources.restored.etcd);
-  return rejects(async () => refuseStaleLog(dir, walDir), /has the log from before the restore/);
+for (const old of kinds)
+  for (const restored of kinds)
+    test(`a restore (${restored}) over a directory (${old}) whose log is elsewhere is refused`, () => {
+      stage(sources.old[old]);
+      const walDir = join(root, 'wal');
+      cpSync(join(dir, 'member', 'wal'), walDir, { recursive: true });
+      copyOver(sources.restored[restored]);
+      return rejects(async () => refuseStaleLog(dir, walDir), /has the log from before the restore/);
+    });
+
+test('a restored folder on which a member has run is recognized too', async () => {
+  const tried = join(home, 'tried');
+  stage(sources.restored.ours);
+  equal(await served('tried'), 'backup');
+  cpSync(dir, tried, { recursive: true });
+  stage(longLog);
+  copyOver(tried);
+  await refused(/mixes two histories/);
+  stage(sources.old.etcd);
+  copyOver(tried);
+  equal(await served(), 'tried');
+  ok(existsSync(databaseIn(aside)));
+});
+
+test("a restored member's own later segments are never foreign, even after a gap or with a damaged head", async () => {
+  stage(sources.restored.ours);
+  {
+    await using member = await startMember({ dir });
+    await putKeys(member.clientUrl, 2000);
+  }
+  await shortenSegments(dir, 32 << 10);
+  const wal = join(dir, 'member', 'wal');
+  const [, second = '', third = ''] = readdirSync(wal)
+    .filter((name) => name.endsWith('.wal'))
+    .sort();
+  equal(restoredSegmentIn(wal)?.later, 'continuing');
+  rmSync(join(wal, second));
+  equal(restoredSegmentIn(wal)?.later, 'continuing');
+  writeFileSync(join(wal, third), 'damaged', { flag: 'r+' });
+  equal(restoredSegmentIn(wal)?.later, 'continuing');
 });
 
 test('a plain restore, and a database that is copied alone, set nothing aside', async () => {

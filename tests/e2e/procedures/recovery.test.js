@@ -44,8 +44,8 @@ describe('the page', { concurrency: 2 }, () => {
     await rejects(async () => {
       for (let i = 0; i < 100; i++) await etcd.put(`old/${i}`, randomBytes(200_000));
     }, /space exceeded/);
-    for (const block of steps('Database space exceeded', 2))
-      await reader.paste(block, { via: members[0], env: asRoot });
+    const [remove, free] = steps('Database space exceeded', 2);
+    for (const block of [remove, free, free]) await reader.paste(block, { via: members[0], env: asRoot });
     for (let i = 0; i < 10; i++) await etcd.put(`new/${i}`, randomBytes(200_000));
     await checkRecovered(members);
   });

@@ -143,7 +143,9 @@ export class Server {
     const { hub, member } = this.assembled;
     const beganMs = member.nowMs();
     const isBehind = hub.catchUp();
-    if (hub.servedClient !== undefined) hub.servedClient.workMs += member.nowMs() - beganMs;
+    const tookMs = member.nowMs() - beganMs;
+    hub.paid(tookMs);
+    if (hub.servedClient !== undefined) hub.servedClient.workMs += tookMs;
     if (hub.isBetweenRounds) this.services.watch.caughtUp();
     return isBehind;
   }

@@ -305,9 +305,13 @@ export class WatchHub implements ChangeListener {
     this.#sentRevision = this.#history.revision;
   }
 
+  /** Reports how long a call of `catchUp` took. */
+  paid(tookMs: number): void {
+    this.#debt.paid(tookMs);
+  }
+
   /** Reads one slice of history for the watchers that are behind. Returns true while there is more to do. */
   catchUp(): boolean {
-    this.#debt.paid();
     if (this.#round.length === 0) this.#beginRound();
     if (this.#round.length === 0) return this.isBehind;
     const scan = this.#scan;

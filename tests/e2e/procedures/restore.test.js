@@ -1,6 +1,6 @@
 // Proves: the procedures of docs/how-to/restore.md work as they are printed, and so do the ways in which people restore
 // without it: copying a restored folder over the old one, or swapping folders under a running member.
-import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
@@ -11,6 +11,7 @@ import { activeOf, folderPlace, restoreFlagsOf, untilSaved } from '../../harness
 import { outputOf } from '../../harness/processes.js';
 import { commandOf } from '../../harness/programs.js';
 import { stepsOf } from '../../harness/reader.js';
+import { waitFor } from '../../harness/wait.js';
 import { asRoot, checkRecovered, clusterInUse, restoreCluster, rootOf } from './steps.js';
 
 const steps = (heading, count) => stepsOf('restore.md', heading, count);
@@ -122,6 +123,21 @@ describe('restores beside the page', { concurrency: 2 }, () => {
     equal(await at.start().process.ended(), 1);
     match(at.process.tail, /mixes two histories.*move .*member out of the way/);
     deepEqual(dataFiles(), files);
+  });
+
+  test('a member whose directory is moved away stops serving, but is not restarted before the restore', async (t) => {
+    const { members, reader } = await withSnapshot(t, { size: 1 });
+    const [at] = members;
+    renameSync(at.dataDir, `${at.dataDir}.aside`);
+    await waitFor('the warning', () => /exiting in 30 s/.test(at.process.tail));
+    await rejects(fetch(`${at.url}/version`, { signal: AbortSignal.timeout(5000) }), /fetch failed/);
+    renameSync(await restoreBeside('quorateutl', reader, at), at.dataDir);
+    ok(at.process.isRunning);
+    const beganMs = performance.now();
+    await at.stop();
+    ok(performance.now() - beganMs < 5000, 'a signal ends the wait');
+    await at.start().ready();
+    await checkRecovered(members);
   });
 
   for (const size of [1, 3]) {

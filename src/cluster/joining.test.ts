@@ -69,11 +69,10 @@ test('invalid flags are refused', () => {
 
 test('a cluster of an incompatible version is refused', () => {
   const seen = (...versions: (string | undefined)[]) =>
-    versions.map((clusterVersion, i) => ({ id: BigInt(i + 1) as MemberId, clusterVersion }));
+    versions.map((clusterVersion, i) => ({ id: BigInt(i + 1) as MemberId, clusterVersion, serverVersion: '3.7.5' }));
   equal(incompatibility(seen('3.7.0', undefined), false), undefined);
   equal(incompatibility(seen('3.5.0', 'not_decided'), false), undefined);
   equal(incompatibility(seen('3.0.0', '3.7.0'), false), undefined);
-  deepEqual(incompatibility(seen('3.0.0'), false), { bound: 'unknown' });
   deepEqual(incompatibility(seen('not_decided', undefined), false), { bound: 'unknown' });
   deepEqual(incompatibility(seen('3.7.0', '3.8.0'), false), { bound: 'high', id: 2n, clusterVersion: '3.8.0' });
   deepEqual(incompatibility(seen('3.4.0'), false), { bound: 'low', id: 1n, clusterVersion: '3.4.0' });
@@ -81,4 +80,11 @@ test('a cluster of an incompatible version is refused', () => {
   // compatible.
   equal(incompatibility(seen('3.8.0'), true), undefined);
   deepEqual(incompatibility(seen('3.7.0'), true), { bound: 'low', id: 1n, clusterVersion: '3.7.0' });
+});
+
+test('a cluster that waits for a founder can be joined, unless it runs etcd 3.4', () => {
+  const undecided = (serverVersion: string) => [{ id: 1n as MemberId, clusterVersion: '3.0.0', serverVersion }];
+  for (const server of ['3.5.16', '3.7.5', '3.8.0']) equal(incompatibility(undecided(server), false), undefined);
+  deepEqual(incompatibility(undecided('3.4.37'), false), { bound: 'low', id: 1n, clusterVersion: '3.0.0' });
+  deepEqual(incompatibility(undecided('3.8.0'), true), { bound: 'unknown' });
 });

@@ -43,8 +43,12 @@ function printCluster({ id, members }: RunningCluster): string {
   return `{ClusterID:${idToHex(id)} Members:[${shown.join(' ')}] RemovedMemberIDs:[]}`;
 }
 
-/** The cluster version that a joining member has learned from another member, if any. */
-export type SeenVersion = { readonly id: Member['id']; readonly clusterVersion: string | undefined };
+/** The versions that a joining member has learned from another member, if any. */
+export interface SeenVersion {
+  readonly id: Member['id'];
+  readonly clusterVersion: string | undefined;
+  readonly serverVersion: string | undefined;
+}
 
 /**
  * Returns why a server of this version cannot join a cluster with such members, with the details to log. Returns
@@ -56,12 +60,15 @@ export function incompatibility(seen: readonly SeenVersion[], downgrading: boole
   const lowest = downgrading ? { ...own, minor: own.minor + 1 } : (parseVersion(joinedVersionMin) as Version);
   const highest = downgrading ? lowest : own;
   let compatible = false;
-  for (const { id, clusterVersion } of seen) {
-    const version = parseVersion(clusterVersion ?? '');
-    // The lowest version stands for "not decided yet". A new member also reports it while it replays the log.
-    if (version === undefined || clusterVersion === minClusterVersion) continue;
+  for (const { id, clusterVersion, serverVersion } of seen) {
+    // A cluster keeps the lowest version until all founders have started, and a new member reports it while it replays
+    // the log. Then only the server's own version shows whether it would survive this member's entries.
+    const isUndecided = clusterVersion === minClusterVersion;
+    const version = parseVersion((isUndecided ? serverVersion : clusterVersion) ?? '');
+    if (version === undefined || (isUndecided && downgrading)) continue;
     const tooLow = compareVersions(version, lowest) < 0;
-    if (tooLow || compareVersions(highest, version) < 0) return { id, clusterVersion, bound: tooLow ? 'low' : 'high' };
+    const tooHigh = !isUndecided && compareVersions(highest, version) < 0;
+    if (tooLow || tooHigh) return { id, clusterVersion, bound: tooLow ? 'low' : 'high' };
     compatible = true;
   }
   return compatible ? undefined : { bound: 'unknown' };

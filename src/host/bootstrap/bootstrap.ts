@@ -7,7 +7,7 @@ import { noQuotaPath } from '../../apply/quota.js';
 import { faultText } from '../../base/fault.js';
 import type { Parsed } from '../../base/go-text.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
-import { parseJson } from '../../base/json.js';
+import { fieldOf, parseJson } from '../../base/json.js';
 import type { Logger } from '../../base/logger.js';
 import { apiVersion } from '../../base/version.js';
 import { clusterIdFrom, hasOtherIds, hasRun } from '../../cluster/first-start.js';
@@ -226,9 +226,10 @@ async function incompatibilityWith(others: readonly Member[], ask: RequestOption
   const seen = await Promise.all(
     others.map(async (member) => {
       const answer = parseJson((await askMember(member, '/version', ask, log)) ?? '');
-      const isTable = typeof answer === 'object' && answer !== null && 'etcdcluster' in answer;
-      const clusterVersion = isTable && typeof answer.etcdcluster === 'string' ? answer.etcdcluster : undefined;
-      return { id: member.id, clusterVersion };
+      const [clusterVersion, serverVersion] = ['etcdcluster', 'etcdserver']
+        .map((name) => fieldOf(answer, name))
+        .map((version) => (typeof version === 'string' ? version : undefined));
+      return { id: member.id, clusterVersion, serverVersion };
     }),
   );
   let downgrading: string | undefined;

@@ -59,6 +59,20 @@ test('hashes of Go are accepted for their password and no other', async () => {
   }
 });
 
+test('hashes of other tools are read as Go reads them', async () => {
+  const [head, salt, sum] = ['$2a$04$', 'rin51HNnKSMeD1i1uYui7O', 'HFi4xj7YDuoOUr7mo.73I.2tRXhPyia'];
+  const accepted = [
+    ...['\n', '\r\n', '  ', '\0\0'].map((end) => head + salt + sum + end),
+    ...['$2y$04$', '$2$04$', '$2z$04$'].map((other) => other + salt + sum),
+    `${head}${salt.slice(0, -1)}P${sum}`,
+  ];
+  for (const stored of accepted)
+    deepEqual([await check('hunter2', stored), await check('b', stored)], [true, false], stored);
+  for (const other of [' $2a$04$', '$3a$04$', '$2a$03$', '$2a$99$'])
+    equal(await check('hunter2', other + salt + sum), false, other);
+  equal(await check('hunter2', head + salt + sum.slice(0, -1)), false);
+});
+
 test('our hashes have the version of Go, and a new salt each time', async () => {
   for (const [password] of hashesOfGo) {
     const [first, second] = [await hash(password), await hash(password)];

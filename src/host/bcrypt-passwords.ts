@@ -12,18 +12,16 @@ import type { PasswordCall, Passwords } from '../auth/passwords.js';
 import { hostOfPeer } from '../base/usage.js';
 import { nativeFault } from '../disk/native-packages.js';
 import { fullPlan } from '../member/config/memory-plan.js';
+import { bcryptCosts, canonicalHash } from './bcrypt-hash.js';
 import type { PasswordTask } from './password-worker.js';
 import { canReserveFreely } from './process/process-stats.js';
 
-/** Source: bcrypt in Go. A cost of 10 takes about 50 ms. */
-export const bcryptCosts = { min: 4, max: 31, default: 10 };
 /** The queue limit across all hosts. A request counts as one, plus one per KiB. */
 const waitingMax = 5000;
 /** A host with fewer queued requests than this is never refused. */
 const shareMin = 20;
 /** The number of queued passwords per additional thread. */
 const waitingPerThread = 4;
-const validHash = /^\$2[abxy]\$\d\d\$[./\w]{53}$/;
 
 interface Waiting {
   readonly call: PasswordCall;
@@ -90,15 +88,15 @@ export class BcryptPasswords implements Passwords {
   }
 
   hash(call: PasswordCall, password: string, done: (hash: string | undefined) => void, present = ''): void {
+    const known = canonicalHash(present);
     // A client may have stored a hash of any cost, and checking that could take hours.
-    const isCheckable =
-      validHash.test(present) && Number(present.slice(4, 6)) <= Math.max(this.#cost, bcryptCosts.default);
-    const task = { kind: 'hash', password, cost: this.#cost, present: isCheckable ? present : undefined } as const;
+    const isCheckable = Number(known?.slice(4, 6)) <= Math.max(this.#cost, bcryptCosts.default);
+    const task = { kind: 'hash', password, cost: this.#cost, present: isCheckable ? known : undefined } as const;
     if (!this.#add(call, task, (hash) => done(String(hash)))) done(undefined);
   }
 
   check(call: PasswordCall, password: string, hash = '', done: (right: boolean | undefined) => void): void {
-    const task = { kind: 'check', password, hash: validHash.test(hash) ? hash : this.#decoy } as const;
+    const task = { kind: 'check', password, hash: canonicalHash(hash) ?? this.#decoy } as const;
     if (!this.#add(call, task, (right) => done(right === true))) done(undefined);
   }
 

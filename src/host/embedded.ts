@@ -5,7 +5,7 @@ import { takeDataDir } from '../disk/data-dir.js';
 import type { DataDirLock } from '../disk/data-dir-lock.js';
 import { memberDefaults, requestDefaults } from '../member/config/options.js';
 import type { Server } from '../server/server.js';
-import { bcryptCosts } from './bcrypt-passwords.js';
+import { bcryptCosts } from './bcrypt-hash.js';
 import { tokensOf } from './credentials/auth-token.js';
 import type { EmbeddedMember } from './embed.js';
 import { defaultClientUrls, type EmbedOptions, readOptions } from './embed-options.js';

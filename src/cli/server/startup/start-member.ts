@@ -8,7 +8,7 @@ import { printBytes } from '../../../base/go-text.js';
 import type { Logger } from '../../../base/logger.js';
 import { logFolderOf, restoreMarkerIn } from '../../../disk/member-folders.js';
 import { logExists } from '../../../disk/wal.js';
-import { bcryptCosts } from '../../../host/bcrypt-passwords.js';
+import { bcryptCosts } from '../../../host/bcrypt-hash.js';
 import { tokensOf } from '../../../host/credentials/auth-token.js';
 import { startHost } from '../../../host/host.js';
 import type { HostOptions } from '../../../host/host-options.js';

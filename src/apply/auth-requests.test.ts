@@ -39,3 +39,17 @@ test('a malformed hash is refused only for a user who needs one', () => {
   equal(changePassword('cert', 'not base64'), 'done');
   equal(changePassword('eve', 'not base64'), 'userNotFound');
 });
+
+test('a hash in a committed entry is read as released versions have read it, not as etcd does', () => {
+  apply(requestField.userAdd, AuthUserAddRequestSchema, { name: 'bob', hashedPassword: 'aGFzaA==' });
+  equal(changePassword('bob', 'aGFz\naA=='), 'noPasswordUser');
+  equal(changePassword('bob', 'aGFzaA==\n'), 'noPasswordUser');
+  equal(changePassword('bob', 'aGF_aA=='), 'done');
+});
+
+test('a password in plain text does not end the member if etcd refuses the request before reading it', () => {
+  apply(requestField.userAdd, AuthUserAddRequestSchema, { name: 'twice', hashedPassword: 'aGFzaA==' });
+  equal(apply(requestField.userAdd, AuthUserAddRequestSchema, { name: 'twice', password: 'p' }), 'userExists');
+  const change = { name: 'nobody', password: 'p' };
+  equal(apply(requestField.userChangePassword, AuthUserChangePasswordRequestSchema, change), 'userNotFound');
+});

@@ -2,8 +2,8 @@
  * Applies requests that change users, roles or permissions, and logins. The log lines are etcd's, because operators
  * search for them.
  */
-import { base64Decode } from '@bufbuild/protobuf/wire';
 import type { Refusal } from '../auth/guard.js';
+import { decodeLoggedHash, isDisputedHash } from '../auth/logged-hash.js';
 import { type Bytes, noBytes, text } from '../base/bytes.js';
 import { Unservable } from '../base/unservable.js';
 import { Permission_Type as PermissionType } from '../gen/authpb/auth_pb.js';
@@ -23,6 +23,8 @@ import type {
 } from '../gen/etcdserverpb/rpc_pb.js';
 import type { MachineParts } from './machine-parts.js';
 import { type Outcome, refused } from './outcome.js';
+
+type PasswordRequest = AuthUserAddRequest | AuthUserChangePasswordRequest;
 
 export function enableAuth(_: AuthEnableRequest, parts: MachineParts): Outcome {
   return settled(parts, parts.auth.enable(), 'enabled authentication');
@@ -51,8 +53,10 @@ export function authenticate(
 export function addUser(request: AuthUserAddRequest, parts: MachineParts): Outcome {
   const { name, options } = request;
   const fields = { 'user-name': name };
-  if (options?.noPassword === true) return settled(parts, parts.auth.addUser(name, undefined), 'added a user', fields);
-  const password = hashOf(request);
+  // As in etcd, a name is refused before the password is read.
+  if (options?.noPassword === true || name === '' || parts.auth.user(name) !== undefined)
+    return settled(parts, parts.auth.addUser(name, undefined), 'added a user', fields);
+  const password = hashOf(request, parts);
   const refusal = password === undefined ? 'noPasswordUser' : parts.auth.addUser(name, password);
   return settled(parts, refusal, 'added a user', fields);
 }
@@ -63,11 +67,10 @@ export function deleteUser({ name }: AuthUserDeleteRequest, parts: MachineParts)
 
 export function changePassword(request: AuthUserChangePasswordRequest, parts: MachineParts): Outcome {
   const { name } = request;
-  const password = hashOf(request);
   const user = parts.auth.user(name);
   const isNeeded = user !== undefined && user.options?.noPassword !== true;
-  const refusal =
-    password === undefined && isNeeded ? 'noPasswordUser' : parts.auth.changePassword(name, password ?? noBytes);
+  const password = isNeeded ? hashOf(request, parts) : noBytes;
+  const refusal = password === undefined ? 'noPasswordUser' : parts.auth.changePassword(name, password);
   return settled(parts, refusal, 'changed a password of a user', { 'user-name': name });
 }
 
@@ -118,19 +121,22 @@ function settled(
   return { kind: 'done', revision: store.revision };
 }
 
-/** As Go's standard encoding accepts it. */
-const base64 = /^(?:[\w+/]{4})*(?:[\w+/]{2}==|[\w+/]{3}=)?$/;
-
 /**
  * The password as a bcrypt hash, or undefined if it is not encoded correctly. Only etcd before 3.5 wrote passwords to
  * the log in plain text.
  */
-function hashOf(request: { readonly password: string; readonly hashedPassword: string }): Bytes | undefined {
-  const { password, hashedPassword } = request;
+function hashOf(request: PasswordRequest, { log }: MachineParts): Bytes | undefined {
+  const { name, password, hashedPassword } = request;
   if (password !== '' && hashedPassword === '')
     throw new Unservable(
       'the log contains a password in plain text, written by an etcd older than 3.5',
       'upgrade that member first, then replace this one; see docs/how-to/recovery.md',
     );
-  return base64.test(hashedPassword) ? base64Decode(hashedPassword) : undefined;
+  if (isDisputedHash(hashedPassword)) {
+    log.warn('etcd reads the password hash in this entry differently, so its members now differ from this one', {
+      'user-name': name,
+      'what-to-do': 'if the cluster had etcd members at this entry, see docs/reference/known-limits.md',
+    });
+  }
+  return decodeLoggedHash(hashedPassword);
 }

@@ -307,3 +307,18 @@ test('the calls of a user with a certificate go on when auth is enabled, and oth
     ['cert:app', 'user:app'],
   );
 });
+
+test('a hash is accepted as by etcd, and logged in a form on which all members agree', () => {
+  const servers = new MemoryServers(1);
+  servers.request(1, userAdd, { name: 'ada', password: 'old' });
+  const { auth } = servers.member(1).parts;
+  const change = (hashedPassword: string) =>
+    servers.request(1, userChangePassword, { name: 'ada', hashedPassword }).refusal;
+  for (const wrapped of ['aGFz\naA==', 'aGFz\r\naA==\r\n', 'aGFzaA=\n=']) {
+    change('b2xk');
+    deepEqual([change(wrapped), auth.user('ada')?.password], ['', utf8('hash')]);
+  }
+  const { revision } = auth;
+  for (const wrong of ['aGF_aA==', 'aGFz aA==', 'aGFzaA']) match(change(wrong) ?? '', /no password user/);
+  equal(auth.revision, revision);
+});

@@ -10,6 +10,7 @@ import { base64Encode } from '@bufbuild/protobuf/wire';
 import { type RequestField, requestField } from '../apply/request-field.js';
 import type { Caller } from '../auth/caller.js';
 import type { Refusal } from '../auth/guard.js';
+import { proposableHash } from '../auth/logged-hash.js';
 import type { Passwords } from '../auth/passwords.js';
 import type { AuthStore } from '../auth/store.js';
 import { noBytes, text, utf8 } from '../base/bytes.js';
@@ -195,7 +196,7 @@ class AuthService {
           this.#propose(userChangePassword, toBinary(pb.AuthUserChangePasswordRequestSchema, changed), reply);
         };
         // As in etcd, an empty password leaves the hash as the client sent it. Usually it is empty, and nobody can log in.
-        if (request.password === '') this.#whenRoot(reply, () => proposeWith(request.hashedPassword));
+        if (request.password === '') this.#whenRoot(reply, () => proposeWith(proposableHash(request.hashedPassword)));
         else this.#whenHashed(reply, request, proposeWith);
       },
     );

@@ -260,7 +260,28 @@ func (a *authSequence) changePassword() {
 	if a.random.Intn(4) == 0 {
 		request.HashedPassword = []string{bcryptOfOne, "not base64", "aGFzaA=="}[a.random.Intn(3)]
 	}
+	if request.Name != root && a.random.Intn(4) == 0 {
+		request.Password, request.HashedPassword = "", a.hashOfTool()
+	}
 	a.forgetSigned(request.Name, a.unary(auth+"UserChangePassword", request, &pb.AuthUserChangePasswordResponse{}, nil))
+}
+
+// hashOfTool returns a hash as people's tools produce it: wrapped, padded, or with a final line break.
+func (a *authSequence) hashOfTool() string {
+	pick := func(texts ...string) string { return texts[a.random.Intn(len(texts))] }
+	hash, _ := base64.StdEncoding.DecodeString(bcryptOfOne)
+	made := pick("$2a", "$2b", "$2y") + string(hash[3:]) + pick("", "", "\n", "\r\n", " ")
+	encoded := base64.StdEncoding.EncodeToString([]byte(made))
+	return pick(
+		encoded,
+		encoded+"\n",
+		encoded[:76]+"\n"+encoded[76:]+"\n",
+		encoded[:64]+"\r\n"+encoded[64:]+"\r\n",
+		encoded[:76]+" "+encoded[76:],
+		encoded+"=",
+		strings.TrimRight(encoded, "="),
+		encoded[:40]+"_"+encoded[41:],
+	)
 }
 
 // forgetSigned is called after a user was deleted or got a new password. In etcd, signed tokens from before can still

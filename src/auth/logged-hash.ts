@@ -1,0 +1,30 @@
+/**
+ * A password's hash in a log entry, where it is in base64. A client may supply that text, and the programs read it
+ * differently:
+ *
+ *                    etcd       Quorate
+ *     line breaks    skipped    refused
+ *     the digit _    refused    accepted
+ *
+ * Released versions have logged and applied such entries, so `decodeLoggedHash` must never change. Instead, a member
+ * proposes only texts on which both agree.
+ */
+import { base64Decode } from '@bufbuild/protobuf/wire';
+import type { Bytes } from '../base/bytes.js';
+
+const applied = /^(?:[\w+/]{4})*(?:[\w+/]{2}==|[\w+/]{3}=)?$/;
+
+/** Returns undefined if the text is not encoded correctly. */
+export function decodeLoggedHash(encoded: string): Bytes | undefined {
+  return applied.test(encoded) ? base64Decode(encoded) : undefined;
+}
+
+/** Returns a text that every member treats as etcd treats `encoded`. Nobody takes `!` for a digit. */
+export function proposableHash(encoded: string): string {
+  return encoded.replace(/[\r\n]/g, '').replaceAll('_', '!');
+}
+
+/** Whether only one of etcd and Quorate accepts this text in an entry. */
+export function isDisputedHash(encoded: string): boolean {
+  return applied.test(encoded) !== applied.test(proposableHash(encoded));
+}

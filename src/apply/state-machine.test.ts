@@ -9,7 +9,7 @@ import { Unservable } from '../base/unservable.js';
 import { AlarmRequest_AlarmAction, AlarmRequestSchema, AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
 import { buckets, clusterVersionKey } from '../mvcc/buckets.js';
 import { SoloMember } from '../server/fixtures/solo-member.js';
-import { plainV2Request, writeV2Request } from '../wire/messages/v2-request.js';
+import { plainV2Request, type V2Request, writeV2Request } from '../wire/messages/v2-request.js';
 import { Writer } from '../wire/proto/writer.js';
 import { type RequestField, requestField } from './request-field.js';
 
@@ -51,3 +51,25 @@ for (const alarm of [AlarmType.NONE, AlarmType.NOSPACE, AlarmType.CORRUPT]) {
     equal(text(member.values.getRecord(buckets.cluster, utf8(clusterVersionKey)) ?? noBytes), '3.5.0');
   });
 }
+
+test('a v2 write that etcd 3.5 refuses for lack of the key does not end the member, but one that it applies does', () => {
+  const applyForeign = (fields: Partial<V2Request>) => {
+    const member = new SoloMember();
+    const writer = new Writer();
+    writeV2Request(writer, { ...plainV2Request, method: 'PUT', path: '/1/b?ro', ...fields });
+    const request = Uint8Array.of(0x08, 1, ...writer.copy().map((byte) => (byte === 0x3f ? 0xfc : byte)));
+    member.propose(requestField.v2, request, 0, request.length, waiter);
+    member.settle();
+    return member.revision;
+  };
+  for (const refused of [
+    { method: 'DELETE' },
+    { prevExist: true },
+    { prevValue: 'a' },
+    { prevIndex: 7n },
+    { isRefresh: true },
+  ])
+    equal(applyForeign(refused), 1);
+  for (const applied of [{}, { method: 'POST' }, { prevExist: false, prevValue: 'a' }])
+    throws(() => applyForeign(applied), Unservable);
+});

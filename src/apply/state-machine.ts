@@ -13,6 +13,7 @@ import { check } from '../base/check.js';
 import { Unservable } from '../base/unservable.js';
 import type { Budget, Work } from '../base/work.js';
 import type { ErrorName } from '../wire/errors.js';
+import { withRawText } from '../wire/messages/generated.js';
 import { PutRequest } from '../wire/messages/kv-requests.js';
 import type { InternalRaftRequest } from '../wire/messages/raft-request.js';
 import { decodeFailure } from '../wire/proto/failure.js';
@@ -71,7 +72,7 @@ export class StateMachine {
     }
     const kind = kindOf(field);
     if (kind === undefined) return this.#passOver(request);
-    const decoded = kind.decode(bytes, start, end);
+    const decoded = kind.decode(bytes, start, end) ?? decodeRaw(kind, request);
     check(decoded !== undefined, readable);
     const isUnconditional = kind.isUnconditional?.(decoded) === true;
     const refusal = isUnconditional ? undefined : this.#refusal(kind, decoded);
@@ -139,6 +140,11 @@ export class StateMachine {
     const error = refusalUnderAlarms({ noSpace, corrupt }, kind, request);
     return error === undefined ? undefined : refused(error, this.revision);
   }
+}
+
+/** An etcd before 3.7 logs names that are not UTF-8, even in requests that it then refuses. */
+function decodeRaw(kind: RequestKind, { bytes, start, end }: InternalRaftRequest): unknown {
+  return withRawText(() => kind.decode(bytes, start, end));
 }
 
 function unknownRequest(field: number): Unservable {

@@ -39,13 +39,21 @@ const outcomeOf = (revision: number, answer?: Answer): Outcome => ({ kind: 'v2',
 
 /** An etcd 3.5 publishes its members and sets the cluster's version by such requests. */
 function applyForeign(request: V2Request, { members, store }: MachineParts): Outcome {
-  if (changesClientData(request))
+  if (changesClientData(request) && !needsExistingKey(request))
     throw new Unservable(
       'the log has keys of the v2 API, which an old etcd has written',
       'go back to etcd with `quorateutl export`, or remove this member if it is new; then see docs/reference/v2.md',
     );
   recordMembership(store.values, applyOldRequest(request, members));
   return outcomeOf(store.revision);
+}
+
+/** etcd refuses such a request while it has no v2 keys, and it cannot create the first one. */
+function needsExistingKey({ method, prevExist, prevValue, prevIndex, isRefresh }: V2Request): boolean {
+  const compares = prevExist !== false && (prevValue !== '' || prevIndex > 0n);
+  return (
+    method === 'DELETE' || (method === 'PUT' && (prevExist === true || compares || (isRefresh && prevExist !== false)))
+  );
 }
 
 /** No member proposes such a request. If one is in the log all the same, it must not end the members. */

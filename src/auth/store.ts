@@ -8,7 +8,7 @@
  * Invariant: while auth is enabled, the user root exists and has the role root.
  */
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
-import { type Bytes, compareBytes, equalBytes, noBytes, text, uint64Bytes, uint64Of, utf8 } from '../base/bytes.js';
+import { type Bytes, compareBytes, equalBytes, noBytes, text, uint64Bytes, uint64Of } from '../base/bytes.js';
 import {
   type Permission,
   PermissionSchema,
@@ -21,9 +21,12 @@ import {
 import { authEnabledKey, authRevisionKey, buckets } from '../mvcc/buckets.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import type { ErrorName } from '../wire/errors.js';
+import { withRawText } from '../wire/messages/generated.js';
+import { rawBytes, rawText } from '../wire/proto/raw-text.js';
 import type { Refusal } from './guard.js';
 import { allKeys, isOpen, type KeyRange, keyRangeOf } from './key-range.js';
 import { KeyRanges } from './key-ranges.js';
+import { NameMap, shownName } from './name-map.js';
 import { isSamePassword } from './passwords.js';
 import { withPermission } from './permission-order.js';
 import type { Tokens } from './tokens.js';
@@ -45,8 +48,8 @@ interface UserRanges {
 export class AuthStore {
   readonly #values: ValueStore;
   readonly #tokens: Pick<Tokens, 'revoke' | 'revokeAll'>;
-  readonly #users = new Map<string, User>();
-  readonly #roles = new Map<string, Role>();
+  readonly #users = new NameMap<User>();
+  readonly #roles = new NameMap<Role>();
   /** Merged permissions, computed when a user first needs them after a change. */
   readonly #ranges = new Map<string, UserRanges>();
   /** The auth revisions at which the logins of users ended. */
@@ -77,10 +80,13 @@ export class AuthStore {
     this.#roles.clear();
     this.#ranges.clear();
     values.scanRecords(buckets.authUsers, (name, value) =>
-      this.#users.set(text(name), fromBinary(UserSchema, value.slice())),
+      this.#users.set(
+        rawText(name),
+        withRawText(() => fromBinary(UserSchema, value.slice())),
+      ),
     );
     values.scanRecords(buckets.authRoles, (name, value) =>
-      this.#roles.set(text(name), fromBinary(RoleSchema, value.slice())),
+      this.#roles.set(rawText(name), fromBinary(RoleSchema, value.slice())),
     );
     this.memoryBytes = 0;
     for (const each of [...this.#users.values(), ...this.#roles.values()]) this.memoryBytes += memoryBytesOf(each);
@@ -90,13 +96,13 @@ export class AuthStore {
     if (!this.isEnabled) this.#tokens.revokeAll();
     // The snapshot may contain changes of passwords that this member never applied.
     for (const user of before) {
-      const now = this.#users.get(text(user.name));
-      if (now === undefined) this.#endCalls(text(user.name));
+      const now = this.#users.get(rawText(user.name));
+      if (now === undefined) this.#endCalls(rawText(user.name));
       else if (!equalBytes(now.password, user.password))
-        this.#passwordSet(text(user.name), user.password, now.password);
+        this.#passwordSet(rawText(user.name), user.password, now.password);
     }
     // Nor does it know the earlier passwords of users that are new to it.
-    const known = new Set(before.map(({ name }) => text(name)));
+    const known = new Set(before.map(({ name }) => rawText(name)));
     for (const name of [...this.#users.keys()].filter((each) => !known.has(each)))
       for (const ended of [this.#loginsEnded, this.#callsEnded]) ended.set(name, this.revision);
   }
@@ -133,7 +139,7 @@ export class AuthStore {
     if (name === '') return 'userEmpty';
     if (this.#users.has(name)) return 'userExists';
     const options = { noPassword: password === undefined };
-    this.#putUser(create(UserSchema, { name: utf8(name), password: password ?? noBytes, options }));
+    this.#putUser(create(UserSchema, { name: rawBytes(name), password: password ?? noBytes, options }));
     this.#changed();
     return undefined;
   }
@@ -141,10 +147,11 @@ export class AuthStore {
   deleteUser(name: string): Refusal {
     if (this.isEnabled && name === root) return 'invalidAuthManagement';
     this.memoryBytes -= memoryBytesOf(this.#users.get(name));
-    if (!this.#users.delete(name)) return 'userNotFound';
-    this.#values.deleteRecord(buckets.authUsers, utf8(name));
+    const key = this.#users.keyOf(name);
+    if (!this.#users.delete(key)) return 'userNotFound';
+    this.#values.deleteRecord(buckets.authUsers, rawBytes(key));
     this.#changed();
-    this.#endCalls(name);
+    this.#endCalls(key);
     return undefined;
   }
 
@@ -155,7 +162,7 @@ export class AuthStore {
     const stored = user.options?.noPassword === true ? noBytes : password;
     this.#putUser({ ...user, password: stored });
     this.#changed();
-    this.#passwordSet(name, user.password, stored);
+    this.#passwordSet(rawText(user.name), user.password, stored);
     return undefined;
   }
 
@@ -195,7 +202,7 @@ export class AuthStore {
   addRole(name: string): Refusal {
     if (name === '') return 'roleEmpty';
     if (this.#roles.has(name)) return 'roleExists';
-    this.#putRole(create(RoleSchema, { name: utf8(name) }));
+    this.#putRole(create(RoleSchema, { name: rawBytes(name) }));
     this.#changed();
     return undefined;
   }
@@ -204,12 +211,14 @@ export class AuthStore {
   deleteRole(name: string): Refusal {
     if (this.isEnabled && name === root) return 'invalidAuthManagement';
     this.memoryBytes -= memoryBytesOf(this.#roles.get(name));
-    if (!this.#roles.delete(name)) return 'roleNotFound';
-    this.#values.deleteRecord(buckets.authRoles, utf8(name));
+    const key = this.#roles.keyOf(name);
+    if (!this.#roles.delete(key)) return 'roleNotFound';
+    this.#values.deleteRecord(buckets.authRoles, rawBytes(key));
     // In byte order, because a member that was restarted holds the users in another order than one that added them.
     for (const each of this.users) {
       const user = this.#users.get(each);
-      if (user?.roles.includes(name) === true) this.#putUser(withoutRole(user, name));
+      if (user?.roles.some((held) => held === name || held === key) === true)
+        this.#putUser(withoutRole(withoutRole(user, name), key));
     }
     this.#changed();
     return undefined;
@@ -317,26 +326,32 @@ export class AuthStore {
   }
 
   #endCalls(name: string): void {
-    this.#callsEnded.set(name, this.revision);
+    for (const each of formsOf(name)) this.#callsEnded.set(each, this.revision);
     this.#endLogins(name);
   }
 
   #endLogins(name: string): void {
-    this.#loginsEnded.set(name, this.revision);
-    this.#tokens.revoke(name);
+    for (const each of formsOf(name)) {
+      this.#loginsEnded.set(each, this.revision);
+      this.#tokens.revoke(each);
+    }
   }
 
   // Records
 
   #putUser(user: User): void {
-    this.memoryBytes += memoryBytesOf(user) - memoryBytesOf(this.#users.get(text(user.name)));
-    this.#users.set(text(user.name), user);
-    this.#values.setRecord(buckets.authUsers, user.name, toBinary(UserSchema, user));
+    this.memoryBytes += memoryBytesOf(user) - memoryBytesOf(this.#users.get(rawText(user.name)));
+    this.#users.set(rawText(user.name), user);
+    this.#values.setRecord(
+      buckets.authUsers,
+      user.name,
+      withRawText(() => toBinary(UserSchema, user)),
+    );
   }
 
   #putRole(role: Role): void {
-    this.memoryBytes += memoryBytesOf(role) - memoryBytesOf(this.#roles.get(text(role.name)));
-    this.#roles.set(text(role.name), role);
+    this.memoryBytes += memoryBytesOf(role) - memoryBytesOf(this.#roles.get(rawText(role.name)));
+    this.#roles.set(rawText(role.name), role);
     this.#values.setRecord(buckets.authRoles, role.name, toBinary(RoleSchema, role));
   }
 
@@ -351,6 +366,9 @@ export class AuthStore {
     this.#values.setRecord(buckets.auth, authRevisionKey, uint64Bytes(this.revision));
   }
 }
+
+/** The names under which a user may have logged in. */
+const formsOf = (name: string) => new Set([name, shownName(name)]);
 
 const objectBytes = 200;
 
@@ -378,5 +396,5 @@ function isGrantable(key: Bytes, rangeEnd: Bytes): boolean {
 }
 
 function inByteOrder(names: Iterable<string>): readonly string[] {
-  return [...names].sort((a, b) => compareBytes(utf8(a), utf8(b)));
+  return [...names].sort((a, b) => compareBytes(rawBytes(a), rawBytes(b)));
 }

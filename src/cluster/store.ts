@@ -107,7 +107,9 @@ export class MembershipStore {
       known !== undefined || this.#removed.has(id),
       'only a member that was added at some time publishes attributes',
     );
-    return known === undefined ? [] : this.#put({ ...known, name, clientUrls });
+    // As in Go's JSON, each byte that is not UTF-8 becomes U+FFFD.
+    const valid = (raw: string) => text(utf8(raw));
+    return known === undefined ? [] : this.#put({ ...known, name: valid(name), clientUrls: clientUrls.map(valid) });
   }
 
   setVersion(version: string): readonly MembershipRecord[] {

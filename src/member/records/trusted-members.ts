@@ -35,6 +35,7 @@ import type { ValueStore } from '../../mvcc/value-store.js';
 import { isV2 } from '../../raft/conf-change.js';
 import { decodeConfChange } from '../../raft/conf-change-codec.js';
 import { emptyConfState } from '../../raft/memory-storage.js';
+import { withRawText } from '../../wire/messages/generated.js';
 import { InternalRaftRequest, v2Field } from '../../wire/messages/raft-request.js';
 import { decodeV2Request, type V2Request } from '../../wire/messages/v2-request.js';
 import { decodeFailure } from '../../wire/proto/failure.js';
@@ -205,7 +206,9 @@ function replayRequest(store: MembershipStore, request: InternalRaftRequest | un
   else if (request?.field === requestField.clusterVersionSet) {
     store.setVersion(fromBinary(ClusterVersionSetRequestSchema, bodyOf(request)).ver);
   } else if (request?.field === requestField.clusterMemberAttrSet) {
-    const { memberID, memberAttributes } = fromBinary(ClusterMemberAttrSetRequestSchema, bodyOf(request));
+    const { memberID, memberAttributes } = withRawText(() =>
+      fromBinary(ClusterMemberAttrSetRequestSchema, bodyOf(request)),
+    );
     const { name = '', clientUrls = [] } = memberAttributes ?? {};
     if (store.member(memberID as MemberId) !== undefined) store.setAttributes(memberID as MemberId, name, clientUrls);
   }

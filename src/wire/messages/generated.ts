@@ -1,7 +1,9 @@
 /** Decodes the less frequent messages with the generated codecs, and returns errors instead of throwing them. */
 import { type DescMessage, fromBinary, type MessageShape } from '@bufbuild/protobuf';
+import { configureTextEncoding, getTextEncoding } from '@bufbuild/protobuf/wire';
 import type { Bytes } from '../../base/bytes.js';
 import { type DecodeFailure, decodeFailure } from '../proto/failure.js';
+import { rawBytes, rawText } from '../proto/raw-text.js';
 import { wellTyped } from '../proto/well-typed.js';
 
 export type Generated<Schema extends DescMessage> =
@@ -24,5 +26,20 @@ export function decodeGenerated<Schema extends DescMessage>(
   } catch (fault) {
     // The strict text decoder throws a TypeError. All other errors concern the wire format.
     return { ok: false, failure: fault instanceof TypeError ? decodeFailure.invalidUtf8 : decodeFailure.malformed };
+  }
+}
+
+/**
+ * While `run` runs, the generated codecs read and write strings as `raw-text.ts` does. This is for what etcd has already
+ * logged or stored. Requests of clients must be UTF-8, as in etcd 3.7.
+ */
+export function withRawText<Result>(run: () => Result): Result {
+  const strict = getTextEncoding();
+  const encodeUtf8 = (raw: string) => new Uint8Array(rawBytes(raw));
+  configureTextEncoding({ checkUtf8: () => true, decodeUtf8: rawText, encodeUtf8 });
+  try {
+    return run();
+  } finally {
+    configureTextEncoding(strict);
   }
 }

@@ -9,8 +9,9 @@
  *
  *     1a 00 | a2 06 0b 08 <id> | 82 e2 09 ...           field 3 for etcd, then field 100, then field `v2Field`
  */
-import { type Bytes, concatBytes, noBytes, utf8 } from '../../base/bytes.js';
+import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import { type DecodeFailure, decodeFailure } from '../proto/failure.js';
+import { rawBytes } from '../proto/raw-text.js';
 import { Reader } from '../proto/reader.js';
 import { varint64Size, varintSize, type Writer } from '../proto/writer.js';
 
@@ -28,7 +29,7 @@ export class RequestHeader {
   authRevision = 0;
 
   setUser(name: string, authRevision: number): void {
-    this.username = name === '' ? noBytes : utf8(name);
+    this.username = name === '' ? noBytes : rawBytes(name);
     this.authRevision = authRevision;
   }
 
@@ -135,7 +136,7 @@ export class InternalRaftRequest {
           this.idHi = reader.hi;
           break;
         case 0x12:
-          this.username = reader.string();
+          this.username = reader.rawString();
           break;
         case 0x18:
           this.authRevision = reader.uint64();

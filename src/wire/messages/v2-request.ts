@@ -94,7 +94,7 @@ export function decodeV2Request(bytes: Bytes, start: number, end: number): V2Req
         request.method = reader.word(methods);
         break;
       case tag.path:
-        request.path = reader.string();
+        request.path = reader.rawString();
         break;
       case tag.value:
         request.value = reader.view();
@@ -103,7 +103,7 @@ export function decodeV2Request(bytes: Bytes, start: number, end: number): V2Req
         request.isDirectory = reader.bool();
         break;
       case tag.prevValue:
-        request.prevValue = reader.string();
+        request.prevValue = reader.rawString();
         break;
       case tag.prevIndex:
         request.prevIndex = reader.unsignedBigint();

@@ -15,6 +15,7 @@
 import { type Bytes, noBytes, text, wide } from '../../base/bytes.js';
 import { type DecodeFailure, decodeFailure, messageDepthMax } from './failure.js';
 import { type Int64, int64Of, signedOf, unsignedOf } from './int64.js';
+import { rawText } from './raw-text.js';
 import { isUtf8 } from './utf8.js';
 
 /** The value of `at` after an error: beyond the end of any buffer. */
@@ -196,6 +197,12 @@ export class Reader {
     if (!decoded.includes('\ufffd') || isUtf8(this.bytes, this.fieldStart, stop)) return decoded;
     this.fail(decodeFailure.invalidUtf8);
     return '';
+  }
+
+  /** Reads a string that an old etcd has logged without checking it. */
+  rawString(): string {
+    const stop = this.bytesField();
+    return this.failure === decodeFailure.none ? rawText(this.bytes.subarray(this.fieldStart, stop)) : '';
   }
 
   /** Reads a string that is usually one of a few short ASCII words. These are not decoded, but only recognised. */

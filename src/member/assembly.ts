@@ -312,7 +312,7 @@ function backgroundTasksOf(
     events: core.events,
     transfer,
     leases: leaseTasks,
-    v2: new V2Tasks({ guard, member, world, log, leases, members, v2 }, options.servesV2),
+    v2: new V2Tasks({ guard, member, world, log, leases, members, alarms, v2 }, options.servesV2),
   });
   const watched = { ...core, peers: world.peers, background, log, counters: counters.server };
   const memoryLimitBytes = world.memoryLimitBytes ?? (() => options.memoryLimitBytes);

@@ -105,6 +105,7 @@ export class BackgroundTasks implements ReplicaListener {
 
   membersChanged(): void {
     this.removedAlarms.check();
+    this.v2.markOthers();
   }
 
   /** Raises the NOSPACE alarm for this member's quota. A read replica only refuses its own clients' writes. */

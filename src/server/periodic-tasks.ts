@@ -103,7 +103,7 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
     { duringInstall: true, run: (nowMs) => departure.tick(nowMs) },
     // Every 500 ms, the leader revokes expired leases, and writes checkpoints of the others if that feature is on.
     { run: (nowMs) => leaseTasks.tick(nowMs) },
-    // Says whether this member keeps the v2 store. The leader expires its keys every 500 ms.
+    // Says which members keep the v2 store. The leader expires its keys every 500 ms.
     { run: (nowMs) => background.v2.tick(nowMs) },
     // Announces this member's name and client URLs, again in each term or after the request timeout, until that has succeeded.
     { needs: 'leader', run: () => background.publication.tick() },

@@ -4,7 +4,7 @@
  * Each member that keeps the store has a lease that says so, and one more lease says that the cluster has a store. All
  * kinds of members keep leases and hand them on. So every member decides alike, from its own state:
  *
- *     a write is applied       only while all members that have ever started keep the store
+ *     a write is applied       only while each member that has a name has its marker
  *     a store without records  is empty if there is no lease for it, and lost if there is
  */
 import { idToHex, type LeaseId, type MemberId } from '../base/ids.js';
@@ -36,7 +36,7 @@ export interface MarkerStores {
   readonly leases: Pick<LeaseStore, 'has'>;
 }
 
-/** The members that have started and do not keep the store. */
+/** The members that do not keep the store. Founders have their names from the start, and others once they publish. */
 export function withoutStore({ members, leases }: MarkerStores): readonly MemberId[] {
   let without: MemberId[] | undefined;
   for (const { id, name } of members.list()) {

@@ -28,7 +28,7 @@ const put = (few: MemoryCluster, member: TestMember, path: string, value = '1') 
 const tree = (few: MemoryCluster, member: TestMember) => answer(few, member, 'GET', '?recursive=true&sorted=true');
 
 function cluster(count: number, options: Partial<MemberOptions> = {}): MemoryCluster {
-  const few = new MemoryCluster(count, { servesV2: true, ...options });
+  const few = new MemoryCluster(count, { servesV2: true, clientUrls: ['http://client'], ...options });
   few.untilLed();
   return few;
 }
@@ -127,7 +127,7 @@ test('nothing is written while a member does not keep the store', () => {
   put(few, few.member(1), '/a');
   // Like a member of etcd, it publishes itself but has no lease.
   const foreign = 9n as MemberId;
-  const known = { id: foreign, name: 'go', peerUrls: [], clientUrls: [], isLearner: true };
+  const known = { id: foreign, name: 'go', peerUrls: [], clientUrls: ['http://go'], isLearner: true };
   for (const { parts } of few.members) {
     const list = parts.members.list.bind(parts.members);
     parts.members.list = () => [...list(), known];

@@ -1,9 +1,11 @@
 /**
- * What a member does for the v2 store: it says that it keeps the store, and the leader ends the nodes that have expired.
+ * What a member does for the v2 store: it says that it keeps the store, looks after the markers of the others, and as the
+ * leader ends the nodes that have expired.
  *
  * Nothing happens in a cluster that does not use the v2 API.
  */
 import { create, toBinary } from '@bufbuild/protobuf';
+import type { AlarmStore } from '../../apply/alarm-store.js';
 import { type RequestField, requestField } from '../../apply/request-field.js';
 import type { Guard } from '../../auth/guard.js';
 import type { Bytes } from '../../base/bytes.js';
@@ -19,13 +21,15 @@ import { plainV2Request, writeV2Request } from '../../wire/messages/v2-request.j
 import { Writer } from '../../wire/proto/writer.js';
 import type { World } from '../ports/world.js';
 import type { Replica } from '../replica/replica.js';
+import { PeerMarkers } from './peer-markers.js';
 
 const expireEveryMs = 500;
 
 export interface V2TaskParts {
   readonly guard: Guard;
   readonly member: Replica;
-  readonly world: Pick<World, 'wallMs'>;
+  readonly world: Pick<World, 'wallMs' | 'peers'>;
+  readonly alarms: Pick<AlarmStore, 'noSpace' | 'corrupt'>;
   readonly log: Logger;
   readonly leases: LeaseStore;
   readonly members: MembershipStore;
@@ -36,6 +40,7 @@ export class V2Tasks {
   readonly #parts: V2TaskParts;
   /** `--enable-v2`. */
   readonly #serves: boolean;
+  readonly #others: PeerMarkers;
   #asking = false;
   #expireAtMs = 0;
   /** Whether the v2 API requires a login while the v3 API does not, as of the last tick. */
@@ -44,14 +49,29 @@ export class V2Tasks {
   constructor(parts: V2TaskParts, serves: boolean) {
     this.#parts = parts;
     this.#serves = serves;
+    this.#others = new PeerMarkers({
+      ...parts,
+      peers: parts.world.peers,
+      change: (action, lease, ended) => this.#propose(...leaseRequest(action, lease), ended),
+    });
   }
 
   tick(nowMs: number): void {
     const { member } = this.#parts;
     this.#checkAuth();
+    this.markOthers();
     if (member.leader === noMember || this.#asking) return;
     this.#keep();
     if (member.isLeader && nowMs >= this.#expireAtMs) this.#expire(nowMs);
+  }
+
+  /** Also called when a member is added, because it may publish before the next tick. */
+  markOthers(): void {
+    const { member, alarms, v2 } = this.#parts;
+    // Requests that an alarm refuses would only fill the log.
+    if (member.leader === noMember || alarms.corrupt || !this.#isWanted) return;
+    this.#others.revoke();
+    if (!alarms.noSpace && v2.state !== 'lost') this.#others.grant();
   }
 
   /** Whether this member has said that it keeps the store, or has nothing to say. */
@@ -86,16 +106,11 @@ export class V2Tasks {
     if (v2.state === 'lost') {
       if (!leases.has(own)) return;
       log.error('this member got its data from one without the v2 store', { 'what-to-do': 'see docs/reference/v2.md' });
-      const request = toBinary(LeaseRevokeRequestSchema, create(LeaseRevokeRequestSchema, { ID: own }));
-      return this.#propose(requestField.leaseRevoke, request);
+      return this.#ask(...leaseRequest('revoke', own));
     }
-    if (!leases.has(own)) this.#grant(own);
-    else if (!leases.has(storeLease) && withoutStore(this.#parts).length === 0) this.#grant(storeLease);
-  }
-
-  #grant(id: LeaseId): void {
-    const request = create(LeaseGrantRequestSchema, { ID: id, TTL: BigInt(ttlSecondsMax) });
-    this.#propose(requestField.leaseGrant, toBinary(LeaseGrantRequestSchema, request));
+    if (!leases.has(own)) this.#ask(...leaseRequest('grant', own));
+    else if (!leases.has(storeLease) && withoutStore(this.#parts).length === 0)
+      this.#ask(...leaseRequest('grant', storeLease));
   }
 
   #expire(nowMs: number): void {
@@ -106,16 +121,26 @@ export class V2Tasks {
     const writer = new Writer();
     const request = { ...plainV2Request, method: 'SYNC', time: BigInt(wallMs) * 1_000_000n };
     writeV2Request(writer, request);
-    this.#propose(requestField.v2, writer.copy());
+    this.#ask(requestField.v2, writer.copy());
   }
 
   /** If it fails, the next tick tries again. */
-  #propose(field: RequestField, bytes: Bytes): void {
-    const ended = () => {
-      this.#asking = false;
-    };
+  #ask(field: RequestField, bytes: Bytes): void {
     this.#asking = true;
+    this.#propose(field, bytes, () => {
+      this.#asking = false;
+    });
+  }
+
+  #propose(field: RequestField, bytes: Bytes, ended: () => void): void {
     const { member, guard } = this.#parts;
     member.propose(field, bytes, 0, bytes.length, { caller: guard.self, applied: ended, failed: ended });
   }
+}
+
+function leaseRequest(action: 'grant' | 'revoke', ID: LeaseId): [field: RequestField, bytes: Bytes] {
+  if (action === 'revoke')
+    return [requestField.leaseRevoke, toBinary(LeaseRevokeRequestSchema, create(LeaseRevokeRequestSchema, { ID }))];
+  const request = create(LeaseGrantRequestSchema, { ID, TTL: BigInt(ttlSecondsMax) });
+  return [requestField.leaseGrant, toBinary(LeaseGrantRequestSchema, request)];
 }

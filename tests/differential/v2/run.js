@@ -13,7 +13,7 @@ import { sameIds } from '../twin/members.js';
 import { ask } from './client.js';
 import { difference } from './compare.js';
 import { growth, scrape } from './metrics.js';
-import { joinGoMember } from './mixed.js';
+import { joinGoMember, startGoFounderLate } from './mixed.js';
 import { tryPython } from './python.js';
 import { tryRecipes } from './recipes.js';
 import { drawRequest } from './requests.js';
@@ -33,14 +33,16 @@ let failed = 0;
 /** The last index that both stores reached. */
 let index = 0;
 
-// This cluster has nothing to do with the other servers, so it need not wait for them.
-const mixed = joinGoMember((name, holds) => {
+function judgeMixed(name, holds) {
   if (holds) passed++;
   else {
     failed++;
     console.log(`FAILED with a Go member: ${name}`);
   }
-});
+}
+
+// These clusters have nothing to do with the other servers, so they need not wait for them.
+const mixed = joinGoMember(judgeMixed).then(() => startGoFounderLate(judgeMixed));
 
 function judge(name, one, other, isSorted) {
   const found = difference(one, other, isSorted);

@@ -1,0 +1,96 @@
+/**
+ * Keeps the [markers](../../v2/marker-leases.ts) of other members right, where these cannot do so themselves.
+ *
+ *     it has never published     granted, so that a missing founder or a joining member stops no v2 write
+ *     it has answered as etcd    revoked, whether it was new or has gone back. Silence proves nothing.
+ *
+ * Every member does this, because the leader may run etcd or an older release. A repeated request is refused, and does no
+ * harm. A member that keeps the store grants its own marker again if it was revoked late.
+ */
+import type { LeaseId, MemberId } from '../../base/ids.js';
+import type { Member } from '../../cluster/member.js';
+import { type MarkerStores, memberMarker } from '../../v2/marker-leases.js';
+import { askEach, getRequest, type Peers } from '../ports/peers.js';
+import type { Replica } from '../replica/replica.js';
+
+/** Every release with a v2 store serves this path, and etcd does not. */
+const ownPath = '/quorate/member?seconds=0&minutes=0';
+const retryMs = 1000;
+
+export interface PeerMarkerParts extends MarkerStores {
+  readonly member: Pick<Replica, 'memberId' | 'readIndex' | 'nowMs'>;
+  readonly peers: Pick<Peers, 'activeSinceMs' | 'supports' | 'ask'>;
+  /** Proposes the change, and calls `ended` whatever becomes of it. */
+  change(action: 'grant' | 'revoke', lease: LeaseId, ended: () => void): void;
+}
+
+export class PeerMarkers {
+  readonly #parts: PeerMarkerParts;
+  #isGranting = false;
+  #isProbing = false;
+  #probeAtMs = 0;
+
+  constructor(parts: PeerMarkerParts) {
+    this.#parts = parts;
+  }
+
+  grant(): void {
+    if (this.#isGranting || this.#unmarked().length === 0) return;
+    this.#isGranting = true;
+    const ended = () => {
+      this.#isGranting = false;
+    };
+    // To a member that replays an old part of the log, members of etcd look as if they had never published.
+    this.#parts.member.readIndex({
+      confirmed: () => this.#changeAll('grant', this.#unmarked(), ended),
+      failed: ended,
+    });
+  }
+
+  revoke(): void {
+    const { member, leases, peers } = this.#parts;
+    if (this.#isProbing || member.nowMs() < this.#probeAtMs) return;
+    const suspects = this.#others().filter(({ id }) => this.#mayBeEtcd(id) && leases.has(memberMarker(id)));
+    if (suspects.length === 0) return;
+    this.#isProbing = true;
+    const isEtcd = ({ id }: Member, answered: (is: boolean) => void) =>
+      peers.ask(id, getRequest(ownPath, retryMs), (answer) => answered(answer?.status === 404));
+    askEach(suspects, isEtcd, (answers) =>
+      this.#changeAll(
+        'revoke',
+        suspects.filter((each) => answers.get(each)),
+        () => {
+          this.#isProbing = false;
+          this.#probeAtMs = member.nowMs() + retryMs;
+        },
+      ),
+    );
+  }
+
+  #changeAll(action: 'grant' | 'revoke', members: readonly Member[], ended: () => void): void {
+    const change = ({ id }: Member, done: (_: undefined) => void) =>
+      this.#parts.change(action, memberMarker(id), () => done(undefined));
+    askEach(members, change, ended);
+  }
+
+  #unmarked(): readonly Member[] {
+    const { leases, peers } = this.#parts;
+    return this.#others().filter(({ id, name, clientUrls }) => {
+      if (clientUrls.length > 0 || leases.has(memberMarker(id))) return false;
+      // A founder has its name from the start, so it looks like a member that has published no client URLs. While it is
+      // connected, it speaks for itself.
+      return name === '' ? !this.#mayBeEtcd(id) : peers.activeSinceMs(id) === undefined;
+    });
+  }
+
+  /** Old releases announce no features either, and a new connection has yet to announce them. */
+  #mayBeEtcd(id: MemberId): boolean {
+    const { peers } = this.#parts;
+    return peers.activeSinceMs(id) !== undefined && !peers.supports(id, 'pressure');
+  }
+
+  #others(): readonly Member[] {
+    const { member, members } = this.#parts;
+    return members.list().filter(({ id }) => id !== member.memberId);
+  }
+}

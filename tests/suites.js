@@ -111,7 +111,7 @@ export const suites = [
   },
   {
     name: 'upgrade',
-    args: nodeTest('tests/e2e/upgrade.test.js'),
+    args: oneByOne('tests/e2e/upgrade.test.js', 'tests/e2e/upgrade-entries.test.js'),
     env: { UPGRADE_FROM: 'last' },
     needs: ['git', 'npm'],
     release: true,

@@ -381,6 +381,11 @@ export const advice = {
       },
     ],
   },
+  olderEtcd: {
+    title: 'The etcd on {name} permits transactions that Quorate refuses.',
+    text: 'With authentication on, members of the two kinds in one cluster can end up with different data.',
+    steps: [{ text: 'Upgrade etcd to {version} or later before a rolling move, or move with all members stopped.' }],
+  },
   mixedVersions: {
     title: 'The members run different versions: {versions}.',
     steps: [{ text: 'Finish the upgrade.' }],

@@ -21,6 +21,7 @@ import {
   versionFindings,
   votingReplicaFindings,
 } from './membership.js';
+import { olderEtcdFindings } from './older-etcd.js';
 import { quotaFindings } from './quotas.js';
 import { resourceFindings, spaceFindings } from './space.js';
 import { speedFindings } from './speed.js';
@@ -57,6 +58,7 @@ export function diagnose(cluster: ClusterState): readonly Finding[] {
     ...accessFindings(own.members),
     ...votingReplicaFindings(own.members),
     ...learnerLimitFindings(own.members),
+    ...olderEtcdFindings(own),
     ...versionFindings(own),
   ];
 }

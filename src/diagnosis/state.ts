@@ -60,6 +60,8 @@ export interface ClusterState {
   /** Both within the last ten minutes, or as much of them as was watched. */
   readonly leaderChanges?: number;
   readonly failedWrites?: number;
+  /** Whether authentication is enabled. Undefined if nobody has asked. */
+  readonly hasAuth?: boolean | undefined;
   readonly downgradeTo?: string | undefined;
   /** The version of an older etcd, while members can still go back to it. */
   readonly keptVersion?: string | undefined;

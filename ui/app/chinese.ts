@@ -742,6 +742,11 @@ export const chinese = {
   'Check its disk, network and log.': '请检查它的磁盘、网络和日志。',
   'A two-member cluster stops if either member fails.': '两个成员的集群，任一成员故障都会导致停止。',
   'A three-member cluster tolerates one failure.': '三个成员则可容忍一个故障。',
+  'The etcd on {name} permits transactions that Quorate refuses.': '{name} 上的 etcd 会允许 Quorate 拒绝的事务。',
+  'With authentication on, members of the two kinds in one cluster can end up with different data.':
+    '启用认证时，同一集群中的这两种成员可能出现数据不一致。',
+  'Upgrade etcd to {version} or later before a rolling move, or move with all members stopped.':
+    '滚动迁移前请将 etcd 升级到 {version} 或更高版本，或在停止所有成员后迁移。',
   'The members run different versions: {versions}.': '各成员的版本不同：{versions}。',
   'The quotas file of {name} is unusable.': '{name} 的配额文件无法使用。',
   "Correct the file. The member's log names the error, and no restart is needed.":

@@ -4,6 +4,7 @@ import { deepEqual, doesNotMatch, equal, match, ok } from 'node:assert/strict';
 import { readdirSync, statfsSync, truncateSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
+import { withRawText } from '../../../dist/wire/messages/generated.js';
 import { Certificates } from '../../harness/certificates.js';
 import { startCluster } from '../../harness/cluster.js';
 import { serves } from '../../harness/kill-points.js';
@@ -12,7 +13,7 @@ import { outputOf, run } from '../../harness/processes.js';
 import { commandOf } from '../../harness/programs.js';
 import { requireRoot } from '../../harness/root.js';
 import { defer, tempDir } from '../../harness/scope.js';
-import { fillState, hashesOf } from '../../harness/stored-state.js';
+import { call, fillState, hashesOf } from '../../harness/stored-state.js';
 import { waitFor } from '../../harness/wait.js';
 
 const [ready, blocked, incomplete] = [0, 1, 2];
@@ -198,4 +199,36 @@ test('nothing to check', async (t) => {
   const nobody = [`--endpoints=127.0.0.1:${await freePort()}`, '--command-timeout=1s'];
   match(await check(incomplete, ...nobody), /no response from.*add --data-dir/s);
   match(await check(128, dir), /takes a directory with --data-dir/);
+});
+
+test('with authentication, an older patch release is in the way of a rolling move only', async (t) => {
+  const cluster = await startCluster(t, { programs: ['etcd-3.5.16', 'etcd-3.5.16'], flags: quick });
+  const [member] = cluster.members;
+  const doctor = async (...args) => (await run(commandOf('quoratectl', 'doctor', at(member), ...args))).stdout;
+  doesNotMatch((await check(ready, at(member))) + (await doctor()), /3\.5\.30/);
+  const { auth } = member.connect();
+  await auth.addUser('root', 'secret');
+  await auth.grantRole('root', 'root');
+  await auth.enable();
+  match(await check(blocked, at(member), '--user=root:secret'), /Upgrade etcd to 3\.5\.30/);
+  match(await doctor('--user=root:secret'), /Upgrade etcd to 3\.5\.30/);
+  await cluster.stop();
+  match(await check(ready, filesOf(member)), /An etcd before 3\.5\.30/);
+});
+
+test('names in Latin-1 are reported, and a role with one survives the conversion', async (t) => {
+  const member = await startMember(t, { program: 'etcd-3.5.16', flags: quick });
+  const name = 'b\udcfcro';
+  const send = (method, body) => withRawText(() => call(member.url, method, body));
+  await send('roleAdd', { name });
+  await send('userAdd', { name: 'app', password: 'secret' });
+  await send('userGrantRole', { user: 'app', role: name });
+  match(await check(ready, at(member)), /A role has a name that is not UTF-8/);
+  await send('userAdd', { name, password: 'secret' });
+  match(await check(blocked, at(member)), /A user has a name that is not UTF-8/);
+  await member.stop();
+  match(await check(blocked, filesOf(member)), /The user b\ufffdro has a name that is not UTF-8/);
+  member.program = 'quorate';
+  await member.start().ready();
+  match(await outputOf(commandOf('quoratectl', at(member), 'user', 'get', 'app')), /Roles: b\ufffdro/);
 });

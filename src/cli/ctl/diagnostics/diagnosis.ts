@@ -27,6 +27,7 @@ export interface ClusterObservations {
   readonly data?: Comparison;
   /** Earlier observations for detecting trends, about a second apart and oldest first. */
   readonly earlier?: readonly Observation[];
+  readonly hasAuth?: boolean | undefined;
   readonly ownCertificates?: Readonly<Record<string, number>>;
   /** The current Unix time in seconds. Defaults to the system clock. */
   readonly now?: number;
@@ -66,6 +67,7 @@ export function stateOf(examined: ClusterObservations): ClusterState {
     // A replica counts a change whenever its link returns.
     leaderChanges: Math.max(0, ...growthOf('leaderChanges').filter((_, i) => !isReplica(members[i] ?? null))),
     failedWrites: growthOf('failedWrites').reduce((sum, count) => sum + count, 0),
+    hasAuth: examined.hasAuth,
     downgradeTo: downgrade?.targetVersion,
     keptVersion: keptVersionOf(own),
     ownCertificates,

@@ -19,6 +19,7 @@ import { groups } from '../groups.js';
 import { fetchPage } from '../metrics.js';
 import { inSession, type Session } from '../session.js';
 import { ViewApi } from '../view-api.js';
+import { hasAuthOnOlderEtcd } from './auth-status.js';
 import { compareData } from './data-comparison.js';
 import { type ClusterObservations, diagnose, entriesBehind, stateOf } from './diagnosis.js';
 import { clientCertificateExpirations } from './expirations.js';
@@ -163,6 +164,7 @@ async function examine(session: Session): Promise<ClusterObservations> {
     members,
     earlier: isInDoubt ? [first] : [],
     data: await compareData(session, members),
+    hasAuth: await hasAuthOnOlderEtcd(session, members),
     ownCertificates: await clientCertificateExpirations(session),
   };
 }

@@ -11,13 +11,16 @@ import { authService } from '../../../../gen/api.js';
 import { get, type HttpReply } from '../../../../net/http-client.js';
 import { SecureDialing } from '../../../../net/tls/secure-dialing.js';
 import { errors } from '../../../../wire/errors.js';
+import { decodeFailure, failureText } from '../../../../wire/proto/failure.js';
 import { securityOf } from '../../connect.js';
+import { hasAuthOnOlderEtcd } from '../../diagnostics/auth-status.js';
 import { compareData } from '../../diagnostics/data-comparison.js';
 import { diagnose } from '../../diagnostics/diagnosis.js';
 import { fetchMemberInfo, findMembers, type MemberInfo } from '../../diagnostics/member-info.js';
 import { errorText, isExpected } from '../../failure.js';
 import { fetchMetrics } from '../../metrics.js';
 import type { Session } from '../../session.js';
+import { invalidNameFinding, olderEtcdFindings } from './disagreements.js';
 import {
   type Account,
   accountFindings,
@@ -67,10 +70,12 @@ export async function examineCluster(session: Session, { quotaBytes, etcdVersion
   const listed = session.isGiven('members')
     ? [...membershipFindings(members, session.text('members')), ...lowerQuotaFindings(pages, quotaBytes)]
     : [];
+  const versions = members.map(({ name, status }) => ({ name, version: status?.version }));
   const findings = [
     ...listed,
     ...otherVersionFindings(pages, etcdVersion),
     ...health,
+    ...olderEtcdFindings(versions, await hasAuthOnOlderEtcd(session, members)),
     ...pageFindings(pages),
     ...(hasQuorum ? await accountsFindings(session) : []),
   ];
@@ -211,27 +216,32 @@ function pageFindings(pages: readonly Pages[]): Finding[] {
 const readFiles = 'To be sure, stop a member and run: quoratectl migrate check --data-dir DIR';
 
 async function accountsFindings(session: Session): Promise<Finding[]> {
+  const findings: Finding[] = [];
+  /** A response with a name that is not UTF-8 cannot be decoded. */
+  const named = <Response>(kind: Account['kind'], asked: Promise<Response>) =>
+    asked.catch((cause: unknown) => {
+      if (!faultText(cause).includes(failureText(decodeFailure.invalidUtf8))) throw cause;
+      const found = invalidNameFinding(kind);
+      if (!findings.some(({ text }) => text === found.text)) findings.push(found);
+      return undefined;
+    });
   try {
-    return (await accountsOf(session)).flatMap(accountFindings);
+    for (const name of (await named('user', session.call(authService.userList, {})))?.users ?? []) {
+      const roles = (await named('role', session.call(authService.userGet, { name })))?.roles ?? [];
+      const grantedBytes = sum(roles.map((role) => Buffer.byteLength(role)));
+      findings.push(...accountFindings({ kind: 'user', name, grantedBytes }));
+    }
+    for (const name of (await named('role', session.call(authService.roleList, {})))?.roles ?? []) {
+      const { perm } = await session.call(authService.roleGet, { role: name });
+      const grantedBytes = sum(perm.map(({ key, rangeEnd }) => key.length + rangeEnd.length));
+      findings.push(...accountFindings({ kind: 'role', name, grantedBytes }));
+    }
   } catch (cause) {
     if (!isExpected(cause)) throw cause;
     const fault = errorText(cause);
-    return [unchecked(`The users and roles could not be read: ${fault}.`, ...(isDenial(fault) ? [asRoot] : []))];
+    findings.push(unchecked(`The users and roles could not be read: ${fault}.`, ...(isDenial(fault) ? [asRoot] : [])));
   }
+  return findings;
 }
 
 const sum = (sizes: readonly number[]) => sizes.reduce((total, size) => total + size, 0);
-
-async function accountsOf(session: Session): Promise<Account[]> {
-  const accounts: Account[] = [];
-  for (const name of (await session.call(authService.userList, {})).users) {
-    const { roles } = await session.call(authService.userGet, { name });
-    accounts.push({ kind: 'user', name, grantedBytes: sum(roles.map((role) => Buffer.byteLength(role))) });
-  }
-  for (const name of (await session.call(authService.roleList, {})).roles) {
-    const { perm } = await session.call(authService.roleGet, { role: name });
-    const grantedBytes = sum(perm.map(({ key, rangeEnd }) => key.length + rangeEnd.length));
-    accounts.push({ kind: 'role', name, grantedBytes });
-  }
-  return accounts;
-}

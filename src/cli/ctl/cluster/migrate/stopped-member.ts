@@ -4,7 +4,9 @@ import { statSync } from 'node:fs';
 import { join } from 'node:path';
 import { AlarmStore } from '../../../../apply/alarm-store.js';
 import { quotaBytesOf } from '../../../../apply/quota.js';
+import { AuthStore } from '../../../../auth/store.js';
 import { text } from '../../../../base/bytes.js';
+import { faultText } from '../../../../base/fault.js';
 import { printBytes } from '../../../../base/go-text.js';
 import { idToHex } from '../../../../base/ids.js';
 import { shellCommand } from '../../../../base/shell-word.js';
@@ -30,12 +32,13 @@ import {
   trustMembers,
   withoutRefusedLearners,
 } from '../../../../member/records/trusted-members.js';
-import { buckets } from '../../../../mvcc/buckets.js';
+import { appliedKey, buckets, readRecordedNumber } from '../../../../mvcc/buckets.js';
 import { MemoryValues } from '../../../../mvcc/memory-values.js';
 import { BoltFile } from '../../../../wire/bolt/bolt-file.js';
+import { hasRawBytes, rawText } from '../../../../wire/proto/raw-text.js';
 import type { OpenWal } from '../../../../wire/wal/open.js';
-import { withoutPayloads } from '../../../../wire/wal/replay.js';
 import { dataDirError } from '../../../utl/stopped-directory.js';
+import { invalidNameFinding, unappliedFindings, unknownPatchFindings } from './disagreements.js';
 import {
   accountFindings,
   type Cluster,
@@ -59,6 +62,9 @@ export interface StoppedMember {
 /** The disk space that must remain free after the conversion. */
 const spareBytes = 8 << 20;
 
+/** Only a member that was killed while it caught up has more entries that its database lacks. */
+const unappliedBytesMax = 64 << 20;
+
 const only = (...findings: Finding[]): Examination => ({ cluster: undefined, findings });
 
 export async function examineMember(member: StoppedMember): Promise<Examination> {
@@ -75,15 +81,17 @@ export async function examineMember(member: StoppedMember): Promise<Examination>
     return only(obstacle(`There is no log in ${walDir}.`, 'Pass the same --wal-dir that etcd used.'));
   const damage = verify({ ...member, progress() {} }).findings.filter(({ severity }) => severity === 'damage');
   if (damage.length > 0) return only(...damage.map(({ path, what }) => damaged(path, what)));
-  const log = openStoppedLog(walDir, newestSnapshot(snapFolderOf(dataDir)), false, withoutPayloads);
-  return typeof log === 'string' ? only(damaged(walDir, log)) : examineFiles(member, log);
+  const database = readDatabase(databaseIn(dataDir));
+  const payloads = { applied: database.applied, appliedBytesMax: 0, unappliedBytesMax };
+  const log = openStoppedLog(walDir, newestSnapshot(snapFolderOf(dataDir)), false, payloads);
+  return typeof log === 'string' ? only(damaged(walDir, log)) : examineFiles(member, log, database);
 }
 
 const damaged = (path: string, what: string) =>
   obstacle(`${path} is damaged: ${what}.`, 'Replace the member, or restore a backup: see docs/how-to/recovery.md');
 
-function examineFiles({ dataDir, quotaBytes }: StoppedMember, log: OpenWal): Examination {
-  const { records, contentBytes } = readDatabase(databaseIn(dataDir));
+function examineFiles({ dataDir, quotaBytes }: StoppedMember, log: OpenWal, database: Database): Examination {
+  const { records, contentBytes, applied } = database;
   const { snapshot, entries, hardState } = log;
   const image = snapshot.index === 0 ? 'fresh' : snapshotAt(snapFolderOf(dataDir), snapshot.index)?.data;
   const committed: History = { image, entries: entries.filter(({ index }) => index <= hardState.commit) };
@@ -114,13 +122,16 @@ function examineFiles({ dataDir, quotaBytes }: StoppedMember, log: OpenWal): Exa
     ...roomFindings(dataDir, contentBytes + copiedBytesOf(dataDir, log) + spareBytes),
     ...alarmFindings(records, store),
     ...(quotaBytes === undefined ? overQuota.map(({ text }) => note(text, unknownQuota)) : overQuota),
-    ...accountsFindings(records),
+    ...authFindings(records, cluster),
+    ...unappliedFindings(entries.filter(({ index }) => index > applied)),
     ...(cluster.hasV2Data ? v2StoreFindings(committed) : []),
   ];
   return { cluster, findings };
 }
 
 const unknownQuota = "That is the default quota. To check the member's actual quota, pass its flags after --.";
+
+type Database = ReturnType<typeof readDatabase>;
 
 /** Loads the database's metadata into memory. Keys and leases only count towards `contentBytes`. */
 function readDatabase(path: string) {
@@ -137,7 +148,7 @@ function readDatabase(path: string) {
         if (isKept) records.setRecord(bucket, cursor.key().slice(), cursor.value().slice());
       }
     }
-    return { records, contentBytes };
+    return { records, contentBytes, applied: readRecordedNumber(records, appliedKey) };
   } finally {
     source.close();
   }
@@ -192,12 +203,29 @@ function v2StoreFindings(history: History): Finding[] {
   }
 }
 
+/** Loads the users and roles as a start would. */
+function authFindings(records: MemoryValues, { members, version }: Cluster): Finding[] {
+  let auth: AuthStore;
+  try {
+    auth = new AuthStore(records, { revoke() {}, revokeAll() {} });
+  } catch (cause) {
+    return [
+      obstacle(
+        `Quorate cannot read the users and roles: ${faultText(cause)}.`,
+        'Replace the member, or restore a backup: see docs/how-to/recovery.md',
+      ),
+    ];
+  }
+  return [...accountsFindings(records), ...(auth.isEnabled && members.length > 1 ? unknownPatchFindings(version) : [])];
+}
+
 function accountsFindings(records: MemoryValues): Finding[] {
   const findings: Finding[] = [];
   for (const kind of ['user', 'role'] as const) {
-    records.scanRecords(kind === 'user' ? buckets.authUsers : buckets.authRoles, (key, value) =>
-      findings.push(...accountFindings({ kind, name: text(key), grantedBytes: value.length })),
-    );
+    records.scanRecords(kind === 'user' ? buckets.authUsers : buckets.authRoles, (key, value) => {
+      if (hasRawBytes(rawText(key))) findings.push(invalidNameFinding(kind, rawText(key)));
+      findings.push(...accountFindings({ kind, name: text(key), grantedBytes: value.length }));
+    });
   }
   return findings;
 }

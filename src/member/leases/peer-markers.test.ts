@@ -14,7 +14,10 @@ function cluster(servesV2 = true) {
   const leader = few.untilLed();
   few.pass(1000);
   const add = (name: string) =>
-    leader.parts.reconfiguration.add({ id, peerUrls: ['http://4'], isLearner: true, name, clientUrls: [] }, ignored);
+    few.leader?.parts.reconfiguration.add(
+      { id, peerUrls: ['http://4'], isLearner: true, name, clientUrls: [] },
+      ignored,
+    );
   /** Connects a member that announces no features, and answers the request of its peers with this status. */
   const connect = (peer: MemberId, status: number | undefined) => {
     few.hasFeatures = false;
@@ -67,8 +70,11 @@ test('a member that has published loses its marker only by answering as etcd, an
 });
 
 test('a member that replays the log grants nothing for what it sees there', () => {
-  const { few, leader, add, connect } = cluster();
-  const gone = few.members.find((member) => member !== leader) as TestMember;
+  const { few, add, connect } = cluster();
+  // The log begins with this member.
+  const [gone, leader] = [few.member(1), few.member(2)];
+  few.leader?.replica.transferLeader(leader.id);
+  few.until(() => few.leader === leader, 'another leader');
   few.isolate(Number(gone.id));
   few.cut.delete(`${leader.id}>${gone.id}`);
   connect(gone.id, 404);

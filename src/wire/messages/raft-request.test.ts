@@ -87,7 +87,8 @@ test('unusual entries: no request, several requests, the old id field, invalid U
   equal(request.field, 5, 'the last one counts');
   equal(decode(0xa2, 6, 2, 8, 1, 8, 7), decodeFailure.none);
   deepEqual([request.idLo, request.idHi], [7, 0]);
-  equal(decode(0xa2, 6, 3, 0x12, 1, 0xff), decodeFailure.invalidUtf8);
+  equal(decode(0xa2, 6, 3, 0x12, 1, 0xff), decodeFailure.none);
+  equal(request.username, '\udcff', 'etcd before 3.7 logs any bytes');
   equal(decode(0x22, 9), decodeFailure.malformed);
 });
 

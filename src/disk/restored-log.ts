@@ -49,32 +49,14 @@ export function restoredSegmentIn(directory: string, { evenIfUsed = false } = {}
   };
 }
 
-/** Behind a used segment, a later one is foreign only on proof. One that is damaged or follows a gap is left to a repair. */
-function isForeign(directory: string, later: Segment, first: ReturnType<typeof readSegment>): boolean {
-  const isNext = later.sequence === 1;
-  const followsByName = isNext && later.firstIndex === first.lastIndex + 1;
-  if (first.isUnused) return !followsByName;
-  const head = headOf(join(directory, later.name));
-  if (head === undefined) return false;
-  return head.clusterId !== first.clusterId || (isNext && !followsByName && head.sumBefore !== first.sum);
-}
-
-/** A segment begins with the checksum of all earlier ones, and then with its IDs. */
-function headOf(path: string): { readonly sumBefore: number; readonly clusterId: bigint } | undefined {
+function isForeign(directory: string, later: Segment, first: { lastIndex: number; sum: number }): boolean {
+  if (later.sequence !== 1 || later.firstIndex !== first.lastIndex + 1) return true;
+  // A segment begins with the checksum of all earlier ones.
   const reader = new SegmentReader(checksum);
-  let sumBefore = 0;
-  for (const _ of new SegmentWindow(disk, windowBytes).records(path, reader, true)) {
-    if (reader.type === recordType.crc) sumBefore = reader.sum;
-    else {
-      const clusterId = reader.type === recordType.metadata ? clusterIdIn(reader) : undefined;
-      return clusterId === undefined ? undefined : { sumBefore, clusterId };
-    }
-  }
-  return undefined;
+  for (const _ of new SegmentWindow(disk, windowBytes).records(join(directory, later.name), reader, true))
+    return reader.type === recordType.crc && reader.sum !== first.sum;
+  return false;
 }
-
-const clusterIdIn = ({ bytes, dataStart, dataEnd }: SegmentReader): bigint | undefined =>
-  decodeMetadata(bytes.slice(dataStart, dataEnd))?.clusterId;
 
 function readSegment(path: string, evenIfUsed: boolean) {
   const found = {
@@ -88,7 +70,8 @@ function readSegment(path: string, evenIfUsed: boolean) {
   const reader = new SegmentReader(checksum);
   for (const _ of new SegmentWindow(disk, windowBytes).records(path, reader, true)) {
     const data = [reader.bytes, reader.dataStart, reader.dataEnd] as const;
-    if (reader.type === recordType.metadata) found.clusterId = clusterIdIn(reader);
+    if (reader.type === recordType.metadata)
+      found.clusterId = decodeMetadata(reader.bytes.slice(reader.dataStart, reader.dataEnd))?.clusterId;
     else if (reader.type === recordType.snapshot) {
       const position = decodePosition(...data);
       if (position !== undefined && position.index > 0) found.restored ??= position;

@@ -42,8 +42,11 @@ export type CopiedRestorePlan =
 export function planCopiedRestore(facts: CopiedRestoreFacts): CopiedRestorePlan {
   const { segment, database, values } = facts;
   const { restoredIndex, lastIndex, isUnused, later } = segment;
-  if (later === 'foreign') return { do: 'refuse', why: 'mixedLog' };
-  if (later === 'continuing' || facts.isSnapshotFile) return { do: 'nothing' };
+  // A member whose state is past the first segment has written the later ones itself. A break there is only damage.
+  const isInFirst = (applied = Number.POSITIVE_INFINITY) => applied <= lastIndex;
+  if (later === 'foreign' && (isUnused || isInFirst(database) || isInFirst(values)))
+    return { do: 'refuse', why: 'mixedLog' };
+  if (later !== 'none' || facts.isSnapshotFile) return { do: 'nothing' };
   const isAhead = (applied = 0) => applied > lastIndex;
   if (!isUnused) {
     // A member has run on the restored folder before it was copied.

@@ -143,22 +143,23 @@ test('a restored folder on which a member has run is recognized too', async () =
   ok(existsSync(databaseIn(aside)));
 });
 
-test("a restored member's own later segments are never foreign, even after a gap or with a damaged head", async () => {
+test("a break in a restored member's own log, before its state, is not taken for a copy", async () => {
   stage(sources.restored.ours);
   {
-    await using member = await startMember({ dir });
-    await putKeys(member.clientUrl, 2000);
+    await using member = await startMember({ dir, member: { snapshotCount: 3 } });
+    await putKeys(member.clientUrl, 6000);
   }
   await shortenSegments(dir, 32 << 10);
   const wal = join(dir, 'member', 'wal');
-  const [, second = '', third = ''] = readdirSync(wal)
+  const [, second = ''] = readdirSync(wal)
     .filter((name) => name.endsWith('.wal'))
     .sort();
   equal(restoredSegmentIn(wal)?.later, 'continuing');
   rmSync(join(wal, second));
-  equal(restoredSegmentIn(wal)?.later, 'continuing');
-  writeFileSync(join(wal, third), 'damaged', { flag: 'r+' });
-  equal(restoredSegmentIn(wal)?.later, 'continuing');
+  equal(restoredSegmentIn(wal)?.later, 'foreign');
+  const files = dataFiles();
+  settleCopiedRestore({ dataDir: dir, walDir: '' }, silentLogger);
+  deepEqual(dataFiles(), files);
 });
 
 test('a plain restore, and a database that is copied alone, set nothing aside', async () => {

@@ -138,3 +138,18 @@ test('a failed sync during that removal ends the member, and its next start free
   await (await open(dir)).close(undefined);
   ok(!readdirSync(join(dir, 'member', 'snap')).some((name) => name.endsWith('.snap.db')));
 });
+
+test('a snapshot file that is completed after closing is not reported, because the log cannot record it', async () => {
+  const storage = await open(join(home, 'closing'));
+  let isClosing = false;
+  let isLate = false;
+  storage.saveSnapshot({ data: utf8('{}'), metadata: { index: 5, term: 2, confState } }, () => (isLate = isClosing));
+  isClosing = true;
+  await storage.close(undefined);
+  // Two more take longer than the first one.
+  const control = await open(join(home, 'control'));
+  for (const index of [5, 6]) await rest(control, index);
+  await control.close(undefined);
+  ok(existsSync(join(home, 'closing', 'member', 'snap', snapName(2, 5))));
+  equal(isLate, false);
+});

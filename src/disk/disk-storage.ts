@@ -285,6 +285,8 @@ class DiskStorage implements Storage {
     const { index } = snapshot.metadata;
     const beganMs = io.nowMs();
     snaps.save(snapshot, (failure) => {
+      // The log is closed, and could not record it.
+      if (this.#isClosed) return;
       const seconds = (io.nowMs() - beganMs) / 1000;
       counters.snapFsyncSeconds.observe(seconds);
       counters.snapSaveSeconds.observe(seconds);
@@ -360,11 +362,6 @@ class DiskStorage implements Storage {
 
   onDamage(handler: DamageHandler): void {
     this.#parts.faults.handler = handler;
-  }
-
-  missing(damage: DamagedFile): void {
-    const { path } = damage;
-    if (!this.#isClosed) this.#parts.faults.failed({ message: 'the disk failed; stopping', path, cause: damage });
   }
 
   scrub(settings: ScrubSettings): void {

@@ -69,10 +69,14 @@ export class OwnDirectory {
       this.#member,
       paths.map((path) => [path, this.#inodes.get(path)?.stateAt(path) ?? 'unknown']),
     );
-    if (found.state !== 'lost') return found;
-    this.#lost = new DirectoryLost(found.path);
-    this.#onLost(this.#lost);
+    if (found.state === 'lost') this.giveUp(found.path);
     return found;
+  }
+
+  /** Refuses all changes from now on, because of what has happened at `path`. */
+  giveUp(path: string): void {
+    this.#lost = new DirectoryLost(path);
+    this.#onLost(this.#lost);
   }
 
   /** A cheap part of `check`. The segment's path leads through the log's folder, and usually through `member`. */

@@ -11,7 +11,6 @@ import type { Store } from '../mvcc/store.js';
 import type { ValueStore } from '../mvcc/value-store.js';
 import type { HardState, Snapshot } from '../wire/raftpb/types.js';
 import type { LogFiles } from '../wire/wal/entry-reader.js';
-import type { DamagedFile } from './damage.js';
 import type { DamageHandler } from './faults.js';
 import type { ScrubSettings } from './scrub/member-scrub.js';
 import type { LogHold } from './space/log-trimmer.js';
@@ -81,8 +80,6 @@ export interface Storage {
   holdLog?(hold: LogHold): void;
   /** Sets the handler for damage that a write finds. Without a handler, such damage ends the process. */
   onDamage?(handler: DamageHandler): void;
-  /** Reports that a folder or the log's newest segment is gone. This begins a repair, or ends the process. */
-  missing?(damage: DamagedFile): void;
   /** Checks the files in the background, until `close`. */
   scrub?(settings: ScrubSettings): void;
   /** `hardState` holds a commit index that was not worth a separate write. */

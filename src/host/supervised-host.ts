@@ -90,18 +90,18 @@ export class SupervisedHost implements Host, SupervisedMachine {
     this.#ticker = new Ticker(heartbeatMs, () => this.#attempt(() => this.#supervisor.tick()));
     if (options.isBackground === true) this.#ticker.unref();
     if (directory?.knowsPeers === true && options.forceNewCluster !== true) this.#holdOrSendAway(directory, electionMs);
-    const missing = (damage: DamagedFile) => this.#missing(damage, options.isEmbedded === true);
+    const missing = (damage: DamagedFile) => this.#missing(damage);
     if (parts.directoryWatch !== undefined) parts.directoryWatch.member = { failed: this.#fail, missing };
     this.#supervisor.start(options.forceNewCluster === true);
   }
 
   /** Without a running server, the files are being opened, repaired or closed. */
-  #missing(damage: DamagedFile, isEmbedded: boolean): void {
+  #missing(damage: DamagedFile): boolean {
     const { member } = this;
-    if (member === undefined || member.mode.current === 'halted' || this.#stopping.signal.aborted) return;
-    // The storage ends the process if no repair is possible.
-    if (isEmbedded) member.boundary.caught(damage);
-    else this.#parts.storage?.missing?.(damage);
+    if (member === undefined || member.mode.current === 'halted' || this.#stopping.signal.aborted) return true;
+    const canRepair = this.#supervisor.directory?.canRepair === true;
+    if (canRepair) member.boundary.caught(damage);
+    return canRepair;
   }
 
   #holdOrSendAway({ identity }: RepairDirectory, electionMs: number): void {

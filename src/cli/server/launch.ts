@@ -1,6 +1,7 @@
 /** Starts the member described by the options, and exits as etcd does. `quorate.ts` lists the exit codes. */
 
-import { readdirSync } from 'node:fs';
+import { existsSync, readdirSync } from 'node:fs';
+import { setTimeout as sleep } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import { isBug } from '../../base/check.js';
 import { faultText } from '../../base/fault.js';
@@ -9,6 +10,7 @@ import { changeLevel, type Fields, type Logger } from '../../base/logger.js';
 import { Unservable } from '../../base/unservable.js';
 import { DamagedFile } from '../../disk/damage.js';
 import { missingData, removeEmptyMemberDir, takeDataDir } from '../../disk/data-dir.js';
+import { DirectoryLost } from '../../disk/own-directory.js';
 import { DiskFull } from '../../disk/space/room.js';
 import { diskFailedExitCode } from '../../disk/wal.js';
 import { DiscoveryFailed } from '../../host/bootstrap/discovery/joining.js';
@@ -24,6 +26,9 @@ import type { Config } from './options.js';
 import { defaultLogSettings } from './settings/log-settings.js';
 import type { Note } from './validation/note.js';
 import type { StartDecision } from './validation/server-config.js';
+
+/** etcd exits at its next purge of files, which is up to this far away. */
+const vacantExitMs = 30_000;
 
 /** A handle on a started member. */
 export interface RunningMember {
@@ -88,6 +93,14 @@ async function runMember(
       removeEmptyMemberDir(config.dataDir);
       return startProxy(config, log, origins);
     }
+  }).catch(async (cause: unknown) => {
+    if (cause instanceof DirectoryLost && !existsSync(cause.path)) {
+      // A supervisor would at once found an empty cluster in the place where someone is about to restore.
+      lock.release();
+      log.warn('no data is in its place; exiting in 30 s, so that a restart finds what is restored meanwhile');
+      await sleep(vacantExitMs);
+    }
+    throw cause;
   });
 }
 

@@ -5,6 +5,7 @@ import { randomBytes } from 'node:crypto';
 import { existsSync, renameSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { describe, test } from 'node:test';
+import { lockHolder } from '../../../dist/disk/data-dir-lock.js';
 import { filesIn } from '../../../dist/disk/fixtures/power-failures.js';
 import { sessionOf, textOf } from '../../../tools/docs/code-blocks.js';
 import { activeOf, folderPlace, restoreFlagsOf, untilSaved } from '../../harness/backup-places.js';
@@ -128,16 +129,34 @@ describe('restores beside the page', { concurrency: 2 }, () => {
   test('a member whose directory is moved away stops serving, but is not restarted before the restore', async (t) => {
     const { members, reader } = await withSnapshot(t, { size: 1 });
     const [at] = members;
-    renameSync(at.dataDir, `${at.dataDir}.aside`);
+    renameSync(join(at.dataDir, 'member'), `${at.dataDir}.aside`);
     await waitFor('the warning', () => /exiting in 30 s/.test(at.process.tail));
     await rejects(fetch(`${at.url}/version`, { signal: AbortSignal.timeout(5000) }), /fetch failed/);
-    renameSync(await restoreBeside('quorateutl', reader, at), at.dataDir);
+    renameSync(join(await restoreBeside('quorateutl', reader, at), 'member'), join(at.dataDir, 'member'));
+    equal(await lockHolder(at.dataDir), undefined);
     ok(at.process.isRunning);
     const beganMs = performance.now();
     await at.stop();
     ok(performance.now() - beganMs < 5000, 'a signal ends the wait');
     await at.start().ready();
     await checkRecovered(members);
+  });
+
+  test('a single member waits too if its files go one after the other', async (t) => {
+    const [at] = (await withSnapshot(t, { size: 1 })).members;
+    rmSync(join(at.dataDir, 'member', 'wal'), { recursive: true });
+    await waitFor('the warning', () => /exiting in 30 s/.test(at.process.tail));
+    await at.stop();
+  });
+
+  test('a member that was told to stop does not wait if its files go away meanwhile', async (t) => {
+    const { members } = await withSnapshot(t, { size: 1 });
+    const [at] = members;
+    const beganMs = performance.now();
+    const stopped = at.stop();
+    rmSync(at.dataDir, { recursive: true, maxRetries: 5 });
+    await stopped;
+    ok(performance.now() - beganMs < 15_000);
   });
 
   for (const size of [1, 3]) {
@@ -150,7 +169,7 @@ describe('restores beside the page', { concurrency: 2 }, () => {
       renameSync(own, aside);
       renameSync(restored, own);
       equal(await at.process.ended(), 1);
-      match(at.process.tail, /the data directory was moved, replaced or deleted; stopping/);
+      match(at.process.tail, /member was moved, replaced or deleted while the member was running/);
       deepEqual(filesIn(own), files);
       rmSync(own, { recursive: true });
       renameSync(aside, own);

@@ -186,11 +186,17 @@ export class Inspection {
     answers: A,
   ): Promise<MessageShape<A> | string> {
     const host = this.#host;
+    const { term } = host.assembled.member;
     const call = host.call(`/etcdserverpb.${name}`);
     this.#drive.reach(() => call.write(toBinary(schema, create(schema, request))));
     await this.#drive.until(() => call.ended, `an answer to ${name}`);
     this.#checker.follow(host);
     const { status, sent } = call;
+    // Priorities move the leadership in a healthy cluster too.
+    if (status?.text === errors.leaderChanged.text && host.assembled.member.term > term) {
+      await this.#drive.settle();
+      return this.#ask(name, schema, request, answers);
+    }
     return status?.code === 0 ? fromBinary(answers, sent[0] ?? noBytes) : (status?.text ?? '');
   }
 }

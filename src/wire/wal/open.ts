@@ -175,12 +175,18 @@ export function openWal(options: OpenOptions): WalOpening {
 
 /**
  * Opens the log at the newest snapshot that has a file. That file is written before the log records the snapshot, so
- * the log may not contain the record. In that case the log itself determines where to start.
+ * the log may not contain the record. Or the file of a later one from the leader is lost, and no entries lead up to it.
+ * In these cases the log itself determines where to start.
  */
 export function openWalAt(options: OpenOptions, newest: StartPosition | undefined): WalOpening {
   if (newest === undefined) return openWal(options);
   const opening = openWal({ ...options, from: newest });
-  return opening.ok ? opening : openWal(options);
+  return opening.ok && !endsBeforeSnapshot(opening.wal) ? opening : openWal(options);
+}
+
+function endsBeforeSnapshot({ snapshot, snapshots, entries, hardState }: OpenWal): boolean {
+  const lastIndex = entries.at(-1)?.index ?? snapshot.index;
+  return snapshots.some(({ index }) => index > lastIndex && index <= hardState.commit);
 }
 
 interface LogEnd {

@@ -36,6 +36,8 @@ test('a forwarded proposal that a member could not apply does not reach the log'
   for (const field of [requestField.put, requestField.deleteRange, requestField.txn, requestField.leaseGrant])
     equal(fromOurselves(messageType.prop, proposal(field, cutOff)), fault);
   equal(fromOurselves(messageType.prop, proposal(2000 as RequestField)), fault);
+  const headerWithLatin1User = Uint8Array.of(0xa2, 6, 3, 0x12, 1, 0xe9);
+  equal(fromOurselves(messageType.prop, Uint8Array.of(...proposal(), ...headerWithLatin1User)), fault);
 });
 
 test('a message type of a later version does not reach raft', () => {

@@ -13,6 +13,7 @@ import { decodeConfChange } from '../../raft/conf-change-codec.js';
 import { isKnownType, isLocalMessage, isLocalTarget } from '../../raft/message.js';
 import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { decodeFailure } from '../../wire/proto/failure.js';
+import { hasRawBytes } from '../../wire/proto/raw-text.js';
 import { type Entry, entryType, type Message, messageType } from '../../wire/raftpb/types.js';
 
 /** No cluster ever counts this far, and a peer must not make this one continue from there. */
@@ -65,6 +66,8 @@ function comesBack(type: Message['type']): boolean {
 function isReadable(entry: Entry): boolean {
   if (entry.type === entryType.normal) {
     if (request.decode(entry.data, 0, entry.data.length) !== decodeFailure.none || request.field === 0) return false;
+    // This version can apply such a name, but 0.6.0 cannot.
+    if (hasRawBytes(request.username)) return false;
     const kind = kindOf(request.field);
     return kind === undefined || kind.decode(request.bytes, request.start, request.end) !== undefined;
   }

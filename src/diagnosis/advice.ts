@@ -156,6 +156,17 @@ export const advice = {
       { text: 'Check the disk, because corruption tends to recur:', command: 'dmesg' },
     ],
   },
+  writesSetAside: {
+    title: '{name} has quarantined data that differed from that of the other members.',
+    text: 'It may include acknowledged writes that the cluster now lacks.',
+    steps: [
+      {
+        text: 'To read them, run this in the data directory of {name}, and restore the file elsewhere:',
+        command: 'quorateutl snapshot save old.db --data-dir member/damaged --despite-damage',
+      },
+      { text: 'Write back what is missing, and then delete member/damaged.' },
+    ],
+  },
   diskRefuses: {
     title: 'New keys are rejected, because the disk of {name} is nearly full.',
     text: '{freeBytes} of {diskBytes} free. Updates and deletes still work. New keys are accepted again once there is room.',

@@ -43,7 +43,11 @@ export function integrityFindings({ members, alarms }: ClusterState): Finding[] 
 
 function damageFindings(member: MemberState, members: Members, hasAlarm: boolean): Finding[] {
   const { name, answers, repair, behindEntries = 0, vitals: { damagedFiles = 0 } = {} } = member;
-  if (repair === undefined) return damagedFiles > 0 ? [risky('damaged', { name, n: damagedFiles })] : [];
+  if (repair === undefined)
+    return [
+      ...(damagedFiles > 0 ? [risky('damaged', { name, n: damagedFiles })] : []),
+      ...(member.vitals?.hasDifferingFiles === 1 ? [risky('writesSetAside', { name })] : []),
+    ];
   if (repair.conflict !== undefined) {
     const others = revisionOf(members.filter((other) => other !== member));
     // A replica raises no alarm.

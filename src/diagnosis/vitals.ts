@@ -43,6 +43,7 @@ export const vitalMetrics = {
   compactedAt: 'etcd_debugging_mvcc_db_compaction_last',
   autoCompaction: 'quorate_auto_compaction_enabled',
   repairing: 'quorate_repair_in_progress',
+  hasDifferingFiles: 'quorate_repair_differing_files',
   isCopy: 'quorate_data_unconfirmed',
   isReplica: 'quorate_is_replica',
   replicaVotes: 'quorate_replica_is_voter',

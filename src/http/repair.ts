@@ -4,6 +4,7 @@ import { text } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import { idFromHex, idToHex, type MemberId } from '../base/ids.js';
 import { jsonText, parseJson } from '../base/json.js';
+import type { RepairDirectory } from '../member/damage/directory.js';
 import { markIn } from '../member/damage/history.js';
 import type { RepairProgress } from '../member/damage/progress.js';
 import { repairCauses, repairPhases } from '../member/damage/status.js';
@@ -19,8 +20,17 @@ import type { Family, Sample } from './metrics/metrics-text.js';
 const conflictText = 'the history of this member conflicts with that of another; an operator must decide';
 const unavailable = errorResponse(503, 'this member is being repaired; use another one', { 'Retry-After': '1' });
 
-type RepairFigures = Pick<RepairProgress, 'status'> & { readonly counts: RepairProgress['counts'] | undefined };
+type RepairFigures = Pick<RepairProgress, 'status'> & {
+  readonly counts: RepairProgress['counts'] | undefined;
+  readonly hasDifferingFiles?: boolean;
+};
 type Route = readonly [string, Handler];
+
+export const repairFiguresOf = (directory: RepairDirectory | undefined): RepairFigures => ({
+  status: directory?.progress.status,
+  counts: directory?.progress.counts,
+  hasDifferingFiles: directory?.hasDifferingFiles === true,
+});
 
 /** The replacement of a lost disk counts as a repair too. */
 export function repairFamilies(progress: RepairFigures | undefined, server?: ServerCounters): readonly Family[] {
@@ -44,6 +54,12 @@ export function repairFamilies(progress: RepairFigures | undefined, server?: Ser
       help: "How much of a peer's database the current repair has received.",
       type: 'gauge',
       samples: () => [[{}, status?.receivedBytes ?? 0]],
+    },
+    {
+      name: 'quorate_repair_differing_files',
+      help: '1 while quarantined files may have acknowledged writes that the other members lack, otherwise 0.',
+      type: 'gauge',
+      samples: () => [[{}, Number(progress?.hasDifferingFiles === true)]],
     },
     {
       name: 'quorate_repairs_total',

@@ -24,7 +24,14 @@ import { quotaFamilies } from '../http/metrics/quota-metrics.js';
 import type { Gzip } from '../http/metrics/scrape.js';
 import { peerRoutes } from '../http/peer-port.js';
 import { pressureRoute } from '../http/pressure.js';
-import { needingStore, repairFamilies, repairPeerRoute, revisionsRoute, withinBoundary } from '../http/repair.js';
+import {
+  needingStore,
+  repairFamilies,
+  repairFiguresOf,
+  repairPeerRoute,
+  revisionsRoute,
+  withinBoundary,
+} from '../http/repair.js';
 import { bodilessRoutes, portRouter, wholeRoutes } from '../http/router.js';
 import { type Page, pageRoutes } from '../http/ui-api/page.js';
 import type { Recorder } from '../http/ui-api/recorder.js';
@@ -129,7 +136,7 @@ export function endpointsOf(
       counters.server.peerPortAcceptsClients = options.peerPortAcceptsClients?.() ? 1 : 0;
       return [
         ...etcdFamilies(counters, identity, options.extensiveMetrics),
-        ...repairFamilies(assembled.repair.directory?.progress, counters.server),
+        ...repairFamilies(repairFiguresOf(assembled.repair.directory), counters.server),
         ...storeFamilies(assembled.v2),
         ...keyRequestFamilies(keyRequests),
         ...processFamilies(around.stats()),

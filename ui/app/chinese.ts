@@ -641,6 +641,13 @@ export const chinese = {
   'It is loading the copy that it received from another member.': '已收到其他成员的副本，正在加载。',
   'It has loaded a new copy and is catching up on recent writes.': '已有新副本，正在追赶最新的写入。',
   '{name} found damaged data on its disk.': '{name} 发现磁盘上的数据损坏。',
+  '{name} has quarantined data that differed from that of the other members.': '{name} 隔离了与其他成员不一致的数据。',
+  'It may include acknowledged writes that the cluster now lacks.': '其中可能包含已确认、但集群现在缺少的写入。',
+  'To read them, run this in the data directory of {name}, and restore the file elsewhere:':
+    '要读取这些写入，请在 {name} 的数据目录中运行以下命令，再将文件恢复到别处：',
+  'Write back what is missing, and then delete member/damaged.': '补写缺少的数据，然后删除 member/damaged。',
+  '{name}: quarantined writes': '{name}：写入被隔离',
+  'Check the quarantined data of {name}': '检查 {name} 被隔离的数据',
   'Damaged files since startup: {n}.': '启动以来损坏的文件：{n} 个。',
   "The member's log lists the damaged files and whether they were repaired.": '其日志列出了这些文件，以及是否已修复。',
   'Check the disk, because corruption tends to recur:': '请检查磁盘，损坏过数据的磁盘往往会再次出错：',

@@ -22,7 +22,7 @@ const byCost: readonly Finding['kind'][] = [
   ...(['corrupt', 'splitData', 'otherData', 'noQuorum', 'noLeader', 'diskFull', 'diskWasFull', 'noSpace'] as const),
   ...(['diskWaits', 'diskStalled', 'stateFull', 'stateRefuses', 'diskRefuses'] as const),
   ...(['certificateExpired', 'repairNoSpace', 'silent', 'neverStarted'] as const),
-  ...(['repairWaiting', 'repairReceiving', 'repairLoading', 'repairCatchingUp', 'damaged'] as const),
+  ...(['repairWaiting', 'repairReceiving', 'repairLoading', 'repairCatchingUp', 'damaged', 'writesSetAside'] as const),
   ...([
     'slowDisk',
     'lagging',

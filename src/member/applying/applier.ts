@@ -37,7 +37,11 @@ import { recordAppliedRevision } from './applied-revision.js';
 import { entryMark } from './entry-mark.js';
 import type { SkippedEntries } from './skipped-entries.js';
 
+/** More than a busy member applies within two heartbeats. */
+const keptRevisions = 8192;
+
 export class Applier implements CommittedState {
+  readonly #revisions = new Float64Array(keptRevisions);
   readonly #machine: StateMachine;
   readonly #members: MembershipStore;
   readonly #values: ValueStore;
@@ -94,6 +98,12 @@ export class Applier implements CommittedState {
     return this.#machine.revision;
   }
 
+  /** The revision after the entry at `index`, if that is one of the last that were applied. */
+  revisionAt(index: number): number | undefined {
+    const isKept = index <= this.applied && index > this.applied - keptRevisions;
+    return (isKept && this.#revisions[index % keptRevisions]) || undefined;
+  }
+
   /** True if `id` is the only member, so that no other member can have applied an entry before it. */
   isOnlyMember(id: MemberId): boolean {
     const { learners, learnersNext } = this.confState;
@@ -109,6 +119,7 @@ export class Applier implements CommittedState {
   /** Continues from the position of a snapshot that has replaced the state. */
   restored({ index, term, confState }: AppliedPosition): void {
     this.applied = index;
+    this.#revisions.fill(0)[index % keptRevisions] = this.revision;
     this.appliedTerm = term;
     this.confState = confState;
     this.#recordedConfState = undefined;
@@ -214,6 +225,7 @@ export class Applier implements CommittedState {
   #advance(entry: Entry): void {
     check(entry.index === this.applied + 1, 'entries are applied in order, exactly once');
     this.applied = entry.index;
+    this.#revisions[entry.index % keptRevisions] = this.revision;
     this.appliedTerm = entry.term;
   }
 

@@ -6,9 +6,11 @@
  * Rule: a term or a vote is in `member/identity` before a message promises it.
  * Rule: that the member abstains is durable before its log is replaced with one that lacks entries.
  */
+
 import { check } from '../../base/check.js';
 import { type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
+import { shellWord } from '../../base/shell-word.js';
 import { Unservable } from '../../base/unservable.js';
 import { encodeMember, type Member } from '../../cluster/member.js';
 import type { HardState } from '../../wire/raftpb/types.js';
@@ -24,7 +26,9 @@ import {
   asideFolderIn,
   blocksFolderIn,
   clearAside,
+  isMarkedDiffering,
   type MemberFiles,
+  markDiffering,
   markRedundant,
   moveReplacedSegments,
   type NewLog,
@@ -63,6 +67,7 @@ export class RepairDirectory {
   #isStored: boolean;
   #marker: Marker | undefined;
   #conflict: Conflict | undefined;
+  #hasDifferingFiles: boolean;
 
   constructor(options: RepairDirectoryOptions) {
     const { disk, memberFolder, log } = options;
@@ -72,6 +77,13 @@ export class RepairDirectory {
     this.#isStored = this.#identity !== undefined;
     this.#marker = unfinishedRepair(disk, memberFolder, this.#identity);
     this.#conflict = readConflict(disk, memberFolder);
+    this.#hasDifferingFiles = isMarkedDiffering(options);
+  }
+
+  /** Whether the quarantined files may have writes that the cluster lacks. A person ends that by deleting them. */
+  get hasDifferingFiles(): boolean {
+    this.#hasDifferingFiles &&= isMarkedDiffering(this.options);
+    return this.#hasDifferingFiles;
   }
 
   /** Undefined until the member has run. */
@@ -224,8 +236,19 @@ export class RepairDirectory {
     if (log?.snapshot === undefined) this.recordCopy(false);
     // After an interruption, nobody knows what the first attempt has moved.
     if (aside === 'none' && isRedundant) markRedundant(this.options);
+    if (this.#marker.cause === 'hash') this.#noteDiffering();
     this.#mark({ isPending: false, aside: 'done' });
     this.progress.update({ setAside: this.#aside, votes: !this.abstains });
+  }
+
+  #noteDiffering(): void {
+    markDiffering(this.options);
+    this.#hasDifferingFiles = true;
+    const save = `quorateutl snapshot save old.db --data-dir ${shellWord(this.#aside)} --despite-damage`;
+    this.options.log.warn('the quarantined files may have acknowledged writes that the other members lack', {
+      path: this.#aside,
+      'what-to-do': `run \`${save}\`, and restore that file elsewhere to read them; see docs/how-to/repair.md`,
+    });
   }
 
   /** A crash may have left old segments beside the new log, which would purge them. */

@@ -3,6 +3,7 @@
  *
  *     member/damaged/member/{snap,wal}    a data directory of its own, which `quorateutl` can read
  *     member/damaged/redundant            exists if a quorum had all of it, so that the next repair may delete it
+ *     member/damaged/differs              exists if some of it differed from the majority's data
  *     member/damaged/earlier-N            what earlier repairs have set aside without that mark; only a person deletes it
  *     member/damaged/blocks               what was in the place of each rewritten block
  *
@@ -39,6 +40,7 @@ export interface NewLog {
 
 const asideName = 'damaged';
 const redundantName = 'redundant';
+const differsName = 'differs';
 const blocksName = 'blocks';
 const earlierPrefix = 'earlier-';
 /** The text that keeps etcd out, and what a file system keeps at its root. */
@@ -49,10 +51,16 @@ export const asideFolderIn = (memberFolder: string): string => `${memberFolder}/
 
 export const blocksFolderIn = (memberFolder: string): string => `${asideFolderIn(memberFolder)}/${blocksName}`;
 
-export function markRedundant({ disk, memberFolder }: MemberFiles): void {
+export const markRedundant = (files: MemberFiles): void => mark(files, redundantName);
+export const markDiffering = (files: MemberFiles): void => mark(files, differsName);
+
+export const isMarkedDiffering = ({ disk, memberFolder }: MemberFiles): boolean =>
+  disk.list(asideFolderIn(memberFolder))?.includes(differsName) === true;
+
+function mark({ disk, memberFolder }: MemberFiles, name: string): void {
   const folder = asideFolderIn(memberFolder);
   disk.makeDirectoryNow(folder);
-  disk.open(`${folder}/${redundantName}`).close();
+  disk.open(`${folder}/${name}`).close();
   disk.syncDirectoryNow(folder);
 }
 
@@ -65,7 +73,8 @@ export function clearAside(files: MemberFiles, mayDelete: boolean): void {
   let number = 1;
   while (taken.includes(`${earlierPrefix}${number}`)) number++;
   for (const folder of folders) {
-    const names = disk.list(folder)?.filter((name) => name !== blocksName && !name.startsWith(earlierPrefix)) ?? [];
+    const stays = (name: string) => name === blocksName || name === differsName || name.startsWith(earlierPrefix);
+    const names = disk.list(folder)?.filter((name) => !stays(name)) ?? [];
     if (names.length === 0) continue;
     const earlier = `${folder}/${earlierPrefix}${number}`;
     if (deletes) for (const name of names) disk.removeNow(`${folder}/${name}`);

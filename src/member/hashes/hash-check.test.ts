@@ -11,6 +11,7 @@ import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import { decodeHashKvRequest, encodeHashKvResponse } from '../../wire/messages/hash-kv-json.js';
 import { hashKvRefusals } from '../peers/peer-hashes.js';
 import type { PeerAnswer, PeerRequest } from '../ports/peers.js';
+import type { PeerState } from '../repair/survey.js';
 import { checkYourselfPath, HashCheck, type HashCheckParts } from './hash-check.js';
 
 const minute = 60_000;
@@ -23,6 +24,9 @@ class Other {
   isLearner = false;
   isCopy = false;
   isConnected = true;
+  /** It has not applied all that is committed. */
+  lags = false;
+  isEtcd = true;
   /** Its answer when it is told to check itself. */
   status = 200;
   told = 0;
@@ -33,6 +37,7 @@ class Other {
   answer({ path, body }: PeerRequest): PeerAnswer {
     if (path === checkYourselfPath) this.told++;
     if (path === checkYourselfPath) return { status: this.status, body: noBytes };
+    if (path === '/downgrade/enabled') return { status: this.lags ? 500 : 200, body: noBytes };
     this.asked++;
     const asked = decodeHashKvRequest(body) ?? 0;
     if (asked > this.revision) return { status: 400, body: utf8(hashKvRefusals.futureRevision) };
@@ -40,6 +45,11 @@ class Other {
     return { status: 200, body: encodeHashKvResponse({ hash, compactRevision, revision: 0, current: this.revision }) };
   }
 }
+
+const stateOf = (other: Other | undefined): PeerState =>
+  other?.isEtcd === false
+    ? { kind: 'intact', applied: 1, revision: other.revision, isLeader: false }
+    : { kind: 'etcd' };
 
 /** This member has the id 1 and the hash 7. */
 function clusterOf(...hashes: number[]) {
@@ -94,10 +104,11 @@ function clusterOf(...hashes: number[]) {
       isCopy: false,
       hasDiffered: false,
       survey: (done) =>
-        done(new Map(ids.map((id) => [id, { state: { kind: 'etcd' }, isCopy: otherOf(id)?.isCopy === true }]))),
+        done(new Map(ids.map((id) => [id, { state: stateOf(otherOf(id)), isCopy: otherOf(id)?.isCopy === true }]))),
       hashMatched() {},
       hashDiffers: () => void state.repairs++,
     },
+    revisionAt: () => store.revision,
     wallMs: () => 5000,
   };
   const check = new HashCheck(parts, minute);
@@ -202,6 +213,58 @@ test('a member that lacks revisions, or has too many, is found', () => {
   const ahead = clusterOf(8, 8);
   ahead.store.revision = 105;
   ok(ahead.pass(600).repairs > 0);
+});
+
+test('one member with another number of equal revisions is found by each of the three, idle or busy', () => {
+  for (const difference of [-20, -1, 1, 20])
+    for (const isBusy of [false, true]) {
+      const run = (change: (cluster: ReturnType<typeof clusterOf>) => void) => {
+        const cluster = clusterOf(7, 7);
+        cluster.others[1].status = 404;
+        change(cluster);
+        const write = () => [cluster.store, ...cluster.others].map((each) => each.revision++);
+        // Slower than the difference grows stale, so that no hash can show it.
+        return cluster.pass(70, () => void (isBusy && cluster.state.nowMs % 10_000 === 0 && write()));
+      };
+      deepEqual(
+        run(({ store }) => (store.revision += difference)),
+        { repairs: 1, alarms: [] },
+      );
+      deepEqual(
+        run(({ others }) => (others[1].revision += difference)),
+        { repairs: 0, alarms: [3n] },
+      );
+    }
+});
+
+test('a member that only lags is never taken for one that differs', () => {
+  const { others, store, pass } = clusterOf(7, 7);
+  Object.assign(others[1], { revision: 50, lags: true, status: 404 });
+  deepEqual(pass(600), nothing);
+  Object.assign(others[0], { revision: 50, lags: true });
+  store.revision++;
+  deepEqual(pass(600), nothing);
+  // Only the one that does not lag has made the further revisions so far.
+  Object.assign(others[0], { revision: 120, lags: false, status: 404 });
+  others[1].revision = store.revision;
+  deepEqual(pass(600), nothing);
+});
+
+test('another revision at one applied index brings a full comparison forward, but only once for each that is due', () => {
+  const large = () => {
+    const cluster = clusterOf(7, 7);
+    cluster.store.index.liveKeys = 1_000_000;
+    for (const other of cluster.others) other.isEtcd = false;
+    cluster.pass(70);
+    return cluster;
+  };
+  const forked = large();
+  forked.store.revision++;
+  equal(forked.pass(70).repairs, 1);
+  const unproven = large();
+  Object.assign(unproven.others[1], { revision: 99, lags: true });
+  deepEqual(unproven.pass(3600), nothing);
+  equal(unproven.state.hashed, 3);
 });
 
 test('in an hour, an idle member hashes once, and a busy one with a million keys twice', () => {

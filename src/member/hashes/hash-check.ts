@@ -8,7 +8,8 @@
  *
  * The hash that a compaction leaves costs nothing, so each one is compared. But some versions of etcd remember a wrong
  * one after an interrupted compaction. So a difference only starts a full comparison, in which everybody hashes anew.
- * Those also run by themselves, less often the more data there is.
+ * Those also run by themselves, less often the more data there is. In every interval, members also compare their
+ * revisions at one applied index, which costs nothing, and a difference there brings the next one forward.
  *
  * Rule: nothing is done about a difference until full comparisons have found it twice in a row.
  */
@@ -25,6 +26,7 @@ import type { MemberApi } from '../ports/member-api.js';
 import type { Mode } from '../ports/mode.js';
 import { raiseCorrupt } from '../ports/own-requests.js';
 import type { Repair } from '../repair/repair.js';
+import type { Survey } from '../repair/survey.js';
 import { compareHash, type HashQuestion, type HashRound, type HashRoundParts } from './hash-round.js';
 
 /** On the peer port. A member answers 200 if it checks itself now, and repairs itself if it differs. */
@@ -61,6 +63,7 @@ export interface HashCheckParts extends HashRoundParts {
   readonly mode: Pick<Mode, 'current'>;
   readonly log: Logger;
   readonly repair: Pick<Repair, 'isPossible' | 'isCopy' | 'hasDiffered' | 'survey' | 'hashMatched' | 'hashDiffers'>;
+  revisionAt(index: number): number | undefined;
   wallMs(): number;
 }
 
@@ -84,8 +87,8 @@ export class HashCheck {
   #triedMs = Number.NEGATIVE_INFINITY;
   #isFullWanted = false;
   #requestedMs = Number.NEGATIVE_INFINITY;
-  /** How far below its own revision this member compares. It grows while others have not got that far. */
-  #lag = 0;
+  /** When a voter's revision last brought a full comparison forward. */
+  #broughtForwardMs = Number.NEGATIVE_INFINITY;
   /** The difference that the last comparisons have found, and how many of them. */
   #suspicion = '';
   #suspected = 0;
@@ -172,11 +175,26 @@ export class HashCheck {
   }
 
   #begin(): void {
-    const { store, peers } = this.#parts;
+    const { peers, repair } = this.#parts;
     if (this.#voters.every(({ id }) => peers.activeSinceMs(id) === undefined)) return this.#rest();
+    if (this.#isFullWanted || this.#isFullDue()) return this.#compareFully();
+    // By the next tick, this member has usually applied what the others have reported.
+    repair.survey((survey) => this.#after(0, () => this.#surveyed(survey)));
+  }
+
+  #surveyed(survey: Survey): void {
+    const { member, store, revisionAt } = this.#parts;
+    const isSuspect = this.#voters.some(({ id }) => {
+      const state = survey.get(id)?.state;
+      if (state?.kind !== 'intact' || state.revision === 0) return false;
+      return state.revision !== (revisionAt(state.applied) ?? state.revision);
+    });
     const compaction = store.hashes.all.at(-1);
-    if (this.#isFullWanted || this.#isFullDue()) this.#compareFully();
-    else if (compaction !== undefined && compaction.revision > this.#comparedCompaction) this.#compareKept(compaction);
+    if (isSuspect && member.nowMs() - this.#broughtForwardMs >= this.#restMs()) {
+      this.#broughtForwardMs = member.nowMs();
+      this.#compareFully();
+    } else if (compaction !== undefined && compaction.revision > this.#comparedCompaction)
+      this.#compareKept(compaction);
     else this.#rest();
   }
 
@@ -184,13 +202,16 @@ export class HashCheck {
     return this.#parts.members.list().filter(({ isLearner }) => !isLearner);
   }
 
+  /** The time between two full comparisons. Learners count, because each of them has the voters hash too. */
+  #restMs(): number {
+    const cost = this.#costBytes() * this.#parts.members.list().length;
+    return Math.ceil(cost / bytesPerInterval) * this.#intervalMs;
+  }
+
   #isFullDue(): boolean {
-    const { members, member } = this.#parts;
-    // Learners count, because each of them has the voters hash too.
-    const cost = this.#costBytes() * members.list().length;
-    const restMs = Math.ceil(cost / bytesPerInterval) * this.#intervalMs;
+    const restMs = this.#restMs();
     const isIdle = this.#situation() === this.#fullSituation;
-    const nowMs = member.nowMs();
+    const nowMs = this.#parts.member.nowMs();
     return nowMs - this.#fullMs >= restMs * (isIdle ? idleFactor : 1) && nowMs - this.#triedMs >= restMs * retryShare;
   }
 
@@ -218,8 +239,7 @@ export class HashCheck {
     this.#isFullWanted = false;
     this.#triedMs = this.#parts.member.nowMs();
     // For the revision of a compaction, members answer with the hash that it has left. For 0, they do not.
-    const wanted = Math.max(store.revision - this.#lag, store.compactedRevision + 1, 1);
-    const asked = wanted > store.revision ? 0 : wanted;
+    const asked = store.revision > store.compactedRevision ? store.revision : 0;
     hashing.hashKv(asked, (own) => {
       if (own.ok && own.ofNothing === true) this.#parts.repair.hashMatched(false);
       if (!own.ok || own.ofNothing === true) return this.#rest();
@@ -236,13 +256,11 @@ export class HashCheck {
 
   #compared(round: HashRound, situation: string): void {
     const verdict = compareHashes(round.hashes);
-    const isWhole = this.#lag === 0;
-    this.#lag = round.wasEarly && verdict.kind === 'unknown' ? 8 * this.#lag + 1 : 0;
     if (verdict.kind === 'unknown') return;
     if (verdict.kind === 'majority') {
       const { member, repair } = this.#parts;
       for (const id of this.#checkRequests.keys()) if (!verdict.differing.includes(id)) this.#checkRequests.delete(id);
-      if (!verdict.differing.includes(member.memberId)) repair.hashMatched(verdict.isVouched && isWhole);
+      if (!verdict.differing.includes(member.memberId)) repair.hashMatched(verdict.isVouched);
     }
     const suspicion = suspicionOf(verdict);
     this.#suspected = suspicion === this.#suspicion ? this.#suspected + 1 : 1;

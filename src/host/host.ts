@@ -27,7 +27,7 @@ import { loadBackups } from './backups.js';
 import { type Bootstrap, bootstrapCluster } from './bootstrap/bootstrap.js';
 import { warnIfCopied } from './bootstrap/copied-directory.js';
 import { answerWhileComparing } from './bootstrap/peer-states.js';
-import { isEmpty, type StartState, startStateOf } from './bootstrap/start-state.js';
+import { isEmpty, releaseEntries, type StartState, startStateOf } from './bootstrap/start-state.js';
 import { DirectoryWatch } from './directory-watch.js';
 import type { HostOptions } from './host-options.js';
 import { HostParts } from './host-parts.js';
@@ -113,6 +113,7 @@ async function openServer(options: HostOptions, parts: HostParts, link: Lifecycl
 
     // 7. With the feature gate InitialCorruptCheck, compare hashes with the peers.
     const hasOwnData = !isEmpty(startState.recovered) && link.directory?.progress.isActive !== true;
+    releaseEntries(startState.recovered);
     if (options.initialCorruptCheck === true && hasOwnData) {
       answerWhileComparing(ports, running.server.http.peer);
       await compareWithPeers(running.server);

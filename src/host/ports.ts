@@ -103,7 +103,8 @@ export class Ports {
     this.#servePeers = serve;
     if (!isFirst) return;
     const limits = { ...this.#limits, requestTimeoutMs: peerSilenceMs, renewsTimeout: true, idleMs: peerSilenceMs };
-    const latest: Http1Serve = (exchange) => (this.#servePeers ?? serve)(exchange);
+    // This must not refer to `serve`, which would keep the first server's state in memory after a repair.
+    const latest: Http1Serve = (exchange) => (this.#servePeers as Http1Serve)(exchange);
     this.#peer.serve({ http1: new Http1Server(latest, limits, this.#turn) });
   }
 
@@ -111,7 +112,7 @@ export class Ports {
   serveMetrics(serve: Serve): void {
     const isFirst = this.#serveMetrics === undefined;
     this.#serveMetrics = serve;
-    if (isFirst) this.#metrics.serve({ http1: this.#http1((exchange) => (this.#serveMetrics ?? serve)(exchange)) });
+    if (isFirst) this.#metrics.serve({ http1: this.#http1((exchange) => (this.#serveMetrics as Serve)(exchange)) });
   }
 
   serveClients({ grpc, http }: Server): void {

@@ -148,8 +148,6 @@ export class RunningServer {
         link,
         log,
         counters,
-        // Skip the saved index, because the operator may have chosen the plain index to avoid a crash that it causes.
-        savedIndex: member.plainIndex ? undefined : storage.loadIndex(),
         around: watch,
         defragment: (done) => storage.defragment(done),
         tokens,

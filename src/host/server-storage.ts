@@ -73,6 +73,7 @@ export function snapshotStoreOf(
         committed: log.committed,
         durable: committer.durable,
         held: member.historyGuard?.heldIndex,
+        missedBytes: log.unstable.snapshot && member.missedBytes,
       };
     },
   };

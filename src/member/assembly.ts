@@ -104,6 +104,7 @@ interface MemberCore {
   readonly betweenEntries: BetweenEntries;
   /** Begins a dump of the current state. Returns undefined while the store cannot be read, or an entry is partly applied. */
   beginDump(): DatabaseDump | undefined;
+  readonly revisionAt: Applier['revisionAt'];
 }
 
 /** The background tasks of a member, and the changes to the cluster that clients can request. */
@@ -119,7 +120,7 @@ interface MemberTasks {
   readonly fullDiskExit: FullDiskExit;
 }
 
-export interface AssemblyParts extends Omit<ReplicatedStateParts, 'values' | 'counters' | 'tokens'> {
+export interface AssemblyParts extends Omit<ReplicatedStateParts, 'values' | 'counters' | 'tokens' | 'loadIndex'> {
   readonly world: World;
   readonly recovered: RecoveredLog;
   /** The default are simple tokens. */
@@ -164,7 +165,8 @@ function coreOf(options: MemberOptions, parts: AssemblyParts, counters: Counters
   const recovered = withoutCarriedV2(withoutTornStart(parts.recovered), values);
   const { tokenLifetimeMs: lifetimeMs } = options;
   const tokens = parts.tokens ?? new SimpleTokens({ lifetimeMs, nowMs, random: (below) => world.random(below) });
-  const state = new ReplicatedState(options, { ...parts, values, counters, tokens });
+  const loadIndex = () => world.loadIndex?.();
+  const state = new ReplicatedState(options, { ...parts, values, counters, tokens, loadIndex });
   const { machine, members, store } = state;
   const position = appliedPosition(values, recovered);
 
@@ -273,6 +275,7 @@ function coreOf(options: MemberOptions, parts: AssemblyParts, counters: Counters
     boundary,
     betweenEntries,
     beginDump,
+    revisionAt: (index) => applier.revisionAt(index),
   };
 }
 

@@ -97,3 +97,8 @@ async function forceAlone(storage: Storage, recovered: RecoveredLog, log: Logger
   });
   return forced.recovered;
 }
+
+/** Raft has its own list by now. Closures of the start keep this one for as long as the member runs. */
+export function releaseEntries({ entries }: RecoveredLog): void {
+  Reflect.set(entries, 'length', 0);
+}

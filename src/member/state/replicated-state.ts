@@ -41,8 +41,8 @@ export interface ReplicatedStateParts {
   readonly tokens: Tokens;
   /** Decides what each caller may do. By default, the users and roles in the state say so. */
   readonly guard?: Guard;
-  /** The key index that was last saved, if it still matches the values. */
-  readonly savedIndex?: SavedIndex | undefined;
+  /** Reads the key index that was last saved, if it still matches the values. Only the store may keep it. */
+  readonly loadIndex?: () => SavedIndex | undefined;
   /** Sizes of the key index's memory chunks. Tests use small ones. */
   readonly index?: PagedKeyIndexOptions;
 }
@@ -64,7 +64,7 @@ export class ReplicatedState {
   readonly #indexOptions: PagedKeyIndexOptions | undefined;
 
   constructor(options: MemberOptions, parts: ReplicatedStateParts) {
-    const { values, log, counters, savedIndex, index, tokens } = parts;
+    const { values, log, counters, index, tokens } = parts;
     const budget = memoryPlanOf(options);
     this.budget = budget;
     this.log = log;
@@ -78,12 +78,15 @@ export class ReplicatedState {
     this.leases = new LeaseStore(values, ttlSecondsMin(Math.floor(electionMs / heartbeatMs), heartbeatMs));
     if (options.plainIndex)
       log.warn('keys are found through the plain index, as --plain-index says: large reads are slow');
+    // The operator may have chosen the plain index to avoid a crash that the saved one causes.
+    const savedIndex = options.plainIndex ? undefined : parts.loadIndex?.();
+    const indexed = savedIndex?.revision;
     this.store = new Store(
       { index: savedIndex?.index ?? this.newIndex(), values, leases: this.leases, counters: counters.mvcc, log },
       { ...options, selectionBytes: budget.selectionBytes },
     );
     this.leases.load(Number.POSITIVE_INFINITY);
-    const loading = withBudget(4000, (slice) => loadStore(this.store, slice, savedIndex?.revision));
+    const loading = withBudget(4000, (slice) => loadStore(this.store, slice, indexed));
     while (!loading.next().done) refuseTooLarge(this.store.index, budget);
     countLeases(this.leases, counters.lease);
     this.members = new MembershipStore(learnersMax);

@@ -113,7 +113,6 @@ export class SimHost implements PeerProcess {
       founders: () => site.founders,
       known: site.known,
       index: indexOptions,
-      savedIndex: port.loadIndex?.(),
       around: noProcess,
       defragment: (done) => storage.defragment(io.guard(done)),
       passwords,

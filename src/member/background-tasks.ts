@@ -72,7 +72,9 @@ export class BackgroundTasks implements ReplicaListener {
     this.#parts = parts;
     this.autoCompaction = options.autoCompaction && new AutoCompactionTask(options.autoCompaction, parts);
     this.readReplica = new ReadReplica(options, parts);
-    this.publication = new Publication(options, { ...parts, mayBegin: () => this.readReplica.mayPublish });
+    // Once the cluster knows that a member has run, it takes one with an unused log for one that has lost its data.
+    const mayBegin = () => parts.member.loop.logWriter.storedTerm > 1 && this.readReplica.mayPublish;
+    this.publication = new Publication(options, { ...parts, mayBegin });
     parts.restoring.follow(this.publication);
     this.versions = new ClusterVersionMonitor(parts, options.downgradeCheckMs);
     this.electionAdvance = new ElectionAdvance(options, { ...parts, peers: parts.world.peers });

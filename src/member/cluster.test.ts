@@ -2,10 +2,11 @@
 // leads.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
+import { requestField } from '../apply/request-field.js';
 import { noBytes } from '../base/bytes.js';
 import { type MemberId, noMember } from '../base/ids.js';
 import { newMessage } from '../raft/message.js';
-import { MemoryCluster, recoveredFrom } from '../server/fixtures/memory-cluster.js';
+import { MemoryCluster, recoveredFrom, type TestMember } from '../server/fixtures/memory-cluster.js';
 import { confChangeType, entryType, type Message, messageType } from '../wire/raftpb/types.js';
 
 const { prop, readIndex, heartbeatResp, heartbeat } = messageType;
@@ -388,4 +389,45 @@ test('members store the commit index within two heartbeats of the last write, an
   for (const { batches } of few.members) equal(recoveredFrom(batches).hardState?.commit, leader.replica.applied);
   few.pass(3000);
   deepEqual(written(), before);
+});
+
+test('a founder announces itself only after its first write in the cluster is on its disk', () => {
+  const few = new MemoryCluster(3);
+  const late = few.member(3);
+  late.isStalled = true;
+  const leader = few.untilLed();
+  few.pass(500);
+  const hasAnnounced = () => leader.parts.members.member(late.id)?.name !== '';
+  equal(hasAnnounced(), false);
+  late.isStalled = false;
+  few.until(hasAnnounced, 'the announcement');
+});
+
+test('in a burst of writes, the commit of a change to users or members is sent at once', () => {
+  const roleAdd = (leader: TestMember) => leader.propose(requestField.roleAdd, Uint8Array.of(0x0a, 1, 0x72));
+  const removal = (leader: TestMember) =>
+    leader.replica.proposeConfChange(
+      { type: confChangeType.removeNode, nodeId: 3n as MemberId, context: undefined },
+      { applied() {}, failed() {} },
+    );
+  for (const change of [roleAdd, removal]) {
+    const few = new MemoryCluster(3);
+    const leader = few.untilLed();
+    few.settle();
+    // The clock stands still, so no notice ever becomes due.
+    const turns = (count: number) => {
+      for (let i = 0; i < count; i++) {
+        few.nowMs -= 10;
+        few.turn();
+      }
+    };
+    leader.put('a');
+    turns(1);
+    leader.put('b');
+    turns(6);
+    ok(few.member(3).replica.committed < leader.replica.committed, 'the notice of a put is held back');
+    change(leader);
+    turns(8);
+    equal(few.member(3).replica.committed, leader.replica.committed);
+  }
 });

@@ -6,6 +6,7 @@
  * Rule: a waiter gets its outcome as soon as its entry is applied on this member, before the next entry is applied.
  */
 import type { Outcome } from '../../apply/outcome.js';
+import { requestField } from '../../apply/request-field.js';
 import { Unservable } from '../../base/unservable.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import type { InternalRaftRequest } from '../../wire/messages/raft-request.js';
@@ -30,6 +31,8 @@ export interface CommittedEntriesParts {
   readonly appliedWithoutRoom: () => void;
   /** A membership change was applied. */
   readonly membersChanged: () => void;
+  /** A request about users, roles or tokens was applied. Its client's next call may depend on it, at any member. */
+  readonly usersChanged: () => void;
   /** All entries of one of raft's messages are applied, and raft has been told. */
   readonly applied: () => void;
   /** An entry that took several slices is complete, and the next one has not begun. */
@@ -128,6 +131,8 @@ export class CommittedEntries {
     const id = ids.suffixOf(applier.idHi, applier.idLo);
     const success = outcome.kind !== 'refused' || outcome.error === 'compacted';
     if (applier.field !== 0) times.applied(applier.field, success, applier.request, outcome);
+    if (applier.field >= requestField.authEnable && applier.field < requestField.clusterVersionSet)
+      this.#parts.usersChanged();
     if (entry.type !== entryType.normal) {
       this.#parts.membersChanged();
       confChanges.applied(id, outcome);

@@ -5,7 +5,7 @@
  * client that writes one key after another, these notices are half of all messages between members. So:
  *
  * - During a burst of writes, a leader holds a notice back for a moment, because the next append will carry the index.
- *   It does not if the follower has forwarded the write or asked for a read index.
+ *   It does not if the follower has forwarded the write or asked for a read index, or if members or users change.
  * - A follower does not answer a notice with an acknowledgement that it has sent before.
  *
  * Both are safe, because raft allows any message to be late or lost.
@@ -77,8 +77,12 @@ export class CommitNotices {
       if (follower.held !== undefined && follower.dueMs <= this.#nowMs()) this.#releaseTo(follower);
   }
 
-  leaderChanged(): void {
+  releaseAll(): void {
     for (const follower of this.#followers.values()) this.#releaseTo(follower);
+  }
+
+  leaderChanged(): void {
+    this.releaseAll();
     this.#followers.clear();
   }
 

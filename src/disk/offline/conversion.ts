@@ -211,7 +211,10 @@ async function fill(
     const { index } = wal.snapshot;
     const last = wal.entries.at(-1)?.index ?? index;
     if (applied > last)
-      throw new DamagedFile(walDir, `the log stops at entry ${last}, but the database is at entry ${applied}`);
+      throw new DamagedFile(
+        walDir,
+        `the log stops at entry ${last}, but the database is at entry ${applied}; if etcd was killed while it caught up, start it once more, and stop it when it is healthy`,
+      );
     if (applied < index && !existsSync(join(snapFolderOf(dataDir), snapDbName(index))))
       throw new DamagedFile(
         databaseIn(dataDir),

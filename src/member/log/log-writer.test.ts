@@ -1,6 +1,6 @@
 // Proves: responses are delivered in order, and only when everything that they depend on is durable. Raft is told only
-// once that its log is stored. A snapshot from the leader is recorded before all entries that follow it, installed
-// before it is acknowledged, and never followed by the record of an older one.
+// once that its log is stored. A snapshot from the leader is recorded before all entries that follow it,
+// acknowledged before it is installed, and never followed by the record of an older one.
 import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes } from '../../base/bytes.js';
@@ -30,7 +30,8 @@ class Stage {
     storage: this.storage,
     deliver: ({ type, term, index }) =>
       this.told.push(type === messageType.storageAppendResp ? `stored ${index} in ${term}` : `promise ${index}`),
-    install: (snapshot, installed) => {
+    install: (snapshot, { began, installed }) => {
+      began();
       this.told.push(`install ${snapshot.metadata.index}`);
       this.installed = installed;
     },
@@ -135,26 +136,41 @@ test('a hard state that takes back a term, a vote or a commit index is never wri
   }
 });
 
-test('a snapshot: its file, its record and hard state, its state, its response, and then the entries after it', () => {
+test('a snapshot is acknowledged once it is recorded, and only raft waits for its installation', () => {
   const stage = new Stage();
-  const { writer } = stage;
+  const { writer, storage } = stage;
   writer.write(append([1, 2], 1, [12]));
-  writer.write(append([], 20, [20], snapshotAt(20)));
-  writer.write(append([21], 21, [21]));
+  writer.write(withStored(append([], 20, [20], snapshotAt(20)), 2, 20));
+  writer.write(withStored(append([21], 21, [21]), 2, 21));
   deepEqual(stage.take(), ['persist entries 1-2, commit 1', 'save 20']);
   writer.persisted();
   deepEqual(stage.take(), ['promise 12']);
   stage.saved.shift()?.();
   deepEqual(stage.take(), ['persist snapshot 20, commit 20']);
   writer.persisted();
-  deepEqual(stage.take(), ['install 20']);
-  writer.write(append([], 22, [22]));
+  deepEqual(stage.take(), ['promise 20', 'persist entries 21, commit 21', 'install 20']);
+  writer.write(withStored(append([22], 21, [22]), 2, 22));
+  writer.persisted();
+  deepEqual(stage.take(), ['persist entries 22, commit 21', 'promise 21']);
+  stage.installed?.();
+  deepEqual(stage.take(), ['stored 20 in 2', 'stored 21 in 2']);
+  deepEqual([storage.firstIndex(), storage.lastIndex()], [21, 21]);
+  writer.persisted();
+  deepEqual(stage.take(), ['promise 22', 'stored 22 in 2']);
+});
+
+test('a snapshot that arrives during an installation waits for its end, as does all that follows', () => {
+  const stage = new Stage();
+  const { writer } = stage;
+  writer.write(append([], 20, [20], snapshotAt(20)));
+  stage.saved.shift()?.();
+  writer.persisted();
+  stage.take();
+  writer.write(append([], 30, [30], snapshotAt(30)));
+  writer.write(append([31], 30, [31]));
   deepEqual(stage.take(), []);
   stage.installed?.();
-  deepEqual(stage.take(), ['promise 20', 'persist entries 21, commit 21']);
-  deepEqual([stage.storage.firstIndex(), stage.storage.lastIndex()], [21, 20]);
-  writer.persisted();
-  deepEqual(stage.take(), ['promise 21', 'promise 22']);
+  deepEqual(stage.take(), ['save 30']);
 });
 
 test('two snapshots in a row', () => {

@@ -1,7 +1,7 @@
 /**
  * Writes raft's entries to this member's log, and delivers raft's responses once the writes are durable.
  *
- *     raft's append message -> [held while a snapshot is received] -> `World.persist` -> `persisted` -> its responses
+ *     raft's append message -> [held while a snapshot is recorded] -> `World.persist` -> `persisted` -> its responses
  *
  * A response goes to raft itself or to another member. It is delivered when everything written before it is durable. A
  * new commit index alone causes no write, because a restarted member can learn it again. It is written with the next
@@ -9,6 +9,10 @@
  *
  * Until raft knows that its log is stored, it asks for a confirmation in every message, even without new entries. Only
  * the first of several equal confirmations is delivered.
+ *
+ * A snapshot from the leader is acknowledged once the log has recorded it, because a start installs it from there.
+ * Installing can take minutes, and entries and votes are written and answered meanwhile. Only raft's own confirmations
+ * wait for the end. Until then it applies nothing and does not campaign, and it keeps the new entries in memory.
  */
 import { check } from '../../base/check.js';
 import { noMember } from '../../base/ids.js';
@@ -29,11 +33,14 @@ export interface LogWriterParts {
   readonly stored: (hardState: HardState) => void;
   /** Receives each response as soon as it may be delivered. */
   readonly deliver: (response: Message) => void;
-  /**
-   * Replaces this member's state with that of a snapshot from the leader, then calls `installed`. The log already
-   * begins at that snapshot.
-   */
-  readonly install: (snapshot: Snapshot, installed: () => void) => void;
+  /** Replaces this member's state with that of a snapshot from the leader. The log already begins at that snapshot. */
+  readonly install: (snapshot: Snapshot, listener: InstallListener) => void;
+}
+
+export interface InstallListener {
+  /** Nothing uses the entries before the snapshot any more. */
+  began(): void;
+  installed(): void;
 }
 
 /** A batch that is being written, and what must happen when it is durable. */
@@ -41,7 +48,7 @@ interface Written {
   readonly batch: WalBatch;
   readonly sinceMs: number;
   responses: readonly Message[];
-  /** A snapshot from the leader. Its state is installed before the responses are delivered. */
+  /** A snapshot from the leader, whose state is installed next. */
   readonly received: Snapshot | undefined;
   readonly durable: (() => void) | undefined;
 }
@@ -51,21 +58,25 @@ export class LogWriter {
   /** Oldest first. */
   readonly #writing: Written[] = [];
   #unwrittenHardState: HardState | undefined;
-  /** True while a snapshot is received. Later messages are held back, because their entries may follow the snapshot. */
-  #receiving = false;
-  #held: Message[] = [];
+  /** The messages behind a snapshot that the log has yet to record. Undefined if there is no such snapshot. */
+  #held: Message[] | undefined;
+  /** Raft's confirmations that wait for the end of an installation. Undefined if none is running. */
+  #unconfirmed: Message[] | undefined;
   /** Index of the newest snapshot from a leader that was given to the log. */
   #receivedIndex = 0;
   /** The last confirmation to raft that its log is stored. */
   #lastConfirmation: Message | undefined;
   /** No batch was begun since the last tick. */
   #isQuiet = false;
-  /** The commit index that a restart would find. */
+  /** The commit index and the term that a restart would find. */
   storedCommit: number;
+  storedTerm: number;
 
   constructor(parts: LogWriterParts) {
     this.#parts = parts;
-    this.storedCommit = parts.storage.initialState().hardState?.commit ?? 0;
+    const { hardState } = parts.storage.initialState();
+    this.storedCommit = hardState?.commit ?? 0;
+    this.storedTerm = hardState?.term ?? 0;
   }
 
   /** Since when the oldest batch has waited for the disk, or `Infinity`. A large batch gets its time. */
@@ -76,16 +87,22 @@ export class LogWriter {
     return oldest.sinceMs + Math.floor(bytes / slowDiskBytesPerMs);
   }
 
-  /** Whether a snapshot from the leader is being stored or installed. */
+  /** Whether a snapshot from the leader is being recorded or installed. */
   get isReceiving(): boolean {
-    return this.#receiving;
+    return this.isHolding || this.#unconfirmed !== undefined;
+  }
+
+  /** Whether nothing is answered until the log has recorded a snapshot. */
+  get isHolding(): boolean {
+    return this.#held !== undefined;
   }
 
   /** Carries out one of raft's append messages. */
   write(message: Message): void {
-    if (this.#receiving) this.#held.push(message);
-    else if (message.snapshot !== undefined) this.#receive(message, message.snapshot);
-    else this.#append(message);
+    if (this.#held !== undefined) this.#held.push(message);
+    else if (message.snapshot === undefined) this.#append(message);
+    else if (this.#unconfirmed === undefined) this.#receive(message, message.snapshot);
+    else this.#held = [message];
   }
 
   /**
@@ -129,6 +146,7 @@ export class LogWriter {
     const { hardState } = written.batch;
     if (hardState !== undefined) {
       this.storedCommit = hardState.commit;
+      this.storedTerm = hardState.term;
       this.#parts.stored(hardState);
     }
     if (written.received === undefined) this.#complete(written);
@@ -191,6 +209,8 @@ export class LogWriter {
       if (response.type === messageType.storageAppendResp) {
         if (this.#isRepeated(response)) continue;
         this.#lastConfirmation = response;
+        this.#unconfirmed?.push(response);
+        if (this.#unconfirmed !== undefined) continue;
       }
       this.#parts.deliver(response);
     }
@@ -211,7 +231,7 @@ export class LogWriter {
   #receive(message: Message, snapshot: Snapshot): void {
     const { world } = this.#parts;
     const { entries, responses, term, vote, commit } = message;
-    this.#receiving = true;
+    this.#held = [];
     const hardState = { term, vote, commit };
     check(commit >= snapshot.metadata.index, 'a snapshot contains only committed entries');
     this.#setHardState(hardState);
@@ -224,14 +244,26 @@ export class LogWriter {
   }
 
   #install(written: Written, snapshot: Snapshot): void {
-    this.#parts.install(snapshot, () => {
-      this.#parts.storage.applySnapshot(snapshot);
-      this.#complete(written);
-      this.#receiving = false;
-      const held = this.#held;
-      this.#held = [];
-      for (const message of held) this.write(message);
+    const confirmations: Message[] = [];
+    this.#parts.install(snapshot, {
+      began: () => {
+        this.#unconfirmed = confirmations;
+        this.#parts.storage.applySnapshot(snapshot);
+        this.#complete(written);
+        this.#writeHeld();
+      },
+      installed: () => {
+        this.#unconfirmed = undefined;
+        for (const confirmation of confirmations) this.#parts.deliver(confirmation);
+        this.#writeHeld();
+      },
     });
+  }
+
+  #writeHeld(): void {
+    const held = this.#held ?? [];
+    this.#held = undefined;
+    for (const message of held) this.write(message);
   }
 }
 

@@ -26,8 +26,8 @@ export interface PeerMessagesParts {
   readonly memberId: MemberId;
   readonly heartbeatMs: number;
   readonly electionMs: number;
-  /** Whether this member has a snapshot that it has not acknowledged yet. */
-  readonly isInstalling: () => boolean;
+  /** Whether this member answers no appends for now, because of a snapshot. */
+  readonly isSilent: () => boolean;
   readonly members: MembershipStore;
   readonly snapshotSends: SnapshotSends;
   readonly log: Logger;
@@ -85,6 +85,12 @@ export class PeerMessages {
     this.#notices.release();
   }
 
+  /** Sends all that is held back, including the commit notices that are not due yet. */
+  hurry(): void {
+    this.#outbox.flush();
+    this.#notices.releaseAll();
+  }
+
   /** When `flush` must be called even if nothing else happens, or `Infinity`. */
   get dueMs(): number {
     return this.#ended ? Number.POSITIVE_INFINITY : this.#notices.dueMs;
@@ -106,7 +112,7 @@ export class PeerMessages {
     const { world, members, snapshotSends, counters } = this.#parts;
     if (this.#ended || members.isRemoved(message.to)) return;
     if (message.type === messageType.snap) return snapshotSends.send(message);
-    if (message.type === messageType.heartbeatResp && this.#parts.isInstalling()) {
+    if (message.type === messageType.heartbeatResp && this.#parts.isSilent()) {
       // A Go leader answers each with the same megabyte of entries, which would clog a slow link. Reads cause many.
       if (world.nowMs() < this.#respondAtMs) return;
       this.#respondAtMs = world.nowMs() + this.#parts.electionMs / 3;

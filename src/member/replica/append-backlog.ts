@@ -1,6 +1,7 @@
 /**
- * Bounds the entries that wait in a follower's memory for its disk. The leader's window does not, because a leader may
- * have more memory, and it does not see the value store. Appends beyond the bound are dropped, and raft sends them again.
+ * Bounds the entries that wait in a follower's memory for its disk, or for a snapshot to be installed. The leader's
+ * window does not, because a leader may have more memory, and it does not see the value store. Appends beyond the bound
+ * are dropped, and raft sends them again.
  *
  * A leader beyond the bound ignores acknowledgements instead. Otherwise its followers would commit without it, and
  * forward more and more. Heartbeats make them acknowledge again.
@@ -21,6 +22,8 @@ export class AppendBacklog {
   readonly #bytesMax: number;
   #unmeasuredBytes = 0;
   #isFull = false;
+  #entryBytes = 0;
+  #leaderCommit = 0;
 
   constructor(log: RaftLog, committer: StateCommitter, bytesMax: number) {
     this.#log = log;
@@ -32,7 +35,13 @@ export class AppendBacklog {
     return this.#isFull;
   }
 
-  admits({ entries }: Message): boolean {
+  /** About how many bytes of committed entries were dropped, judged by the size of those that wait. */
+  get missedBytes(): number {
+    return this.#isFull ? Math.max(0, this.#leaderCommit - this.#log.lastIndex()) * this.#entryBytes : 0;
+  }
+
+  admits({ entries, commit }: Message): boolean {
+    this.#leaderCommit = commit;
     if (this.#unmeasuredBytes > this.#bytesMax * unmeasuredShare) this.measure();
     if (!this.#isFull) this.#unmeasuredBytes += payloadSizeOf(entries);
     return !this.#isFull;
@@ -42,6 +51,7 @@ export class AppendBacklog {
     const { unstable, committed } = this.#log;
     const unwrittenBytes = payloadSizeOf(unstable.slice(unstable.offset, unstable.end));
     this.#unmeasuredBytes = 0;
+    this.#entryBytes = unwrittenBytes / Math.max(1, unstable.length);
     this.#isFull =
       unwrittenBytes > this.#bytesMax ||
       // Uncommitted entries alone must not count: it may take a new leader's entry to commit them.

@@ -15,15 +15,16 @@ import type { RawNode } from '../../raft/raw-node.js';
 import type { ReadState } from '../../raft/read-only.js';
 import { entryType, type Message, type Snapshot } from '../../wire/raftpb/types.js';
 import type { Applier } from '../applying/applier.js';
-import { afterOwnVote, LogWriter } from '../log/log-writer.js';
+import { afterOwnVote, type InstallListener, LogWriter } from '../log/log-writer.js';
 import { PeerMessages, type PeerMessagesParts } from '../peers/peer-messages.js';
+import type { SnapshotSends } from '../snapshot/snapshot-sends.js';
 import type { LogReaders } from '../state/state-committer.js';
 import { KnownLeader } from './known-leader.js';
 
 /** Long enough for a replica's machine to reboot, or for its pod to move. */
 const absentReplicaMsMax = 15 * 60_000;
 
-export interface RaftLoopParts extends Omit<PeerMessagesParts, 'isInstalling'> {
+export interface RaftLoopParts extends Omit<PeerMessagesParts, 'isSilent'> {
   readonly node: RawNode;
   readonly storage: MemoryStorage;
   readonly applier: Pick<Applier, 'applied' | 'isSoleVoter'>;
@@ -38,8 +39,10 @@ export interface RaftListener {
   leaderChanged(): void;
   /** The log is about to begin at a snapshot from the leader. */
   snapshotReceived(): void;
-  /** Replaces the state with that of this snapshot, and then calls `installed`. */
-  install(snapshot: Snapshot, installed: () => void): void;
+  /** Replaces the state with that of this snapshot. */
+  install(snapshot: Snapshot, listener: InstallListener): void;
+  /** Whether this member has no memory for more entries. */
+  dropsAppends(): boolean;
   /** Raft asks for nothing more. */
   settled(): void;
 }
@@ -72,12 +75,18 @@ export class RaftLoop {
       hasPeers: () => !applier.isSoleVoter(memberId),
       stored: ({ term, vote }) => parts.votes?.recordVote(term, vote),
       deliver: (response) => (response.to === memberId ? node.step(response) : this.peerMessages.add(response)),
-      install: (snapshot, installed) => this.listener?.install(snapshot, installed),
+      install: (snapshot, listener) => this.listener?.install(snapshot, listener),
     });
-    this.peerMessages = new PeerMessages({ ...parts, isInstalling: () => this.logWriter.isReceiving });
+    const { logWriter } = this;
+    const isSilent = () => logWriter.isHolding || (logWriter.isReceiving && this.listener?.dropsAppends() === true);
+    this.peerMessages = new PeerMessages({ ...parts, isSilent });
     const { term, commit } = node.basicStatus().hardState;
     this.term = term;
     this.committed = Math.max(commit, applier.applied);
+  }
+
+  get snapshotSends(): SnapshotSends {
+    return this.#parts.snapshotSends;
   }
 
   /**
@@ -146,6 +155,8 @@ export class RaftLoop {
     for (const entry of message.entries) if (entry.type !== entryType.normal) commit = entry.index;
     if (commit === 0 && this.#waitingForCommit.length === 0) return this.listener?.committed(message);
     this.#waitingForCommit.push({ message, commit });
+    // Once the change is applied, a member that it removes hears nothing more.
+    this.peerMessages.hurry();
     if (commit > this.logWriter.storedCommit) this.logWriter.storeCommit();
     this.#applyStored();
   }

@@ -29,7 +29,7 @@ export function raftNode(options: MemberOptions, { storage, applied, world, log 
     applied,
     asyncStorageWrites: true,
     maxMessageBytes: 1 << 20,
-    maxInflightBytes: plan.appendBytes,
+    maxInflightBytes: Math.max(plan.appendBytes, 1 << 20),
     maxUncommittedBytes: plan.uncommittedBytes,
     paceProbes: true,
     readsSkipLearners: true,

@@ -164,6 +164,7 @@ export class Replica implements MemberApi {
       termBegan: (term) => this.#termBegan(term),
       appliedWithoutRoom: () => this.#listener?.appliedWithoutRoom(),
       membersChanged: () => this.#listener?.membersChanged(),
+      usersChanged: () => loop.peerMessages.hurry(),
       applied: () => parts.committer.applied(),
       longEntryApplied: () => {
         parts.committer.longEntryApplied();
@@ -179,7 +180,12 @@ export class Replica implements MemberApi {
       readConfirmed: (state) => this.#reads.answered(state),
       leaderChanged: () => this.#leaderChanged(),
       snapshotReceived: () => this.#forwarding.neverResend(),
-      install: (snapshot, installed) => this.#entries.whenIdle(() => parts.restoring.begin(snapshot, installed)),
+      install: (snapshot, { began, installed }) =>
+        this.#entries.whenIdle(() => {
+          began();
+          parts.restoring.begin(snapshot, installed);
+        }),
+      dropsAppends: () => this.#backlog.isFull,
       settled: () => this.#confirmReads(),
     };
   }
@@ -221,6 +227,11 @@ export class Replica implements MemberApi {
     const valuesSinceMs = this.#backlog.isFull ? this.#parts.committer.committingSinceMs : Number.POSITIVE_INFINITY;
     const waitedMs = this.nowMs() - Math.min(this.logWaitsSinceMs, valuesSinceMs);
     return this.#world.values.space?.isWaiting === true || waitedMs >= stallElections * this.#config.electionMs;
+  }
+
+  /** About how many bytes of committed entries this follower has no memory for. */
+  get missedBytes(): number {
+    return this.#backlog.missedBytes;
   }
 
   /** Whether new writes are held back until the value store has caught up. */

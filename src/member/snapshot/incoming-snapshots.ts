@@ -28,6 +28,8 @@ export interface RaftPosition {
   readonly durable: number;
   /** The index of a snapshot that waits for the comparison of histories. */
   readonly held: number | undefined;
+  /** While raft has a snapshot that is not installed yet: about how many bytes of entries did not fit into memory. */
+  readonly missedBytes?: number | undefined;
 }
 
 export interface StoredDatabase {
@@ -242,3 +244,15 @@ const needsFiles = (transfer: Transfer): boolean =>
 /** Whether raft is about to get the snapshot at `index`, or may be installing it. */
 const isInUse = (index: number, { held, durable, committed }: RaftPosition): boolean =>
   index === held || (index > durable && index <= committed);
+
+const missedBytesMin = 256 << 20;
+
+/**
+ * Whether an etcd sender must still wait for the answer to its post. It keeps its log until 30 s after that answer, and
+ * a long installation needs the entries that did not fit into this member's memory. They take the leader's memory, so
+ * the wait ends once they outweigh a new snapshot. Our own leaders keep them on disk, without being asked.
+ */
+export function keepsEtcdWaiting(databaseBytes: number, raft: RaftPosition | undefined): boolean {
+  const missedBytes = raft?.held === undefined ? raft?.missedBytes : 0;
+  return missedBytes !== undefined && missedBytes <= Math.max(databaseBytes, missedBytesMin);
+}

@@ -10,6 +10,8 @@ import { errorResponse } from '../../http/message.js';
 import {
   type BreakReason,
   IncomingSnapshots,
+  keepsEtcdWaiting,
+  type RaftPosition,
   type TransferEffect,
   type TransferEvent,
   type TransferId,
@@ -36,6 +38,7 @@ export class SnapshotInbox {
   readonly #receivers = new Map<TransferId, SnapshotReceiver>();
   /** Value files come over several connections. They count as one transfer, because one may starve on a congested link. */
   readonly #fileTransfers = new Map<MemberId, TransferId>();
+  #unanswered: { readonly databaseBytes: number; readonly answer: () => void }[] = [];
   #lastId = 0;
 
   constructor(setup: ReceiverSetup) {
@@ -43,7 +46,7 @@ export class SnapshotInbox {
   }
 
   get connections(): number {
-    return this.#posts.size;
+    return this.#posts.size + this.#unanswered.length;
   }
 
   serve(exchange: SnapshotExchange, from: MemberId): Receiver {
@@ -77,12 +80,23 @@ export class SnapshotInbox {
       this.#report({ kind: 'ended', id });
     }
     this.#report({ kind: 'tick', timeoutMs });
+    if (this.#unanswered.length > 0) this.#answerEtcd(this.#setup.store.position?.());
     const { space } = this.#setup.store;
     if (space?.areWritesBlocked === true) this.#report({ kind: 'writesBlocked', stored: space.databases() });
   }
 
   stop(): void {
     this.#report({ kind: 'stopped' });
+    this.#answerEtcd(undefined);
+  }
+
+  #answerEtcd(raft: RaftPosition | undefined): void {
+    const posts = this.#unanswered;
+    this.#unanswered = [];
+    for (const post of posts) {
+      if (keepsEtcdWaiting(post.databaseBytes, raft)) this.#unanswered.push(post);
+      else post.answer();
+    }
   }
 
   #open(from: MemberId): TransferId {
@@ -112,6 +126,10 @@ export class SnapshotInbox {
         this.#receivers.delete(id);
         this.#posts.delete(exchange.socket);
         this.#report({ kind: 'ended', id });
+      },
+      cameFromEtcd: (databaseBytes, answer) => {
+        this.#unanswered.push({ databaseBytes, answer });
+        this.#answerEtcd(this.#setup.store.position?.());
       },
     });
     this.#receivers.set(id, receiver);

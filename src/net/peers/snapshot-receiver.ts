@@ -43,8 +43,10 @@ export interface ReceiverListener {
   began(database: PostedDatabase): void;
   received(): void;
   stored(): void;
-  /** Called just before the response. */
+  /** Called before the response. */
   ended(error?: string): void;
+  /** Raft has the snapshot, and it is from etcd. `answer` sends the response. */
+  cameFromEtcd(databaseBytes: number, answer: () => void): void;
 }
 
 export class SnapshotReceiver implements Receiver {
@@ -160,6 +162,7 @@ export class SnapshotReceiver implements Receiver {
     this.#over = true;
     if (this.#isDiscarded) {
       this.#count.snapshotsReceiving--;
+      this.#listener.ended();
       return this.#confirm();
     }
     this.#intake?.finish((failed) => {
@@ -189,13 +192,15 @@ export class SnapshotReceiver implements Receiver {
       this.#listener.ended(refused);
       return this.#exchange.answer(errorResponse(500, `failed to process raft message (${refused})`));
     }
-    this.#confirm();
+    this.#listener.ended();
+    // Every version of Quorate announces a checksum.
+    if (this.#exchange.head.headers.trailer === undefined) this.#listener.cameFromEtcd(bytes, () => this.#confirm());
+    else this.#confirm();
     count.snapshotsReceived++;
     count.snapshotReceiveSeconds.observe(tookMs / 1000);
   }
 
   #confirm(): void {
-    this.#listener.ended();
     this.#exchange.begin(204, {});
     this.#exchange.end();
   }

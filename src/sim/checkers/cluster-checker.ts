@@ -264,9 +264,9 @@ export class ClusterChecker extends Checker {
         () => `a snapshot at ${view.received} holds what nobody has applied`,
       );
       view.applied = view.received;
-      // The entries after the snapshot may have been applied in the same turn.
-      for (const index of view.digests.keys())
-        if (index <= view.received || index > applied) view.digests.delete(index);
+      // The entries after the snapshot may have been applied in the same turn, the last one in part.
+      const begun = host.assembled.member.isApplying ? applied + 1 : applied;
+      for (const index of view.digests.keys()) if (index <= view.received || index > begun) view.digests.delete(index);
     }
     for (let index = view.applied + 1; index <= applied; index++) this.#applies(view, index);
     view.applied = applied;

@@ -47,7 +47,7 @@ export class MemberInvariants {
   }
 
   #log(): void {
-    const { member, committer, storage } = this.#server.assembled;
+    const { member, committer, storage, mode } = this.#server.assembled;
     const { durable, snapshotIndex } = committer;
     const positions = [snapshotIndex, durable, member.applied, member.committed];
     const all = [...positions, member.node.raft.log.lastIndex()];
@@ -57,7 +57,9 @@ export class MemberInvariants {
     this.#positions = positions;
     const [dropped, stored] = [storage.firstIndex() - 1, storage.lastIndex()];
     invariant(member.applied <= stored, 'applied entries are stored', member.applied, stored);
-    invariant(dropped <= durable, 'entries stay in memory until their effects are durable', dropped, durable);
+    // The database of a snapshot that is being installed is durable too.
+    const covered = mode.current === 'restoring' ? storage.snapshot().metadata.index : durable;
+    invariant(dropped <= covered, 'entries stay in memory until their effects are durable', dropped, covered);
   }
 
   #replica(): void {

@@ -55,6 +55,8 @@ export interface Tampering {
 export class SimNetwork {
   /** Members that do not repair themselves, and help a damaged peer only as much as a Go etcd does. */
   readonly likeEtcd = new Set<MemberId>();
+  /** Snapshots are sent as etcd sends them: in its format, and with no limit on the wait for the answer. */
+  sendsLikeEtcd = false;
   readonly quality: LinkQuality = { latencyMs: 1, lossOneIn: 0, doubleOneIn: 0 };
   tampering: Tampering = {};
   /** Members do without these, as they do with Go members. */
@@ -140,7 +142,8 @@ export class SimNetwork {
       const attempts = attemptsByPeer.get(to) ?? this.newAttempts();
       attemptsByPeer.set(to, attempts);
       // The files are exported in the same turn as the dump was opened, so that both show the same state.
-      const files = peers.supports(to, 'format-4') && !attempts.lackedRoomForFiles ? host.exportFiles() : undefined;
+      const sendsFiles = peers.supports(to, 'format-4') && !attempts.lackedRoomForFiles && !this.sendsLikeEtcd;
+      const files = sendsFiles ? host.exportFiles() : undefined;
       this.onTransfer(new SnapshotTransfer(this.link(station, other), { message, dump, files, attempts }, done));
     };
     return { send, sendSnapshot, peers };

@@ -9,13 +9,14 @@ import {
   StallDetector,
   transferTickMs,
 } from '../../member/snapshot/transfer-progress.js';
-import { streamTimeoutMsMin } from '../../net/peers/peer-setup.js';
+import { checksumTrailer, streamTimeoutMsMin } from '../../net/peers/peer-setup.js';
 import { type FileLink, filePaths, sendFiles, tokenHeader } from '../../net/peers/snapshot-files.js';
 import { outcomeOf } from '../../net/peers/snapshot-sender.js';
 import { writeUint64 } from '../../wire/peer/message-stream.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { messageSize, writeMessage } from '../../wire/raftpb/codec.js';
 import type { Message } from '../../wire/raftpb/types.js';
+import type { SimHost } from '../machine/host.js';
 import type { PeerProcess } from '../machine/peer-process.js';
 import type { Link } from './network.js';
 import { SnapshotPost } from './snapshot-post.js';
@@ -40,6 +41,7 @@ export class SnapshotTransfer {
   /** The share of the database that has been sent. */
   sentShare = 0;
   outcome: SendOutcome | undefined;
+  #isWaitingLikeEtcd = false;
   readonly #fromLife: number;
   readonly #toLife: number;
   readonly #stall = new StallDetector();
@@ -70,6 +72,7 @@ export class SnapshotTransfer {
 
   #tick(): void {
     this.#inSender(transferTickMs, () => {
+      if (this.#isWaitingLikeEtcd && !this.isStalled && !this.link.blocked) this.#stall.progressed();
       if (!this.isStalled && this.link.to.life !== this.#toLife) this.#end('failed');
       else if (this.#stall.tick(this.snapshot.attempts.timeoutMs(streamTimeoutMsMin, 0))) this.#end('stalled');
       else this.#tick();
@@ -103,7 +106,9 @@ export class SnapshotTransfer {
     const { dump } = this.snapshot;
     const [message] = this.link.tampered(this.snapshot.message);
     if (message === undefined) return this.#end('failed');
-    const post = new SnapshotPost(path, headers, ({ status, body }) =>
+    const { sendsLikeEtcd } = this.link.network;
+    const announced = sendsLikeEtcd ? headers : { ...headers, trailer: checksumTrailer };
+    const post = new SnapshotPost(path, announced, ({ status, body }) =>
       this.#toSender(() => this.#end(outcomeOf(status === 204 ? undefined : text(body)))),
     );
     const next = () =>
@@ -111,6 +116,7 @@ export class SnapshotTransfer {
         this.#stall.progressed();
         const piece = dump.next(1 + this.link.network.random.below(pieceBytes))?.slice();
         if (piece !== undefined) this.sentShare += piece.length / dump.sizeBytes;
+        else this.#isWaitingLikeEtcd = sendsLikeEtcd;
         this.#toReceiver(() => (piece === undefined ? post.complete() : post.take(piece, next)));
       });
     const head = headOf(message);
@@ -174,4 +180,10 @@ function headOf(message: Message): Uint8Array {
   writeUint64(writer, size);
   writeMessage(writer, message);
   return writer.copy();
+}
+
+/** Makes a leader drop its log as etcd does: it keeps entries for a snapshot that it has sent, but not for a follower that lags. */
+export function dropLogLikeEtcd({ assembled: { member } }: SimHost): void {
+  const { loop } = member;
+  loop.neededAfter = () => loop.snapshotSends.neededAfter(() => true);
 }

@@ -5,11 +5,12 @@ import { test } from 'node:test';
 import { detectsMistake, runScenario } from '../runs/scenario.js';
 import { hashes } from './hashes.js';
 import { leases } from './leases.js';
+import { slowInstalls } from './slow-installs.js';
 import { slowReaders } from './slow-readers.js';
 import { snapshots } from './snapshots.js';
 import { transfers } from './transfers.js';
 
-for (const scenario of [...leases, ...snapshots, ...transfers, ...hashes, ...slowReaders]) {
+for (const scenario of [...leases, ...snapshots, ...transfers, ...hashes, ...slowReaders, ...slowInstalls]) {
   test(scenario.holds, () => runScenario(scenario));
   test(`fails with the mistake planted: ${scenario.holds}`, async () => ok(await detectsMistake(scenario)));
 }

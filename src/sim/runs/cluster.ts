@@ -27,6 +27,7 @@ import type { PeerProcess } from '../machine/peer-process.js';
 import { founder } from '../machine/site.js';
 import { SimWorld, type WorldOptions } from '../machine/world.js';
 import { SimNetwork } from '../network/network.js';
+import { dropLogLikeEtcd } from '../network/snapshots.js';
 import { Schedule } from '../schedule.js';
 import { V2Users } from '../v2/users.js';
 import type { Workload } from '../workloads/workload.js';
@@ -115,6 +116,7 @@ export class SimCluster {
     this.#founders = Array.from({ length: plan.founders }, (_, at) => founder(`m${at + 1}`, `http://m${at + 1}:2380`));
     if (plan.damagesDisks && random.oneIn(4))
       for (const { id } of this.#founders.slice(1 + random.below(2))) this.network.likeEtcd.add(id);
+    this.network.sendsLikeEtcd = plan.sendsLikeEtcd;
     this.checker.founded(this.#founders.map(foundingEntry));
     for (const own of this.#founders) this.add(own, this.#founders, []);
     this.operator = new Operator(this);
@@ -204,6 +206,7 @@ export class SimCluster {
         for (const workload of this.#workloads) workload.begun?.(host);
         plant(this.#fault, host, random);
         if (network.likeEtcd.has(own.id)) behaveLikeEtcd(host);
+        if (network.sendsLikeEtcd) dropLogLikeEtcd(host);
       },
       looked: (host) => this.#looked(host),
       quarantined: (id) => {

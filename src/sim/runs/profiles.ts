@@ -54,6 +54,8 @@ export interface Plan {
   readonly replicas: number;
   /** The members have three different priorities, and a leader hands over soon. */
   readonly hasPriorities: boolean;
+  /** Leaders send snapshots, and drop their log, as etcd does. */
+  readonly sendsLikeEtcd: boolean;
 }
 
 /** `world` and `member` are added to the usual ones. */
@@ -118,6 +120,7 @@ const profiles = {
       isImpatient: random.oneIn(3),
       hasAuth,
       hasV2: !hasAuth && random.oneIn(3),
+      sendsLikeEtcd: random.oneIn(2),
     };
   },
 
@@ -272,6 +275,7 @@ function usualPlan(random: Random): Plan {
     hasV2: false,
     replicas: 0,
     hasPriorities: false,
+    sendsLikeEtcd: false,
   };
 }
 

@@ -1,0 +1,90 @@
+/** Mistakes of a member whose installation of a snapshot takes minutes, beside leaders that drop their log as etcd does. */
+import { messageType } from '../../wire/raftpb/types.js';
+import { rule } from '../checkers/checker.js';
+import type { Machine } from '../machine/machine.js';
+import { dropLogLikeEtcd } from '../network/snapshots.js';
+import type { Scenario } from '../runs/scenario.js';
+import type { Plant, ScriptedCluster } from '../runs/scripted-cluster.js';
+
+/** Lets a follower get a snapshot, whose installation lasts until `finish` is called. */
+async function installing(cluster: ScriptedCluster): Promise<{ machine: Machine; finish(): void }> {
+  const machine = cluster.follower;
+  const host = cluster.hostOf(machine);
+  cluster.network.sendsLikeEtcd = true;
+  for (const each of cluster.machines) dropLogLikeEtcd(cluster.hostOf(each));
+  await cluster.fallBehind(machine);
+  const { storage } = host;
+  const { restore } = storage;
+  let goOn: (() => void) | undefined;
+  storage.restore = (...args) => {
+    goOn = () => restore.apply(storage, args);
+  };
+  cluster.network.openAll();
+  await cluster.until(() => goOn !== undefined, 'an installation');
+  const finish = () => {
+    storage.restore = restore;
+    cluster.reach(host, () => goOn?.());
+  };
+  return { machine, finish };
+}
+
+/** The member answers no append and no vote before its installation has ended. */
+const answersLate: Plant = ({ assembled: { member } }) => {
+  const { peerMessages, logWriter } = member.loop;
+  const { add } = peerMessages;
+  peerMessages.add = (message) => {
+    if (!logWriter.isReceiving || message.type === messageType.heartbeatResp) add.call(peerMessages, message);
+  };
+};
+
+export const slowInstalls: readonly Scenario[] = [
+  {
+    holds: 'one snapshot is enough, even if the entries that arrive during its installation outgrow the memory',
+    cluster: { member: { bufferScale: 1 / 16_384 } },
+    /** etcd gets its answer at once. */
+    fault({ snapshots }) {
+      const { serve } = snapshots;
+      snapshots.serve = (exchange, from) => {
+        Object.assign(exchange.head.headers, { trailer: '' });
+        return serve.call(snapshots, exchange, from);
+      };
+    },
+    seen: /a second snapshot/,
+    async play(cluster) {
+      const { machine, finish } = await installing(cluster);
+      const { member, budget } = cluster.hostOf(machine).assembled;
+      const { snapshots } = cluster.network;
+      for (let round = 0; round < 8; round++) {
+        for (let i = 0; i < 30; i++) {
+          cluster.clientOf(cluster.leader).put(`k${i % 7}`, 'v'.repeat(200));
+          await cluster.answered();
+        }
+        await cluster.run(5000);
+      }
+      const { unstable } = member.node.raft.log;
+      const heldBytes = unstable.slice(unstable.offset, unstable.end).reduce((sum, { data }) => sum + data.length, 0);
+      rule(member.missedBytes > 0 && heldBytes < 2 * budget.writeBytes, () => `${heldBytes} bytes wait in memory`);
+      finish();
+      await cluster.settle();
+      rule(cluster.network.snapshots === snapshots, () => 'the member has needed a second snapshot');
+    },
+  },
+  {
+    holds: 'a member that installs a snapshot counts for the quorum, and what it acknowledges survives a power failure',
+    fault: answersLate,
+    seen: /a response to a write|did not commit/,
+    async play(cluster) {
+      const { machine } = await installing(cluster);
+      const { leader } = cluster;
+      const third = cluster.machines.find((each) => each !== machine && each !== leader) as Machine;
+      cluster.cutOff(third);
+      const before = cluster.checker.revision;
+      await cluster.write(leader, 3);
+      rule(cluster.checker.revision === before + 3, () => 'the leader and the installing member did not commit');
+      cluster.network.openAll();
+      cluster.cutOff(leader);
+      await cluster.powerFails(machine, 'drop');
+      await cluster.until(() => third.host?.assembled.member.revision === before + 3, 'the acknowledged writes');
+    },
+  },
+];

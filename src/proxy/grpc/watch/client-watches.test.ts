@@ -1,7 +1,7 @@
 // Proves: watches have the IDs that their client chose, and progress is reported only once the cluster has confirmed it
 // for all of them.
 import { deepEqual, equal } from 'node:assert/strict';
-import { test } from 'node:test';
+import { type TestContext, test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { utf8 } from '../../../base/bytes.js';
 import type { Init } from '../../../base/message-table.js';
@@ -16,33 +16,28 @@ import { JoiningWatchMethod } from './watch-method.js';
 const revision = 9;
 const header = { clusterId: 0n, memberId: 0n, revision, raftTerm: 1 };
 
-/** Answers when the test says so. */
-class Cluster implements Caller {
-  readonly #requests: Init<WatchRequest>[] = [];
-  #events: StreamEvents<WatchResponse> | undefined;
+/** One upstream stream, which answers when the test says so. */
+class Upstream {
+  readonly requests: Init<WatchRequest>[] = [];
+  isCanceled = false;
+  isPaused = false;
 
-  call<_, Response>(): Promise<Response> {
-    return Promise.resolve({ header } as Response);
+  constructor(readonly events: StreamEvents<WatchResponse>) {}
+
+  /** Confirms the oldest watch that waits for it. */
+  confirm(at = revision): number {
+    const index = this.requests.findIndex(({ createRequest }) => createRequest !== undefined);
+    const watchId = this.requests.splice(index, 1)[0]?.createRequest?.watchId ?? -1;
+    this.say({ header: { ...header, revision: at }, watchId, created: true });
+    return watchId;
   }
 
-  open<Request, Response>(_method: unknown, events: StreamEvents<Response>): Stream<Request> {
-    this.#events = events as unknown as StreamEvents<WatchResponse>;
-    const nothing = () => {};
-    const send = (request: unknown) => void this.#requests.push(request as Init<WatchRequest>);
-    return { send, halfClose: nothing, cancel: nothing, pause: nothing, resume: nothing };
-  }
-
-  /** Answers the oldest request. */
-  answer(): number {
-    const request = this.#requests.shift();
-    const created = request?.createRequest !== undefined;
-    const watchId = request?.createRequest?.watchId ?? -1;
-    this.say({ header, watchId, created });
-    return Number(watchId);
+  progress(at: number): void {
+    this.say({ header: { ...header, revision: at }, watchId: -1 });
   }
 
   say(response: Init<WatchResponse>): void {
-    this.#events?.message(decode(WatchResponse, encode(WatchResponse, response)));
+    this.events.message(decode(WatchResponse, encode(WatchResponse, response)));
   }
 
   put(watchId: number, key: string, modRevision: number): void {
@@ -54,40 +49,124 @@ class Cluster implements Caller {
   }
 }
 
+class Cluster implements Caller {
+  readonly #streams: Upstream[] = [];
+
+  /** The stream that was opened last. */
+  get last(): Upstream {
+    return this.#streams.at(-1) as Upstream;
+  }
+
+  call<_, Response>(): Promise<Response> {
+    return Promise.resolve({ header } as Response);
+  }
+
+  open<Request, Response>(_method: unknown, events: StreamEvents<Response>): Stream<Request> {
+    const stream = new Upstream(events as unknown as StreamEvents<WatchResponse>);
+    this.#streams.push(stream);
+    const nothing = () => {};
+    const send = (request: unknown) => void stream.requests.push(request as Init<WatchRequest>);
+    const cancel = () => void Object.assign(stream, { isCanceled: true });
+    const pausing = (isPaused: boolean) => () => void Object.assign(stream, { isPaused });
+    return { send, halfClose: nothing, cancel, pause: pausing(true), resume: pausing(false) };
+  }
+}
+
 const turn = () => new Promise(setImmediate);
 
-test('a watch that begins after a progress request is not part of the answer', async () => {
+function connected(t: TestContext) {
   const cluster = new Cluster();
   const method = new JoiningWatchMethod(cluster, () => {});
+  t.after(() => method.close());
   const client = new RecordingCall(method);
-  const ask = (request: Init<WatchRequest>) => client.write(encode(WatchRequest, request));
+  const ask = (request: Init<WatchRequest>) => {
+    client.write(encode(WatchRequest, request));
+    return turn();
+  };
   const answers = () =>
     client.sent.splice(0).map((bytes) => {
-      const { watchId, created } = decode(WatchResponse, bytes);
-      return created ? `created ${watchId}` : `progress of ${watchId}`;
+      const { header, created, events } = decode(WatchResponse, bytes);
+      return `${created ? 'created' : events.length > 0 ? 'event' : 'progress'} at ${header?.revision}`;
     });
+  return { cluster, client, ask, answers };
+}
 
-  ask({ createRequest: { key: utf8('a'), startRevision: 5 } });
-  await turn();
-  cluster.answer();
-  ask({ progressRequest: {} });
-  ask({ createRequest: { key: utf8('b'), startRevision: 5 } });
-  await turn();
-  deepEqual(answers(), ['created 0', 'created 1']);
-  cluster.answer();
-  deepEqual(answers(), []);
+for (const isConfirmed of [false, true])
+  test(`an answer to an earlier request, ${isConfirmed ? 'after' : 'before'} a replay is confirmed, is not for it`, async (t) => {
+    const { cluster, ask, answers } = connected(t);
+    await ask({ createRequest: { key: utf8('a'), startRevision: 5 } });
+    const first = cluster.last;
+    first.confirm();
+    await ask({ progressRequest: {} });
+    await ask({ createRequest: { key: utf8('b'), startRevision: 5 } });
+    if (isConfirmed) first.confirm();
+    first.progress(revision);
+    deepEqual(answers(), ['created at 9', 'created at 9']);
 
-  cluster.answer();
-  cluster.answer();
-  deepEqual(answers(), ['progress of -1']);
-  method.close();
+    // No later answer on that stream could be told from an earlier one, unless the cluster is written to.
+    equal(first.isCanceled, isConfirmed);
+    if (!isConfirmed) return;
+    cluster.last.confirm();
+    cluster.last.put(cluster.last.confirm(), 'b', 7);
+    cluster.last.progress(revision);
+    deepEqual(answers(), ['event at 7', 'progress at 9']);
+  });
+
+test('a watch from now on starts where its feed is certain to have started', async (t) => {
+  const { cluster, ask, answers } = connected(t);
+  await ask({ createRequest: { key: utf8('a') } });
+  const id = cluster.last.confirm(12);
+  await turn();
+  cluster.last.put(id, 'a', 12);
+  cluster.last.put(id, 'a', 13);
+  deepEqual(answers(), ['created at 12', 'event at 13']);
+});
+
+test('a watch fetches what was written before its feed started, and then moves to it', async (t) => {
+  const { cluster, ask, answers } = connected(t);
+  await ask({ createRequest: { key: utf8('a'), startRevision: 10 } });
+  const shared = cluster.last;
+  const id = shared.confirm(12);
+  const own = cluster.last;
+  equal(own.requests.at(-1)?.createRequest?.startRevision, 10);
+  shared.put(id, 'a', 13);
+  own.put(own.confirm(13), 'a', 11);
+  own.progress(12);
+  deepEqual([answers(), own.isCanceled], [['created at 9', 'event at 11', 'event at 13'], true]);
+});
+
+test('a progress request gets an answer of its own if another was already in flight', async (t) => {
+  const { cluster, ask, answers } = connected(t);
+  await ask({ createRequest: { key: utf8('a'), startRevision: 10 } });
+  cluster.last.confirm();
+  await ask({ progressRequest: {} });
+  await ask({ progressRequest: {} });
+  cluster.last.progress(10);
+  cluster.last.progress(11);
+  deepEqual(answers(), ['created at 9', 'progress at 10', 'progress at 11']);
+});
+
+test('a client that does not read pauses its replay, and not the feeds', async (t) => {
+  const { cluster, client, ask } = connected(t);
+  await ask({ createRequest: { key: utf8('live'), startRevision: 10 } });
+  const shared = cluster.last;
+  await ask({ createRequest: { key: utf8('old'), startRevision: 2 } });
+  const own = cluster.last;
+  client.writable = false;
+  shared.put(shared.confirm(), 'live', 10);
+  own.put(own.confirm(), 'old', 2);
+  deepEqual([shared.isPaused, own.isPaused], [false, true]);
+  client.drain();
+  equal(own.isPaused, false);
 });
 
 test('an id may be any number of 64 bits', async () => {
   const method = new JoiningWatchMethod(new Cluster(), () => {});
   const client = new RecordingCall(method);
   for (const watchId of [2n ** 62n + 1n, -(2n ** 63n), 5n]) {
-    const request = { requestUnion: { case: 'createRequest', value: { key: utf8('a'), watchId } } } as const;
+    const request = {
+      requestUnion: { case: 'createRequest', value: { key: utf8('a'), watchId, startRevision: 10n } },
+    } as const;
     client.write(toBinary(WatchRequestSchema, create(WatchRequestSchema, request)));
     await turn();
     equal(fromBinary(WatchResponseSchema, client.sent.pop() ?? utf8('')).watchId, watchId);
@@ -108,8 +187,9 @@ test('a watcher that resumes from the events in the proxy gets up to a thousand 
   const cluster = new Cluster();
   const method = new JoiningWatchMethod(cluster, () => {});
   await watching(method, prefix('a'));
-  const id = cluster.answer();
-  for (let at = 10; at < 2410; at++) cluster.put(id, at % 2 === 0 ? 'a/even' : 'a/odd', at);
+  const id = cluster.last.confirm();
+  await turn();
+  for (let at = 10; at < 2410; at++) cluster.last.put(id, at % 2 === 0 ? 'a/even' : 'a/odd', at);
   const { sent } = await watching(method, { key: utf8('a/even'), startRevision: 10 });
   const responses = sent.slice(1).map((bytes) => decode(WatchResponse, bytes));
   deepEqual(
@@ -124,10 +204,11 @@ test('an event is not compared with the ranges of other watchers', async (t) => 
     const cluster = new Cluster();
     const method = new JoiningWatchMethod(cluster, () => {});
     const { sent } = await watching(method, prefix('a'));
-    const id = cluster.answer();
+    const id = cluster.last.confirm();
+    await turn();
     await watching(method, ...Array.from({ length: 200 }, (_, i) => prefix(isCovered ? `a/${i}` : `b${i}`)));
     const spies = [t.mock.method(Span.prototype, 'has'), t.mock.method(Span.prototype, 'covers')];
-    cluster.put(id, 'a/key', 10);
+    cluster.last.put(id, 'a/key', 10);
     deepEqual([sent.length, ...spies.map(({ mock }) => mock.callCount())], [2, 0, 0]);
     t.mock.restoreAll();
     method.close();

@@ -11,7 +11,7 @@ import { encode } from '../../../wire/proto/table-codec.js';
 import { requiresLeader } from '../identity.js';
 import { Span } from '../span.js';
 import { ClientWatcher, type WatcherStream, type WatchSpec } from './client-watcher.js';
-import type { JoinedWatches, WatchClient } from './joined-watches.js';
+import type { JoinedWatches } from './joined-watches.js';
 import { WatchAnswer } from './watch-answer.js';
 
 /** Larger responses are split for watchers that accept fragments, as a member would split them. */
@@ -27,13 +27,14 @@ interface Step {
   answer: () => void;
 }
 
-export class ClientWatches implements WatcherStream, WatchClient {
+export class ClientWatches implements WatcherStream {
   readonly #call: Call;
   readonly #joined: JoinedWatches;
   readonly #watchers = new Map<Int64, ClientWatcher>();
   readonly #behind = new Set<ClientWatcher>();
   #steps: Step[] = [];
   #nextId = 0;
+  isClosed = false;
 
   constructor(call: Call, joined: JoinedWatches) {
     this.#call = call;
@@ -54,10 +55,18 @@ export class ClientWatches implements WatcherStream, WatchClient {
       bytesMax: fragment ? fragmentBytes : Number.POSITIVE_INFINITY,
       ...{ noPut, noDelete, prevKv, progressNotify },
     };
-    this.#joined.admission.ask(question.span, startRevision === 0).then(
+    this.#admit(question).then(
       (header) => this.#ready(step, () => this.#begin(question, header)),
       (cause: unknown) => this.#ready(step, () => this.#refused(cause)),
     );
+  }
+
+  /** Resolves to a header with the current revision. A watch without a revision starts after it. */
+  async #admit(question: WatchSpec): Promise<ResponseHeader | undefined> {
+    const header = await this.#joined.admission.ask(question.span, question.from === 0);
+    if (header === undefined || question.from !== 0 || question.span.isEmpty || this.isClosed) return header;
+    // It starts no earlier than its feed, so that it needs no replay.
+    return { ...header, revision: Math.max(header.revision, (await this.#joined.firstRevision(question)) - 1) };
   }
 
   /** Starts a watcher that has passed the permission check. `header` has the current revision. */
@@ -107,7 +116,7 @@ export class ClientWatches implements WatcherStream, WatchClient {
 
   askProgress(): void {
     this.#ready(this.#step(), () => {
-      if (this.#watchers.size > 0 && this.#behind.size === 0) this.#joined.askProgress(this);
+      if (this.#watchers.size > 0) this.#joined.askProgress(this);
     });
   }
 
@@ -119,6 +128,7 @@ export class ClientWatches implements WatcherStream, WatchClient {
   }
 
   #ready(step: Step, answer: () => void): void {
+    if (this.isClosed) return;
     step.isReady = true;
     step.answer = answer;
     while (this.#steps[0]?.isReady === true && !this.#call.ended) this.#steps.shift()?.answer();
@@ -170,8 +180,11 @@ export class ClientWatches implements WatcherStream, WatchClient {
   }
 
   progressed(revision: number): boolean {
-    for (const watcher of this.#watchers.values())
-      if (!watcher.isCurrentAt(revision) || watcher.feed?.isAnsweredFor !== true) return false;
+    if (this.#watchers.size === 0) return true;
+    for (const watcher of this.#watchers.values()) {
+      watcher.feed?.flush(watcher);
+      if (!watcher.isAt(revision)) return false;
+    }
     this.#control({ header: { ...this.#joined.header, revision }, watchId: noWatch });
     return true;
   }
@@ -190,10 +203,14 @@ export class ClientWatches implements WatcherStream, WatchClient {
       if (this.#call.writable) this.#joined.catchUp(watcher);
       else this.#behind.add(watcher);
     }
+    // Replays get a turn even if the other watchers have filled the stream again.
+    this.#joined.drained(this);
     if (this.#call.writable) this.#call.resume();
   }
 
   close(): void {
+    this.isClosed = true;
+    this.#behind.clear();
     for (const watcher of this.#watchers.values()) this.#joined.remove(watcher);
     this.#watchers.clear();
     this.#steps = [];

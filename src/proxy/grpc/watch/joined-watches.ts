@@ -1,11 +1,15 @@
 /**
- * The watches of all clients with the same token, on one stream to the cluster.
+ * The watches of all clients with the same token.
  *
- * A watcher joins a feed that covers its keys and still has its next revision. Otherwise a new feed is opened, and
- * closed as soon as its watchers can move to another one:
+ * The contract: whatever other clients do, a watcher gets what it would get at a member. That is the same events as
+ * promptly, progress that is true and keeps coming, and no compaction that a direct watch would be spared.
  *
- *     feed from 900   [900 . . . . . . . 1000]--------->   most clients
- *     feed from 12    [12 . . . 700]------>                 a client that is catching up
+ * So clients share only what none of them can hold up: feeds of current events, on one stream that is never paused. A
+ * watcher joins a live feed that covers its keys and still has its next revision. Any other is one of its client's
+ * `Replays` until then.
+ *
+ *     feed, from 900           [900 . . . . . 1000]--------->   most clients
+ *     replay, from 12     12 . . . 700 ------>                  one client, at its own pace
  *
  * Clients with different tokens never share a feed, because the cluster authorizes each by its own token.
  *
@@ -14,41 +18,26 @@
  */
 import type { Bytes } from '../../../base/bytes.js';
 import type { Caller } from '../../../client/caller.js';
-import { type EtcdError, isClientClosed } from '../../../client/errors.js';
-import { Backoff, isTransient } from '../../../client/retry.js';
+import type { EtcdError } from '../../../client/errors.js';
 import { WatchCompactedError } from '../../../client/watch/compacted.js';
-import { WatchStream } from '../../../client/watch/stream.js';
 import type { ResponseHeader, WatchResponse } from '../../../gen/api.js';
 import { statusText } from '../../../wire/errors.js';
-import { grpcCode } from '../../../wire/grpc/service.js';
 import type { Shared } from '../by-token.js';
 import { requiresLogin } from '../identity.js';
 import { SpanIndex } from '../span-index.js';
 import { WatchAdmission } from './admission.js';
-import type { ClientWatcher } from './client-watcher.js';
-import { Feed, type FeedEvents } from './feed.js';
+import type { ClientWatcher, WatcherStream } from './client-watcher.js';
+import { Feed, type FeedEvents, type Interest } from './feed.js';
+import type { IdleFeeds } from './idle-feeds.js';
+import { ProgressRequests } from './progress-requests.js';
+import { ProgressTimer } from './progress-timer.js';
+import { type ReplayHost, Replays } from './replays.js';
+import { ResumingStream } from './resuming-stream.js';
 import type { Windows } from './window.js';
 
-/** A client stream that is waiting for a progress response, or that requires a leader. */
-export interface WatchClient {
-  /** Reports progress up to `revision`. Returns false if the client's watchers have not reached it yet. */
-  progressed(revision: number): boolean;
-  lostLeader(): void;
-}
+const restoredReason = 'the cluster has been restored from a backup';
 
-/** Idle feeds count against their user's quota, whatever their token. So the proxy keeps none once a quota has refused. */
-export interface IdleFeeds {
-  readonly areKept: boolean;
-  stopKeeping(): void;
-}
-
-/** How long to keep a feed without watchers, in case its clients reconnect. */
-const idleMs = 30_000;
-const idleFeedsMax = 1_000;
-/** The cluster counts as leaderless after this many consecutive "no leader" errors. */
-const leaderlessMax = 3;
-
-export class JoinedWatches implements FeedEvents, Shared {
+export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
   readonly admission: WatchAdmission;
   readonly #caller: Caller;
   readonly #windows: Windows;
@@ -58,15 +47,11 @@ export class JoinedWatches implements FeedEvents, Shared {
   readonly #feeds = new Map<string, Set<Feed>>();
   /** Feeds that cover more than one key. */
   readonly #wide = new SpanIndex<Feed>();
-  /** Feeds without watchers, longest idle first. */
-  readonly #idle = new Set<Feed>();
-  #stream: WatchStream<Feed> | undefined;
-  #retry: NodeJS.Timeout | undefined;
-  readonly #backoff = new Backoff();
-  #leaderless = 0;
-  readonly clients = new Set<WatchClient>();
-  readonly #awaitingProgress = new Set<WatchClient>();
-  progressRequests = 0;
+  readonly #stream: ResumingStream<Feed | ProgressTimer>;
+  readonly progress = new ProgressRequests(() => this.#askProgress());
+  readonly #timer = new ProgressTimer();
+  readonly #replays = new Map<WatcherStream, Replays>();
+  readonly clients = new Set<WatcherStream>();
   /** The latest response header from the cluster. */
   header: ResponseHeader | undefined;
 
@@ -76,41 +61,89 @@ export class JoinedWatches implements FeedEvents, Shared {
     this.admission = new WatchAdmission(caller);
     this.#windows = windows;
     this.#changed = changed;
+    this.#stream = new ResumingStream(caller, {
+      refused: (watch, cause) => (watch instanceof Feed ? this.#refusedFeed(watch, cause) : this.#stopTimer()),
+      lost: () => this.#lost(),
+      leaderless: () => {
+        for (const client of this.clients) client.lostLeader();
+      },
+      progressed: (revision) => {
+        for (const feed of this.feeds) feed.progressed(revision);
+        this.progress.answered(revision);
+      },
+    });
   }
 
   get isUnused(): boolean {
     return this.#feeds.size === 0 && this.clients.size === 0;
   }
 
-  /** The upstream watches. */
   get feeds(): readonly Feed[] {
     return [...this.#feeds.values()].flatMap((feeds) => [...feeds]);
   }
 
+  /** The number of watchers that are on no feed, and so have an upstream watch each. */
+  get replays(): number {
+    return [...this.#replays.values()].reduce((sum, { size }) => sum + size, 0);
+  }
+
+  /** The number of upstream watches. */
+  get upstreamWatches(): number {
+    return this.feeds.length + this.replays + Number(this.#timer.isRunning);
+  }
+
   // Watchers
+
+  /** Resolves to the first revision that a feed has for a watcher that starts now, or to 0 if the feed was refused. */
+  async firstRevision(interest: Interest): Promise<number> {
+    const feed = this.prepare(interest);
+    await feed.start();
+    return feed.window.from;
+  }
 
   /** Serves the watcher, starting at its next revision. */
   add(watcher: ClientWatcher): void {
-    const feed = this.#feedFor(watcher) ?? this.#open(watcher);
-    this.#idle.delete(feed);
-    feed.add(watcher);
+    watcher.isBesideIdleFeeds = this.#idleFeeds.mayFillQuota;
+    if (this.adopt(watcher)) return;
+    if (watcher.next <= (this.header?.revision ?? 0)) return this.#replay(watcher);
+    const feed = this.prepare(watcher);
+    if (feed.hasStarted) this.#replay(watcher);
+    else this.#subscribe(watcher, feed);
   }
 
-  #feedFor(watcher: ClientWatcher): Feed | undefined {
-    for (const feed of this.#feeds.get(watcher.span.name) ?? []) if (feed.canServe(watcher)) return feed;
-    for (const feed of this.#wide.containing(watcher.span.key)) if (feed.canServe(watcher)) return feed;
-    return undefined;
+  adopt(watcher: ClientWatcher, leave?: () => void): boolean {
+    const feed = this.#find(watcher, ({ isLive, window }) => isLive && window.from <= watcher.next);
+    if (feed === undefined) return false;
+    leave?.();
+    this.#subscribe(watcher, feed);
+    return true;
+  }
+
+  #subscribe(watcher: ClientWatcher, feed: Feed): void {
+    this.#idleFeeds.delete(feed);
+    feed.add(watcher);
+    if (!watcher.progressNotify || (watcher.within === undefined && !watcher.noPut && !watcher.noDelete)) return;
+    if (this.#timer.watchers.add(watcher).size === 1) this.#startTimer();
+  }
+
+  #unsubscribe(watcher: ClientWatcher): void {
+    watcher.feed?.delete(watcher);
+    if (this.#timer.watchers.delete(watcher) && this.#timer.watchers.size === 0) this.#stopTimer();
+  }
+
+  #replay(watcher: ClientWatcher): void {
+    const { stream } = watcher;
+    const replays = this.#replays.get(stream) ?? new Replays(this.#caller, this, stream);
+    this.#replays.set(stream, replays);
+    watcher.isBehind = false;
+    replays.add(watcher);
   }
 
   remove(watcher: ClientWatcher): void {
     const { feed } = watcher;
-    if (feed === undefined) return;
-    feed.delete(watcher);
-    if (feed.watchers.size > 0) return;
-    if (!this.#idleFeeds.areKept) return this.#close(feed);
-    feed.idleSinceMs = performance.now();
-    this.#idle.add(feed);
-    if (this.#idle.size > idleFeedsMax) for (const longest of this.#idle) return this.#close(longest);
+    this.#replays.get(watcher.stream)?.delete(watcher);
+    this.#unsubscribe(watcher);
+    if (feed !== undefined) this.#releaseIfIdle(feed);
   }
 
   /** Sends a watcher the events that it missed while its client was not reading. */
@@ -123,173 +156,167 @@ export class JoinedWatches implements FeedEvents, Shared {
 
   // Feeds
 
-  #open(watcher: ClientWatcher): Feed {
-    const feed = new Feed(this, this.#windows, watcher);
-    feed.isBesideIdleFeeds = this.#idleFeeds.areKept;
+  #find(interest: Interest, fits: (feed: Feed) => boolean): Feed | undefined {
+    const { name, key } = interest.span;
+    for (const feed of this.#feeds.get(name) ?? []) if (fits(feed) && feed.covers(interest)) return feed;
+    return this.#wide.containing(key).find((feed) => fits(feed) && feed.covers(interest));
+  }
+
+  /** Returns a feed that is live, or will be once it has started. */
+  prepare(interest: Interest): Feed {
+    const found = this.#find(interest, ({ isLive, hasStarted }) => isLive || !hasStarted);
+    if (found !== undefined) return found;
+    const feed = new Feed(this, this.#windows, interest);
     const { name, isOneKey } = feed.span;
-    const others = this.#feeds.get(name) ?? new Set();
-    this.#feeds.set(name, others.add(feed));
+    this.#feeds.set(name, (this.#feeds.get(name) ?? new Set<Feed>()).add(feed));
     if (!isOneKey) this.#wide.add(feed);
-    if (this.#stream !== undefined) this.#stream.create(feed);
-    else if (this.#retry === undefined) this.#begin();
+    this.#idleFeeds.add(feed, () => this.#close(feed));
+    this.#stream.add(feed);
     return feed;
   }
 
-  #close(feed: Feed): void {
-    this.#forget(feed);
-    if (this.#feeds.size === 0) this.#end();
+  started(feed: Feed, missed: readonly ClientWatcher[]): void {
+    if (missed.length > 0) this.#releaseIfIdle(feed);
+    for (const watcher of missed) {
+      this.#unsubscribe(watcher);
+      this.#replay(watcher);
+    }
   }
 
-  #forget(feed: Feed): void {
+  #releaseIfIdle(feed: Feed): void {
+    if (feed.watchers.size > 0) return;
+    if (this.#idleFeeds.areKept) this.#idleFeeds.add(feed, () => this.#close(feed));
+    else this.#close(feed);
+  }
+
+  /** Returns the feed's watchers, which keep their positions. */
+  #close(feed: Feed): readonly ClientWatcher[] {
+    const watchers = [...feed.watchers];
+    for (const watcher of watchers) this.#unsubscribe(watcher);
     const others = this.#feeds.get(feed.span.name);
     others?.delete(feed);
     if (others?.size === 0) this.#feeds.delete(feed.span.name);
     this.#wide.delete(feed);
-    this.#idle.delete(feed);
-    feed.window.clear();
-    this.#stream?.cancel(feed);
+    this.#idleFeeds.delete(feed);
+    feed.close();
+    this.#stream.delete(feed);
+    return watchers;
   }
 
-  /** Called by a `Feed` for each upstream response. */
-  received({ header, events }: WatchResponse): void {
+  received(response: WatchResponse): void {
+    this.invalidate(response);
+    this.header = response.header;
+  }
+
+  invalidate({ events }: WatchResponse): void {
     for (const { kv } of events) if (kv !== undefined) this.#changed(kv.key);
-    this.header = header;
-    this.#leaderless = 0;
   }
 
+  /** Moves the feed's watchers to a better feed. Watchers that are behind move when their clients resume reading. */
   settled(feed: Feed): void {
-    for (const other of this.#feeds.get(feed.span.name) ?? []) if (replaces(other, feed)) return this.#join(feed);
-    for (const other of this.#wide.containing(feed.span.key)) if (replaces(other, feed)) return this.#join(feed);
+    if (this.#find(feed, (other) => replaces(other, feed)) === undefined) return;
+    for (const watcher of this.#close(feed)) if (!watcher.isBehind) this.add(watcher);
   }
 
-  /** Moves the feed's watchers to other feeds. Watchers that are behind move when their clients resume reading. */
-  #join(feed: Feed): void {
-    const watchers = [...feed.watchers];
-    for (const watcher of watchers) feed.delete(watcher);
-    this.#close(feed);
-    for (const watcher of watchers) if (!watcher.isBehind) this.add(watcher);
+  // Failures
+
+  #lost(): void {
+    for (const feed of this.feeds) {
+      if (feed.watchers.size === 0) this.#close(feed);
+      else feed.lost();
+    }
   }
 
-  // The stream
-
-  #begin(): void {
-    this.#retry = undefined;
-    const stream = new WatchStream<Feed>(this.#caller, {
-      served: () => this.#served(),
-      refused: (feed, cause) => this.#refused(feed, cause),
-      overQuota: () => this.#idleFeeds.stopKeeping(),
-      lost: (cause) => this.#lost(cause),
-      progressed: (revision) => this.#progressed(revision),
-    });
-    this.#stream = stream;
-    for (const feed of this.feeds) stream.create(feed);
-  }
-
-  #served(): void {
-    this.#backoff.succeeded();
-    // Progress can be requested only once the stream has a watch.
-    if (this.#awaitingProgress.size > 0) this.#askProgress();
-  }
-
-  /**
-   * Handles a cluster restore. Feeds that were not accepted yet continue, because they saw none of the discarded
-   * history.
-   */
+  /** Feeds that have not started continue, because they saw none of the discarded history. */
   restored(): void {
     this.header = undefined;
-    this.#end();
-    for (const feed of this.feeds.filter(({ wasServed }) => wasServed)) {
-      const watchers = [...feed.watchers];
-      for (const watcher of watchers) feed.delete(watcher);
-      this.#forget(feed);
-      for (const watcher of watchers) watcher.interrupt('the cluster has been restored from a backup');
+    for (const [client, { size }] of this.#replays) if (size > 0) client.interrupt(restoredReason);
+    for (const feed of this.feeds.filter(({ hasStarted }) => hasStarted))
+      for (const { stream } of this.#close(feed)) stream.interrupt(restoredReason);
+    this.#stream.restart();
+  }
+
+  #refusedFeed(feed: Feed, cause: EtcdError): void {
+    const needsLogin = !feed.isLive && requiresLogin(cause);
+    for (const watcher of this.#close(feed)) {
+      // A watcher that is behind is served when its client resumes reading, and learns its own verdict then.
+      if (watcher.isBehind || watcher.stream.isClosed) continue;
+      const isOwn =
+        cause instanceof WatchCompactedError ? watcher.next < cause.revision : watcher.span.name === feed.span.name;
+      if (needsLogin || isOwn) this.#refuse(watcher, cause, needsLogin);
+      else this.add(watcher);
     }
-    if (this.#feeds.size > 0) this.#begin();
   }
 
-  #end(): void {
-    clearTimeout(this.#retry);
-    this.#retry = undefined;
-    this.#stream?.close();
-    this.#stream = undefined;
+  refusedReplay(watcher: ClientWatcher, cause: EtcdError): void {
+    this.#refuse(watcher, cause, requiresLogin(cause));
   }
 
-  #refused(feed: Feed, cause: EtcdError): void {
-    const watchers = [...feed.watchers];
-    for (const watcher of watchers) feed.delete(watcher);
-    this.#forget(feed);
-    // These watches were accepted earlier, so the token has become invalid. Only the clients can log in again.
-    const needsLogin = !feed.isServed && requiresLogin(cause);
-    const mayFitNow = feed.isBesideIdleFeeds && cause.is('quotaExceeded');
-    for (const watcher of watchers) {
-      const isSame = watcher.span.name === feed.span.name;
-      if (needsLogin) watcher.interrupt('the auth token is no longer valid: log in again to resume the watches');
-      else if (cause instanceof WatchCompactedError && watcher.next < cause.revision)
-        watcher.cancel({ compactRevision: cause.revision });
-      else if (cause instanceof WatchCompactedError || !isSame || mayFitNow) this.add(watcher);
-      // Its client resumes the watch, and meets the limit as it would at a member.
-      else if (watcher.wasServed && cause.is('quotaExceeded'))
-        watcher.interrupt('a quota has refused to resume a watch');
-      else watcher.cancel({ cancelReason: statusText(cause) });
-    }
-    if (this.#feeds.size === 0) this.#end();
+  #refuse(watcher: ClientWatcher, cause: EtcdError, needsLogin: boolean): void {
+    const { stream } = watcher;
+    const isOverQuota = cause.is('quotaExceeded');
+    if (isOverQuota) this.#idleFeeds.giveWay();
+    // The watch was admitted earlier, so the token has become invalid. Only the client can log in again.
+    if (needsLogin) stream.interrupt('the auth token is no longer valid: log in again to resume the watches');
+    else if (cause instanceof WatchCompactedError) stream.canceled(watcher, { compactRevision: cause.revision });
+    else if (isOverQuota && watcher.isBesideIdleFeeds) this.add(watcher);
+    // Its client resumes the watch, and meets the limit as it would at a member.
+    else if (isOverQuota && watcher.wasServed) stream.interrupt('a quota has refused to resume a watch');
+    else stream.canceled(watcher, { cancelReason: statusText(cause) });
   }
 
-  #lost(cause: EtcdError | undefined): void {
-    this.#stream = undefined;
-    if (isClientClosed(cause)) return;
-    for (const feed of this.#idle) this.#forget(feed);
-    for (const feed of this.feeds) feed.lost();
-    if (cause !== undefined && !isTransient(cause) && cause.code !== grpcCode.canceled) {
-      for (const feed of this.feeds) this.#refused(feed, cause);
-      return;
-    }
-    if (cause?.is('noLeader') && ++this.#leaderless >= leaderlessMax)
-      for (const client of this.clients) client.lostLeader();
-    if (this.#feeds.size > 0) this.#retry ??= setTimeout(() => this.#begin(), this.#backoff.delayMs());
-  }
-
-  /** Sends a progress request upstream. The cluster does not respond while any watch is behind. */
-  askProgress(client: WatchClient): void {
-    this.#awaitingProgress.add(client);
-    this.#askProgress();
-  }
+  // Progress
 
   #askProgress(): void {
-    this.progressRequests++;
-    this.#stream?.askProgress();
+    this.#startTimer();
+    this.#stream.askProgress();
   }
 
-  #progressed(revision: number): void {
-    for (const client of this.#awaitingProgress) if (client.progressed(revision)) this.#awaitingProgress.delete(client);
+  #startTimer(): void {
+    if (this.#timer.isRunning || this.#timer.watchers.size === 0) return;
+    this.#timer.isRunning = true;
+    this.#stream.add(this.#timer);
   }
 
-  leave(client: WatchClient): void {
+  #stopTimer(): void {
+    this.#timer.isRunning = false;
+    this.#stream.delete(this.#timer);
+  }
+
+  // Clients
+
+  askProgress(client: WatcherStream): void {
+    this.progress.add(client);
+    this.#replays.get(client)?.askProgress();
+  }
+
+  drained(client: WatcherStream): void {
+    this.#replays.get(client)?.resume();
+  }
+
+  /** The client's watchers must have been removed. */
+  leave(client: WatcherStream): void {
     this.clients.delete(client);
-    this.#awaitingProgress.delete(client);
+    this.#replays.delete(client);
+    this.progress.delete(client);
   }
 
   tick(nowMs: number): void {
-    for (const feed of this.#idle) {
-      if (nowMs - feed.idleSinceMs < idleMs) return;
-      this.#close(feed);
+    if (this.#feeds.size > 0) this.progress.tick(nowMs);
+    for (const [client, replays] of this.#replays) {
+      if (replays.size === 0) this.#replays.delete(client);
+      else replays.tick(nowMs);
     }
   }
 
-  closeIdleFeeds(): void {
-    for (const feed of this.#idle) this.#close(feed);
-  }
-
   close(): void {
-    for (const feed of this.feeds) this.#forget(feed);
-    this.#end();
+    for (const client of this.clients) client.close();
+    for (const feed of this.feeds) this.#close(feed);
   }
 }
 
-/** Whether all watchers of `feed` can move to `other`. If the feeds are equivalent, the older one is kept. */
+/** Whether all watchers of `feed` should move to `other`, if that covers it. If the feeds are equivalent, the older one is kept. */
 function replaces(other: Feed, feed: Feed): boolean {
-  if (other === feed || other.window.from > feed.next) return false;
-  if (!other.span.covers(feed.span) || (feed.prevKv && !other.prevKv)) return false;
-  const isMore = !feed.span.covers(other.span) || (other.prevKv && !feed.prevKv);
-  return isMore || other.number < feed.number;
+  if (other === feed || !other.isLive || other.window.from > feed.next) return false;
+  return !feed.covers(other) || other.number < feed.number;
 }

@@ -45,7 +45,7 @@ class Cluster implements Caller {
     const { watchId = 0, startRevision = 0 } = createRequest;
     if (this.refusal !== '')
       return this.#send(events, { watchId: -1, created: true, canceled: true, cancelReason: this.refusal });
-    this.#streams.get(events)?.set(watchId, startRevision);
+    this.#streams.get(events)?.set(watchId, startRevision || this.values.length + 2);
     this.#send(events, { watchId, created: true });
     this.put();
   }

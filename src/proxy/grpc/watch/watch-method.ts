@@ -7,6 +7,7 @@ import { decodeFailure, streamRefusal } from '../../../wire/proto/failure.js';
 import { ByToken } from '../by-token.js';
 import { tokenOf } from '../identity.js';
 import { ClientWatches } from './client-watches.js';
+import { IdleFeeds } from './idle-feeds.js';
 import { JoinedWatches } from './joined-watches.js';
 import { Windows } from './window.js';
 
@@ -30,20 +31,14 @@ export class JoiningWatchMethod implements Method {
   readonly kind = 'bidi';
   readonly isLongLived = true;
   readonly #windows: Windows;
+  readonly #idleFeeds = new IdleFeeds();
   readonly #joined: ByToken<JoinedWatches>;
   readonly #request = new WatchRequest();
 
   /** `changed` is called with the key of each event, before clients are sent the event. */
   constructor(caller: Caller, changed: (key: Bytes) => void, bytesMax = windowBytesMax) {
     this.#windows = new Windows(bytesMax);
-    const idleFeeds = {
-      areKept: true,
-      stopKeeping: () => {
-        if (idleFeeds.areKept) for (const joined of this.#joined.all()) joined.closeIdleFeeds();
-        idleFeeds.areKept = false;
-      },
-    };
-    this.#joined = new ByToken(caller, (asUser) => new JoinedWatches(asUser, this.#windows, changed, idleFeeds));
+    this.#joined = new ByToken(caller, (asUser) => new JoinedWatches(asUser, this.#windows, changed, this.#idleFeeds));
   }
 
   open(call: Call): void {
@@ -80,16 +75,17 @@ export class JoiningWatchMethod implements Method {
   }
 
   tick(nowMs: number): void {
+    this.#idleFeeds.tick(nowMs);
     this.#joined.tick(nowMs);
     this.#windows.tick();
   }
 
   stats(): WatchStats {
-    const feeds = [...this.#joined.all()].flatMap((joined) => joined.feeds);
-    const sizes = feeds.map((feed) => feed.watchers.size);
+    const all = [...this.#joined.all()];
+    const sizes = all.flatMap(({ feeds }) => feeds.map((feed) => feed.watchers.size));
     return {
-      watchers: sizes.reduce((sum, size) => sum + size, 0),
-      feeds: feeds.length,
+      watchers: [...sizes, ...all.map(({ replays }) => replays)].reduce((sum, size) => sum + size, 0),
+      feeds: all.reduce((sum, { upstreamWatches }) => sum + upstreamWatches, 0),
       joinedWatchers: sizes.reduce((sum, size) => sum + Math.max(0, size - 1), 0),
       joinedResponses: this.#windows.joinedResponses,
       windowBytes: this.#windows.sizeBytes,

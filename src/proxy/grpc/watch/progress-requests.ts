@@ -1,0 +1,63 @@
+/**
+ * Decides when to request progress on the shared stream.
+ *
+ * Clients share requests. One that asks while a request is in flight waits for the next, because the answer in flight may
+ * predate its last write. The proxy also asks for itself, so that a quiet feed can resume after a compaction.
+ */
+
+export interface ProgressListener {
+  /** Returns false if the listener needs a later answer. */
+  progressed(revision: number): boolean;
+}
+
+/** Shorter than the three election timeouts after which a member without a leader ends the stream. */
+export const progressEveryMs = 2_000;
+/** A member may ignore a request. */
+const retryMs = 200;
+
+export class ProgressRequests {
+  readonly #send: () => void;
+  readonly #asked = new Set<ProgressListener>();
+  readonly #queued = new Set<ProgressListener>();
+  #isInFlight = false;
+  #sentMs = performance.now();
+
+  constructor(send: () => void) {
+    this.#send = send;
+  }
+
+  add(listener: ProgressListener): void {
+    this.#queued.add(listener);
+    if (!this.#isInFlight) this.#ask();
+  }
+
+  delete(listener: ProgressListener): void {
+    this.#asked.delete(listener);
+    this.#queued.delete(listener);
+  }
+
+  answered(revision: number): void {
+    this.#isInFlight = false;
+    for (const listener of this.#asked) if (listener.progressed(revision)) this.#asked.delete(listener);
+    if (this.#queued.size > 0) this.#ask();
+  }
+
+  /** Takes an answer on a stream that only this listener uses. */
+  answeredApart(listener: ProgressListener, revision: number): void {
+    const isWaiting = this.#asked.has(listener) || this.#queued.has(listener);
+    if (isWaiting && listener.progressed(revision)) this.delete(listener);
+  }
+
+  tick(nowMs: number): void {
+    const isAwaited = this.#asked.size + this.#queued.size > 0;
+    if (nowMs - this.#sentMs >= (isAwaited ? retryMs : progressEveryMs)) this.#ask();
+  }
+
+  #ask(): void {
+    for (const listener of this.#queued) this.#asked.add(listener);
+    this.#queued.clear();
+    this.#isInFlight = true;
+    this.#sentMs = performance.now();
+    this.#send();
+  }
+}

@@ -1,0 +1,172 @@
+/**
+ * The watchers of one client that no feed can serve, because they need older events.
+ *
+ * They have an upstream stream of their own, which is paused while the client does not read. So they are served as at a
+ * member: they delay nobody else, and fetch their history once. Each moves to a feed as soon as one has its next revision.
+ */
+import type { Init } from '../../../base/message-table.js';
+import type { Caller } from '../../../client/caller.js';
+import type { EtcdError } from '../../../client/errors.js';
+import type { StreamWatch } from '../../../client/watch/stream.js';
+import type { WatchCreateRequest, WatchResponse } from '../../../gen/api.js';
+import { type ClientWatcher, filtersOf } from './client-watcher.js';
+import { EventBatch } from './event-batch.js';
+import { type ProgressListener, type ProgressRequests, progressEveryMs } from './progress-requests.js';
+import { ResumingStream } from './resuming-stream.js';
+
+/** What replays need from the feeds of their token. */
+export interface ReplayHost {
+  readonly progress: ProgressRequests;
+  /** Adds the watcher to a live feed that has its next revision. `leave` is called first. Returns false if there is none. */
+  adopt(watcher: ClientWatcher, leave: () => void): boolean;
+  /** Opens a feed for the watcher's keys, unless there is one. */
+  prepare(watcher: ClientWatcher): void;
+  invalidate(response: WatchResponse): void;
+  refusedReplay(watcher: ClientWatcher, cause: EtcdError): void;
+}
+
+export interface ReplayClient extends ProgressListener {
+  readonly writable: boolean;
+  lostLeader(): void;
+}
+
+const checkMsMin = 50;
+
+class Replay implements StreamWatch {
+  readonly watcher: ClientWatcher;
+  readonly #replays: Replays;
+  readonly waitsForRoom = false;
+  /** The member's revision when it confirmed the watch. Infinite until then. */
+  createdAt = Number.POSITIVE_INFINITY;
+  /** Whether a progress request preceded the watch on its stream. */
+  isLate = false;
+  hasCaughtUp = false;
+
+  constructor(watcher: ClientWatcher, replays: Replays) {
+    this.watcher = watcher;
+    this.#replays = replays;
+  }
+
+  get resumesAt() {
+    return { key: this.watcher.span.key, revision: this.watcher.next };
+  }
+
+  request(watchId: number): Init<WatchCreateRequest> {
+    const { span, next, prevKv, progressNotify } = this.watcher;
+    this.createdAt = Number.POSITIVE_INFINITY;
+    this.isLate = this.#replays.hasAskedProgress;
+    const filters = filtersOf(this.watcher);
+    return { key: span.key, rangeEnd: span.rangeEnd, startRevision: next, prevKv, progressNotify, filters, watchId };
+  }
+
+  created({ header }: WatchResponse): void {
+    this.createdAt = header?.revision ?? 0;
+    this.watcher.wasServed = true;
+  }
+
+  receive(response: WatchResponse): void {
+    this.#replays.received(this, response);
+  }
+}
+
+export class Replays {
+  readonly #host: ReplayHost;
+  readonly #client: ReplayClient;
+  readonly #stream: ResumingStream<Replay>;
+  readonly #replays = new Map<ClientWatcher, Replay>();
+  /** The pause between two checks of whether the watchers have caught up. */
+  #pauseMs = checkMsMin;
+  #checkedMs = 0;
+
+  constructor(caller: Caller, host: ReplayHost, client: ReplayClient) {
+    this.#host = host;
+    this.#client = client;
+    this.#stream = new ResumingStream(caller, {
+      refused: ({ watcher }, cause) => {
+        this.#replays.delete(watcher);
+        host.refusedReplay(watcher, cause);
+      },
+      leaderless: () => client.lostLeader(),
+      progressed: (revision) => this.#progressed(revision),
+    });
+  }
+
+  get size(): number {
+    return this.#replays.size;
+  }
+
+  get hasAskedProgress(): boolean {
+    return this.#stream.hasAskedProgress;
+  }
+
+  add(watcher: ClientWatcher): void {
+    const replay = new Replay(watcher, this);
+    watcher.within = undefined;
+    this.#replays.set(watcher, replay);
+    this.#pauseMs = checkMsMin;
+    this.#stream.add(replay);
+  }
+
+  delete(watcher: ClientWatcher): void {
+    const replay = this.#replays.get(watcher);
+    this.#replays.delete(watcher);
+    if (replay !== undefined) this.#stream.delete(replay);
+  }
+
+  received(replay: Replay, response: WatchResponse): void {
+    const { watcher } = replay;
+    const { events, header } = response;
+    this.#host.invalidate(response);
+    if (events.length > 0) watcher.send(new EventBatch(events, header));
+    else {
+      watcher.skipTo((header?.revision ?? 0) + 1);
+      watcher.notify(header?.revision ?? 0);
+    }
+    if (!this.#client.writable) this.#stream.pause();
+    this.#advanced(replay);
+  }
+
+  /**
+   * etcd can confirm a watch before it sends the answer to an earlier request, which says nothing about that watch. Such an
+   * answer has at most the revision of the confirmation. On a new stream, no request is earlier.
+   */
+  #progressed(revision: number): void {
+    const confirmed = [...this.#replays.values()].filter(({ createdAt }) => Number.isFinite(createdAt));
+    const covered = confirmed.filter(({ isLate, createdAt }) => !isLate || revision > createdAt);
+    for (const { watcher } of covered) watcher.skipTo(revision + 1);
+    this.#host.progress.answeredApart(this.#client, revision);
+    for (const replay of covered) this.#advanced(replay);
+    if (covered.length < confirmed.length) this.#stream.restart();
+  }
+
+  #advanced(replay: Replay): void {
+    const { watcher, createdAt, hasCaughtUp } = replay;
+    if (this.#handOver(watcher) || hasCaughtUp || watcher.next <= createdAt) return;
+    replay.hasCaughtUp = true;
+    this.#pauseMs = checkMsMin;
+    this.#host.prepare(watcher);
+  }
+
+  #handOver(watcher: ClientWatcher): boolean {
+    return !this.#replays.has(watcher) || this.#host.adopt(watcher, () => this.delete(watcher));
+  }
+
+  askProgress(): void {
+    if (this.size > 0) this.#stream.askProgress();
+  }
+
+  /** Called when the client resumes reading. */
+  resume(): void {
+    this.#stream.resume();
+  }
+
+  /** Only a progress answer shows that a quiet watcher has caught up. And its feed may have been refused or closed. */
+  tick(nowMs: number): void {
+    if (nowMs - this.#checkedMs < this.#pauseMs || !this.#client.writable) return;
+    this.#checkedMs = nowMs;
+    this.#pauseMs = Math.min(2 * this.#pauseMs, progressEveryMs);
+    for (const { watcher, hasCaughtUp } of this.#replays.values())
+      if (!this.#handOver(watcher) && hasCaughtUp) this.#host.prepare(watcher);
+    this.askProgress();
+  }
+}

@@ -39,6 +39,7 @@ export interface DeploymentOptions {
   /** Turns authentication on, with tokens that expire after this long without use. */
   readonly tokenLifetimeMs?: number | undefined;
   readonly hasQuotas?: boolean;
+  readonly progressNotifyMs?: number;
 }
 
 export interface Server {
@@ -86,7 +87,7 @@ export class Deployment {
         blockBytes: 4096,
         fileBytes: 1 << 18,
         segmentBytes: 1 << 17,
-        progressNotifyMs: 600_000,
+        progressNotifyMs: options.progressNotifyMs ?? 600_000,
         quotas: hasQuotas ? { source } : undefined,
       },
     };
@@ -151,12 +152,12 @@ export class Deployment {
   }
 
   /** Starts a gRPC proxy with the defaults of `quorate grpc-proxy start`. */
-  proxy(servers: readonly Server[] = this.members): Server & Connected {
+  proxy(servers: readonly Server[] = this.members, settings: { readonly windowBytesMax?: number } = {}) {
     const paths = this.#pathsTo(servers);
     const upstream = { order: 'given', detectsHistoryReset: true, keepaliveTimeoutMs: 20_000 } as const;
     const channel = new Channel({ ...upstream, endpoints: urlsOf(paths) });
     const options = { channel, namespace: '', advertised: '', sentBytesMax: 1 << 21, receivedBytesMax: 1 << 30 };
-    const { methods, watch, keepAlive } = proxyServices(options, undefined);
+    const { methods, watch, keepAlive } = proxyServices({ ...options, ...settings }, undefined);
     const [grpc, turn] = [createGrpcServer(methods, {}), new Turn()];
     const ticking = new Set<{ tick(nowMs: number): void }>([watch, keepAlive]);
     this.#opened.push(watch, keepAlive, channel);
@@ -176,7 +177,7 @@ export class Deployment {
       wake();
       return true;
     };
-    return { accept, paths };
+    return { accept, paths, watches: () => watch.stats() };
   }
 
   /** Each path has a port number of its own. */

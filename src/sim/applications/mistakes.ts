@@ -5,6 +5,7 @@ import { UnaryCall } from '../../client/channel/unary-call.js';
 import { Lease, retry } from '../../client/index.js';
 import { Txn } from '../../client/kv/txn.js';
 import { Position } from '../../client/watch/position.js';
+import { Feed } from '../../proxy/grpc/watch/feed.js';
 import { QueueLayout } from '../../recipes/queue/layout.js';
 import { firstSeedThatShows } from '../faults/detection.js';
 import type { Property } from './properties.js';
@@ -17,6 +18,7 @@ interface Mistake extends Required<Pick<RunOptions, 'workload' | 'plant'>> {
 const { renewed } = Lease.prototype;
 const { send } = StreamCall.prototype;
 const { take } = Position.prototype;
+const { request } = Feed.prototype;
 const { commit } = Txn.prototype;
 
 export const mistakes: Readonly<Record<string, Mistake>> = {
@@ -57,6 +59,17 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
       runtime.replace(Position.prototype, {
         begin() {
           Reflect.apply(take, this, [{ events: [], header: { revision: this.next } }]);
+        },
+      }),
+  },
+  "the proxy's feed starts at the revision of its first watcher": {
+    breaks: 'watchesApart',
+    workload: 'sharedWatches',
+    plant: (runtime) =>
+      runtime.replace(Feed.prototype, {
+        request(watchId: number) {
+          const [watcher] = this.watchers;
+          return { ...request.call(this, watchId), ...(watcher && { startRevision: watcher.next }) };
         },
       }),
   },

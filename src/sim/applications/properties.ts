@@ -15,6 +15,8 @@ export const properties = {
   readsCurrent: 'a read sees every write that was committed before it began',
   watchOrder: 'a watch has no gap and no repeat',
   watchesMove: 'a watch delivers each change within 14 s, or 45 s if a compaction has passed an idle watch',
+  progressTrue: 'a watch is told of progress only up to a revision that it has all events of, and never backwards',
+  watchesApart: 'in a healthy cluster, no other client of the proxy delays a live watch or its progress, or ends it',
   mirror: 'a mirror ends up equal to the store',
   lock: 'a lock has one holder, and its fencing tokens grow',
   semaphore: 'a semaphore has no more holders than its size',

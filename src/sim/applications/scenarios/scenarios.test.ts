@@ -2,9 +2,16 @@
 import { test } from 'node:test';
 import { failoverScenarios } from './failover.js';
 import { leaseScenarios } from './leases.js';
+import { proxyWatchScenarios } from './proxy-watches.js';
 import { quotaScenarios } from './quotas.js';
 import { recipeScenarios } from './recipes.js';
 import { playScenario } from './script.js';
 
-for (const scenario of [...failoverScenarios, ...leaseScenarios, ...quotaScenarios, ...recipeScenarios])
+for (const scenario of [
+  ...failoverScenarios,
+  ...leaseScenarios,
+  ...proxyWatchScenarios,
+  ...quotaScenarios,
+  ...recipeScenarios,
+])
   test(scenario.holds, async (t) => t.diagnostic(await playScenario(scenario)));

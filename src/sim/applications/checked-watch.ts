@@ -1,0 +1,89 @@
+/** A watch on a stream of its own, without the client's help. Each response is compared with the committed history. */
+import { text, utf8 } from '../../base/bytes.js';
+import type { Caller, Stream } from '../../client/caller.js';
+import type { Etcd } from '../../client/index.js';
+import { type WatchRequest, type WatchResponse, watchService } from '../../gen/api.js';
+import { filtersOf } from '../../proxy/grpc/watch/client-watcher.js';
+import type { Fact } from '../../server/fixtures/naive-store.js';
+import { Violation } from '../checkers/checker.js';
+import type { Deployment } from './deployment.js';
+import { type Property, properties } from './properties.js';
+
+export interface WatchWish {
+  /** A key that ends in a slash is a prefix. */
+  readonly key: string;
+  readonly startRevision?: number;
+  readonly prevKv?: boolean;
+  readonly noPut?: boolean;
+  readonly progressNotify?: boolean;
+}
+
+export class CheckedWatch {
+  /** The first revision that it has not been told of. 0 until a watch from now on has been created. */
+  next: number;
+  state: 'creating' | 'running' | 'compacted' | 'ended' = 'creating';
+  notifications = 0;
+  /** When it made the oldest progress request that has no answer yet. */
+  askedMs: number | undefined;
+  readonly stream: Stream<WatchRequest>;
+
+  constructor(
+    readonly deployment: Deployment,
+    etcd: Etcd,
+    readonly wish: WatchWish,
+  ) {
+    const { key, startRevision = 0, prevKv = false, noPut = false, progressNotify = false } = wish;
+    const { caller } = Reflect.get(etcd, 'parts') as { caller: Caller };
+    const ended = () => {
+      if (this.state !== 'compacted') this.state = 'ended';
+    };
+    this.next = startRevision;
+    const events = { message: (response: WatchResponse) => this.#receive(response), ended };
+    this.stream = caller.open(watchService.watch, events, { requireLeader: false });
+    const range = { key: utf8(key), rangeEnd: utf8(key.endsWith('/') ? `${key.slice(0, -1)}0` : '') };
+    const filters = filtersOf({ noPut, noDelete: false });
+    this.stream.send({ createRequest: { ...range, startRevision, prevKv, progressNotify, filters } });
+  }
+
+  /** The committed changes that it has yet to get. */
+  get missing(): Fact[] {
+    const { key, noPut } = this.wish;
+    const isWatched = (other: string) => (key.endsWith('/') ? other.startsWith(key) : other === key);
+    return this.deployment.model.store.history.filter(
+      (fact) => fact.main >= this.next && isWatched(fact.key) && !(noPut === true && fact.value !== undefined),
+    );
+  }
+
+  askProgress(): void {
+    this.askedMs ??= this.deployment.nowMs;
+    this.stream.send({ progressRequest: {} });
+  }
+
+  #receive({ header, created, canceled, compactRevision, events, watchId }: WatchResponse): void {
+    const revision = header?.revision ?? 0;
+    if (canceled) {
+      this.state = compactRevision > 0 ? 'compacted' : 'ended';
+    } else if (created) {
+      this.state = 'running';
+      this.next ||= revision + 1;
+    } else if (events.length > 0) {
+      const last = events.at(-1)?.kv?.modRevision ?? 0;
+      const got = events.map(({ kv }) => `${kv && text(kv.key)}@${kv?.modRevision}`).join();
+      const due = this.missing.filter(({ main }) => main <= last).map(({ key, main }) => `${key}@${main}`);
+      this.#check('watchOrder', got === due.join(), `got ${got} for ${due}`);
+      this.next = last + 1;
+    } else {
+      const isTrue = revision + 1 >= this.next && this.missing.every(({ main }) => main > revision);
+      this.#check('progressTrue', isTrue, `was told of revision ${revision}, and expected ${this.next}`);
+      this.next = revision + 1;
+      if (watchId === -1) this.askedMs = undefined;
+      else this.notifications++;
+    }
+  }
+
+  #check(property: Property, holds: boolean, detail: string): void {
+    if (holds) return;
+    const where = `at ${Math.round(this.deployment.nowMs)} ms ${JSON.stringify(this.wish)}`;
+    this.deployment.fail(new Violation(`${property}: ${properties[property]}; but ${where} ${detail}`));
+  }
+}

@@ -1,0 +1,146 @@
+/** Scenarios of the contract of the proxy's watches: whatever others do, a watch gets what it would get at a member. */
+import type { Etcd } from '../../../client/index.js';
+import { Applications } from '../applications.js';
+import { CheckedWatch, type WatchWish } from '../checked-watch.js';
+import { orderAsEtcd } from '../etcd-order.js';
+import { Program, sleep } from '../runtime.js';
+import { sharedWatches } from '../workloads/proxy.js';
+import type { ClientScenario, Script } from './script.js';
+
+const large = 'x'.repeat(100_000);
+
+/** A proxy in front of the given members, and a client that writes past it. */
+function setUp({ deployment, members, leader }: Script, endpoints = members, windowBytesMax = 1 << 26) {
+  const proxy = deployment.proxy(endpoints, { windowBytesMax });
+  const { etcd } = deployment.client([proxy]);
+  const watch = (wish: WatchWish, client: Etcd = etcd) => new CheckedWatch(deployment, client, wish);
+  const upstreamBytes = () => [...proxy.paths.values()][0]?.downlink.bytes ?? 0;
+  return { proxy, etcd, watch, upstreamBytes, writer: deployment.client([leader]).etcd };
+}
+
+const failures = (watches: readonly CheckedWatch[]): number =>
+  watches.filter(({ state, missing }) => state !== 'running' || missing.length > 0).length;
+
+export const proxyWatchScenarios: readonly ClientScenario[] = [
+  {
+    holds: 'live watches behind the proxy are prompt beside replays, future watches and compactions',
+    async play(script) {
+      const { deployment } = script;
+      const connect = () => ({ ...deployment.client(), program: new Program(deployment.runtime) });
+      const calm = { kind: 'single', unsettledMs: 0, leaderlessMsMax: 0, faults: 0, retries: 0 } as const;
+      const run = new Applications(deployment, [connect(), connect(), connect()], calm);
+      sharedWatches(run);
+      await sleep(8000);
+      await run.end();
+      script.atMost('runs without writes', run.steps === 0, 0);
+    },
+  },
+  ...(['a lost quorum', 'the loss of its member'] as const).map(
+    (fault): ClientScenario => ({
+      holds: `a quiet watch behind the proxy outlasts a compaction and ${fault}, and gets progress`,
+      async play(script) {
+        const { follower, other, leader } = script;
+        const { watch, writer } = setUp(script, fault === 'a lost quorum' ? [follower] : script.members);
+        const watches = [watch({ key: 'quiet' }), watch({ key: 'future', startRevision: 1000 })];
+        await sleep(100).then(() => script.warmUp(writer));
+        await writer.compact((await writer.put('a', '')).revision);
+        if (fault === 'a lost quorum') await Promise.all([other, leader].map((it) => script.fault('paused', it, 8000)));
+        else await sleep(2200).then(() => script.fault('killed', follower, 500));
+        await sleep(5000);
+        watches[0]?.askProgress();
+        await sleep(100);
+        script.atMost('unanswered requests', watches[0]?.askedMs !== undefined, 0);
+        await writer.put('quiet', '');
+        await sleep(100);
+        script.atMost('failed watches', failures(watches), 0);
+      },
+    }),
+  ),
+  {
+    holds: 'quiet watches behind the proxy are notified as often as at a member, whatever their feed gets',
+    progressNotifyMs: 1000,
+    async play(script) {
+      const { watch, writer } = setUp(script);
+      orderAsEtcd(script.deployment);
+      const wishes = [{ key: 'app/quiet' }, { key: 'app/', noPut: true }, { key: 'alone' }, { key: 'app/busy' }];
+      watch({ key: 'app/' });
+      await sleep(100);
+      const twins = wishes
+        .map((wish) => ({ ...wish, progressNotify: true }))
+        .map((it) => [watch(it), watch(it, writer)]);
+      for (const isBusy of [false, true]) {
+        for (const each of twins.flat()) each.notifications = 0;
+        for (let at = 0; at < 30; at++, await sleep(200)) if (isBusy) await writer.put('app/busy', '');
+        const gaps = twins.map(([proxied, direct]) => (proxied?.notifications ?? 0) - (direct?.notifications ?? 0));
+        script.atMost('fewer', -Math.min(...gaps), 1);
+        script.atMost('more', Math.max(...gaps), 1);
+        script.atMost('members that send none', twins[0]?.[1]?.notifications === 0, 0);
+      }
+    },
+  },
+];
+
+/** These have many watchers or much data. */
+export const largeProxyWatchScenarios: readonly ClientScenario[] = [
+  {
+    holds: '1,000 live watchers of one prefix cost one upstream watch, also after their member has failed',
+    async play(script) {
+      const { proxy, watch, writer } = setUp(script);
+      const { requests } = script.deployment;
+      let isBusy = true;
+      script.deployment.spawn(async () => {
+        while (isBusy) await writer.put('other', '');
+      });
+      const watches = Array.from({ length: 1000 }, () => watch({ key: 'app/', progressNotify: true }));
+      await sleep(50);
+      isBusy = false;
+      await writer.put('app/a', '');
+      await script.fault('killed', script.follower, 500);
+      await writer.put('app/b', '');
+      await sleep(500);
+      const creates = requests.filter(({ method, message }) => method === 'Watch' && message[0] === 0x0a);
+      script.atMost('watches created at two members', creates.length, 2);
+      script.atMost('upstream watches', proxy.watches().feeds, 1);
+      script.atMost('failed watches', failures(watches), 0);
+    },
+  },
+  {
+    holds: 'a slow replay behind the proxy fetches its history once, delays nobody, and then shares a feed',
+    async play(script) {
+      const { proxy, watch, writer, upstreamBytes } = setUp(script, script.members, 300_000);
+      // A response has up to 1,000 revisions.
+      const [count, value] = [3000, 'x'.repeat(1500)];
+      for (let at = 0; at < count; at += 100)
+        await Promise.all(Array.from({ length: 100 }, () => writer.put('log/old', value)));
+      const [live, slow] = [watch({ key: 'log/live' }), watch({ key: 'log/', startRevision: 1 })];
+      slow.stream.pause();
+      await sleep(500);
+      await writer.put('log/live', '');
+      await sleep(20);
+      script.atMost('late events', failures([live]), 0);
+      slow.stream.resume();
+      await sleep(1000);
+      await writer.put('log/live', '');
+      await sleep(20);
+      script.atMost('percent fetched', (100 * upstreamBytes()) / count / value.length, 110);
+      script.atMost('failed watches', failures([live, slow]), 0);
+      script.atMost('upstream watches', proxy.watches().feeds, 1);
+    },
+  },
+  {
+    holds: 'a reader that stalls until the proxy has dropped its events fetches them once more',
+    async play(script) {
+      const { watch, writer, upstreamBytes } = setUp(script, script.members, 300_000);
+      const [live, slow, count] = [watch({ key: 'log/' }), watch({ key: 'log/' }), 20];
+      await sleep(100);
+      slow.stream.pause();
+      for (let at = 0; at < count; at++) await writer.put('log/large', large);
+      slow.askProgress();
+      slow.stream.resume();
+      await sleep(1000);
+      script.atMost('percent fetched', upstreamBytes() / count / 1000, 200);
+      script.atMost('failed watches', failures([live, slow]), 0);
+      script.atMost('unanswered requests', slow.askedMs !== undefined, 0);
+    },
+  },
+];

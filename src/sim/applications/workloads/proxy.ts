@@ -1,0 +1,72 @@
+/** A workload of watches that overlap behind one proxy. */
+import { outcomeOf, type Workload } from '../applications.js';
+import { CheckedWatch, type WatchWish } from '../checked-watch.js';
+import { orderAsEtcd } from '../etcd-order.js';
+import { sleep } from '../runtime.js';
+
+const keys = ['shared/a/1', 'shared/a/2', 'shared/b', 'shared/quiet'];
+const ranges = ['shared/', 'shared/a/', ...keys];
+const promptMs = 300;
+const answerMs = 1000;
+
+export const sharedWatches: Workload = (run) => {
+  const { deployment, random, conditions } = run;
+  const { members } = deployment;
+  orderAsEtcd(deployment);
+  const voters = members.slice(0, members.length - 1 + (members.length % 2));
+  // One login, because different tokens share nothing.
+  const { etcd } = deployment.client([deployment.proxy(voters, { windowBytesMax: random.pick([3000, 1 << 26]) })]);
+  const revision = () => deployment.model.store.revision;
+  const wish = (): WatchWish => ({ key: random.pick(ranges), prevKv: random.oneIn(3), noPut: random.oneIn(6) });
+
+  run.loop(run.all[0], 'a writer', async (writer) => {
+    for (let left = random.below(5); left > 0; left--, await sleep(random.below(100))) {
+      const key = random.pick(keys.slice(0, -1));
+      await (random.oneIn(4) ? writer.delete(key) : writer.put(key, 'x'.repeat(random.pick([1, 1, 2000]))));
+    }
+    if (random.oneIn(8)) await outcomeOf(writer.compact(revision()));
+  });
+
+  /** Reads at once, from now on. */
+  async function follow(wanted: WatchWish): Promise<void> {
+    let watch = new CheckedWatch(deployment, etcd, wanted);
+    let isLast = false;
+    run.eventually('watchOrder', () => !isLast && `${wanted.key} has not caught up`);
+    for (let [due, wasEnding] = [0, false]; !isLast; await sleep(promptMs)) {
+      const { state, next, askedMs = run.nowMs } = watch;
+      const [first] = state === 'running' ? watch.missing : [];
+      if (conditions.faults === 0) {
+        run.check('watchesApart', state !== 'compacted', `${wanted.key} has ended as compacted`);
+        run.check('watchesApart', first === undefined || first.main > due, `${wanted.key} lacks ${first?.main}`);
+        run.check('watchesApart', run.nowMs - askedMs < answerMs, `${wanted.key} gets no progress`);
+      }
+      due = revision();
+      isLast = wasEnding && state === 'running' && first === undefined && watch.askedMs === undefined;
+      wasEnding = run.isEnding && state === 'running';
+      if (state === 'running' && (run.isEnding || random.oneIn(3))) watch.askProgress();
+      if (state !== 'ended' && state !== 'compacted') continue;
+      watch.stream.cancel();
+      watch = new CheckedWatch(deployment, etcd, { ...wanted, startRevision: state === 'ended' ? next : 0 });
+    }
+  }
+
+  /** Watches from the past or the future, asks for progress at once, and may stop reading for a while. */
+  async function disturb(): Promise<void> {
+    for (; !run.isEnding; await sleep(random.below(200))) {
+      const startRevision = Math.max(1, revision() + random.pick([-1000, -10, -2, 0, 1, 1, 1000]));
+      const watch = new CheckedWatch(deployment, etcd, { ...wish(), startRevision });
+      watch.askProgress();
+      if (random.oneIn(4)) watch.stream.pause();
+      await sleep(random.below(2000));
+      watch.stream.resume();
+      watch.askProgress();
+      await sleep(random.below(500));
+      watch.stream.cancel();
+    }
+  }
+
+  for (let count = 0; count < 3; count++) {
+    deployment.spawn(() => sleep(random.below(1500)).then(() => follow(wish())));
+    deployment.spawn(disturb);
+  }
+};

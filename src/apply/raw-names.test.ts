@@ -57,6 +57,17 @@ test('clients cannot send them, but manage them by the names that they are shown
   equal(stored(buckets.authUsers, user), undefined);
 });
 
+test('beside etcd, which would not find them by those names, such requests are not proposed', () => {
+  const servers = new MemoryServers(3);
+  servers.untilLed().propose(requestField.roleAdd, message(office));
+  servers.settle();
+  const remove = () => servers.request(1, Auth.method.roleDelete, { role: 'b\ufffdro' }).refusal ?? '';
+  servers.hasFeatures = false;
+  match(remove(), /role name not found/);
+  servers.hasFeatures = true;
+  equal(remove(), '');
+});
+
 test('the user of an entry keeps its bytes', () => {
   const [header, writer, request] = [new RequestHeader(), new Writer(), new InternalRaftRequest()];
   header.setUser(rawText(user), 1);

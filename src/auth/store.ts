@@ -125,6 +125,11 @@ export class AuthStore {
 
   // Users
 
+  /** Whether `name` finds a user or a role only because that is how its bytes are shown. etcd would not find it. */
+  isLookalike(name: string): boolean {
+    return this.#users.keyOf(name) !== name || this.#roles.keyOf(name) !== name;
+  }
+
   /** Names of all users, in byte order. */
   get users(): readonly string[] {
     return inByteOrder(this.#users.keys());

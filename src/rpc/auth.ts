@@ -31,6 +31,8 @@ export interface AuthParts {
   readonly admission: Admission;
   /** The limit for the permissions of one role, or the roles of one user. */
   readonly grantedBytes: number;
+  /** Whether some other member is not known to run Quorate. */
+  mayHaveEtcd(): boolean;
 }
 
 const { userAdd, userGrantRole, roleAdd, roleGrantPermission } = requestField;
@@ -84,8 +86,10 @@ class AuthService {
   readonly #store: AuthStore;
   readonly #passwords: Passwords;
   readonly #admission: Admission;
+  readonly #mayHaveEtcd: () => boolean;
 
-  constructor({ answers, store, passwords, admission }: AuthParts) {
+  constructor({ answers, store, passwords, admission, mayHaveEtcd }: AuthParts) {
+    this.#mayHaveEtcd = mayHaveEtcd;
     this.#admission = admission;
     this.#answers = answers;
     this.#store = store;
@@ -101,7 +105,7 @@ class AuthService {
     return unguardedMethod(this.#answers, request, response, (message, reply) =>
       this.#whenRoot(reply, () => {
         const refusal = limitRefusal?.(message);
-        if (refusal === undefined) this.#propose(field, toBinary(request, message), reply);
+        if (refusal === undefined) this.#propose(field, [request, message], reply);
         else reply.refuse(refusal);
       }),
     );
@@ -174,7 +178,7 @@ class AuthService {
       (request, reply) => {
         const proposeWith = (hashedPassword: string) => {
           const added = { ...request, hashedPassword, password: '' };
-          this.#propose(userAdd, toBinary(pb.AuthUserAddRequestSchema, added), reply);
+          this.#propose(userAdd, [pb.AuthUserAddRequestSchema, added], reply);
         };
         const refusal = nameRefusal(request);
         if (refusal !== undefined) reply.refuse(refusal);
@@ -193,7 +197,7 @@ class AuthService {
       (request, reply) => {
         const proposeWith = (hashedPassword: string) => {
           const changed = { ...request, hashedPassword, password: '' };
-          this.#propose(userChangePassword, toBinary(pb.AuthUserChangePasswordRequestSchema, changed), reply);
+          this.#propose(userChangePassword, [pb.AuthUserChangePasswordRequestSchema, changed], reply);
         };
         // As in etcd, an empty password leaves the hash as the client sent it. Usually it is empty, and nobody can log in.
         if (request.password === '') this.#whenRoot(reply, () => proposeWith(proposableHash(request.hashedPassword)));
@@ -254,7 +258,16 @@ class AuthService {
     });
   }
 
-  #propose<Response extends DescMessage>(field: RequestField, bytes: Uint8Array, reply: Reply<Response>): void {
+  #propose<Request extends DescMessage, Response extends DescMessage>(
+    field: RequestField,
+    [schema, request]: readonly [Request, MessageShape<Request>],
+    reply: Reply<Response>,
+  ): void {
+    // Members of etcd would refuse the entry, and this one would apply it.
+    const isDisputed = (name: unknown) => typeof name === 'string' && this.#store.isLookalike(name);
+    if (Object.values(request).some(isDisputed) && this.#mayHaveEtcd())
+      return reply.refuse(field < roleAdd ? 'userNotFound' : 'roleNotFound');
+    const bytes = toBinary(schema, request);
     // A client may send a hash of any length.
     const grows = growingFields.has(field) || (field === requestField.userChangePassword && bytes.length > 1024);
     const reason = this.#admission.admit('auth', grows ? bytes.length : 0, reply.call.usage);

@@ -118,8 +118,17 @@ export function memberServices(
     verdicts,
     writeBytesMax: assembled.budget.writeBytes,
   });
+  const mayHaveEtcd = () =>
+    members.list().some(({ id }) => id !== member.memberId && !assembled.peers.supports(id, 'pressure'));
   const services = new Map([
-    ...authMethods({ answers, store: auth, passwords, admission, grantedBytes: assembled.budget.grantedBytes }),
+    ...authMethods({
+      answers,
+      store: auth,
+      passwords,
+      admission,
+      grantedBytes: assembled.budget.grantedBytes,
+      mayHaveEtcd,
+    }),
     ...loginMethods({ answers, store: auth, tokens, localLogins, passwords, log }),
     ...kvMethods({
       answers,

@@ -161,8 +161,9 @@ export const advice = {
     text: 'It may include acknowledged writes that the cluster now lacks.',
     steps: [
       {
-        text: 'To read them, run this in the data directory of {name}, and restore the file elsewhere:',
-        command: 'quorateutl snapshot save old.db --data-dir member/damaged --despite-damage',
+        text: 'To read them, run this in the data directory of {name}, and restore each old.db elsewhere:',
+        command:
+          "find member/damaged -name differs -print -execdir quorateutl snapshot save old.db --data-dir . --despite-damage ';'",
       },
       { text: 'Write back what is missing, and then delete member/damaged.' },
     ],

@@ -168,3 +168,20 @@ test('repairs slow down while the member is damaged again at once', () => {
   };
   deepEqual([10, 10, 10, 10, 10, 10, 60_000].map(delayAfter), [0, 0, 0, 1000, 2000, 4000, 0]);
 });
+
+test('data that differed stays marked where it is, through restarts and later repairs, until it is deleted', () => {
+  const disk = usedDisk();
+  const directory = directoryOn(disk);
+  equal(directory.hasDifferingFiles, false);
+  directory.begin({ ...damage, cause: 'hash' });
+  directory.replace({ log: emptied, losesEntries: true, isRedundant: false });
+  directory.finish();
+  equal(directory.hasDifferingFiles, true);
+  startOver(disk);
+  const isMarked = (folder: string) => disk.list(folder)?.includes('differs');
+  deepEqual(['/member/damaged', '/member/damaged/earlier-1'].map(isMarked), [false, true]);
+  const restarted = directoryOn(disk);
+  equal(restarted.hasDifferingFiles, true);
+  disk.removeNow('/member/damaged/earlier-1');
+  equal(restarted.hasDifferingFiles, false);
+});

@@ -3,7 +3,7 @@
  *
  *     member/damaged/member/{snap,wal}    a data directory of its own, which `quorateutl` can read
  *     member/damaged/redundant            exists if a quorum had all of it, so that the next repair may delete it
- *     member/damaged/differs              exists if some of it differed from the majority's data
+ *     member/damaged/differs              exists if it differed from the majority's data
  *     member/damaged/earlier-N            what earlier repairs have set aside without that mark; only a person deletes it
  *     member/damaged/blocks               what was in the place of each rewritten block
  *
@@ -54,8 +54,13 @@ export const blocksFolderIn = (memberFolder: string): string => `${asideFolderIn
 export const markRedundant = (files: MemberFiles): void => mark(files, redundantName);
 export const markDiffering = (files: MemberFiles): void => mark(files, differsName);
 
-export const isMarkedDiffering = ({ disk, memberFolder }: MemberFiles): boolean =>
-  disk.list(asideFolderIn(memberFolder))?.includes(differsName) === true;
+/** The mark moves with its files. */
+export function isMarkedDiffering({ disk, memberFolder }: MemberFiles): boolean {
+  const folder = asideFolderIn(memberFolder);
+  const names = disk.list(folder) ?? [];
+  const earlier = names.filter((name) => name.startsWith(earlierPrefix));
+  return [...names, ...earlier.flatMap((name) => disk.list(`${folder}/${name}`) ?? [])].includes(differsName);
+}
 
 function mark({ disk, memberFolder }: MemberFiles, name: string): void {
   const folder = asideFolderIn(memberFolder);
@@ -73,8 +78,7 @@ export function clearAside(files: MemberFiles, mayDelete: boolean): void {
   let number = 1;
   while (taken.includes(`${earlierPrefix}${number}`)) number++;
   for (const folder of folders) {
-    const stays = (name: string) => name === blocksName || name === differsName || name.startsWith(earlierPrefix);
-    const names = disk.list(folder)?.filter((name) => !stays(name)) ?? [];
+    const names = disk.list(folder)?.filter((name) => name !== blocksName && !name.startsWith(earlierPrefix)) ?? [];
     if (names.length === 0) continue;
     const earlier = `${folder}/${earlierPrefix}${number}`;
     if (deletes) for (const name of names) disk.removeNow(`${folder}/${name}`);

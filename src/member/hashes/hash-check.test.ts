@@ -41,6 +41,11 @@ class Other {
     this.asked++;
     const asked = decodeHashKvRequest(body) ?? 0;
     if (asked > this.revision) return { status: 400, body: utf8(hashKvRefusals.futureRevision) };
+    // The newest revision is another one for each member.
+    if (asked === 0) {
+      const newest = { hash: this.hash + this.revision - 100, compactRevision: this.compactRevision };
+      return { status: 200, body: encodeHashKvResponse({ ...newest, revision: 0, current: this.revision }) };
+    }
     const { hash, compactRevision } = this.kept?.revision === asked ? this.kept : this;
     return { status: 200, body: encodeHashKvResponse({ hash, compactRevision, revision: 0, current: this.revision }) };
   }
@@ -77,6 +82,7 @@ function clusterOf(...hashes: number[]) {
       get revision() {
         return store.revision;
       },
+      applied: 1,
       nowMs: () => state.nowMs,
       readIndex: (waiter) => waiter.confirmed(),
       propose: (_field, bytes) => state.alarms.push(fromBinary(AlarmRequestSchema, bytes).memberID),
@@ -235,6 +241,26 @@ test('one member with another number of equal revisions is found by each of the 
         { repairs: 0, alarms: [3n] },
       );
     }
+});
+
+test('three different numbers of revisions are no majority', () => {
+  for (const revisions of [
+    [99, 98],
+    [101, 102],
+    [99, 101],
+  ]) {
+    const { others, pass } = clusterOf(7, 7);
+    for (const [i, other] of others.entries()) other.revision = revisions[i] ?? 0;
+    deepEqual(pass(70), { repairs: 0, alarms: [0n] });
+  }
+});
+
+test('a large idle member soon notices writes that only etcd has applied', () => {
+  const { others, store, pass } = clusterOf(7, 7);
+  store.index.liveKeys = 1_000_000;
+  pass(300);
+  for (const other of others) other.revision++;
+  ok(pass(75).repairs > 0);
 });
 
 test('a member that only lags is never taken for one that differs', () => {

@@ -27,7 +27,7 @@ import type { Mode } from '../ports/mode.js';
 import { raiseCorrupt } from '../ports/own-requests.js';
 import type { Repair } from '../repair/repair.js';
 import type { Survey } from '../repair/survey.js';
-import { compareHash, type HashQuestion, type HashRound, type HashRoundParts } from './hash-round.js';
+import { compareHash, type HashQuestion, type HashRound, type HashRoundParts, probeAhead } from './hash-round.js';
 
 /** On the peer port. A member answers 200 if it checks itself now, and repairs itself if it differs. */
 export const checkYourselfPath = '/quorate/check-hash';
@@ -89,6 +89,7 @@ export class HashCheck {
   #requestedMs = Number.NEGATIVE_INFINITY;
   /** When a voter's revision last brought a full comparison forward. */
   #broughtForwardMs = Number.NEGATIVE_INFINITY;
+  #surveyedRevision = 0;
   /** The difference that the last comparisons have found, and how many of them. */
   #suspicion = '';
   #suspected = 0;
@@ -178,19 +179,38 @@ export class HashCheck {
     const { peers, repair } = this.#parts;
     if (this.#voters.every(({ id }) => peers.activeSinceMs(id) === undefined)) return this.#rest();
     if (this.#isFullWanted || this.#isFullDue()) return this.#compareFully();
-    // By the next tick, this member has usually applied what the others have reported.
-    repair.survey((survey) => this.#after(0, () => this.#surveyed(survey)));
+    repair.survey((survey) =>
+      // By the next tick, this member has usually applied what the others have reported.
+      this.#probeEtcd(survey, (isAhead) => this.#after(0, () => this.#surveyed(isAhead || this.#differsFrom(survey)))),
+    );
   }
 
-  #surveyed(survey: Survey): void {
-    const { member, store, revisionAt } = this.#parts;
-    const isSuspect = this.#voters.some(({ id }) => {
+  /** etcd does not report its applied index to peers, and hashes whenever it has the revision that it is asked for. */
+  #probeEtcd(survey: Survey, done: (isAhead: boolean) => void): void {
+    const { revision } = this.#parts.member;
+    const isIdle = revision === this.#surveyedRevision;
+    this.#surveyedRevision = revision;
+    const etcd = this.#voters.flatMap(({ id }) => (survey.get(id)?.state.kind === 'etcd' ? id : []));
+    if (isIdle && this.#mayBringForward) probeAhead(this.#parts, etcd, done);
+    else done(false);
+  }
+
+  #differsFrom(survey: Survey): boolean {
+    return this.#voters.some(({ id }) => {
       const state = survey.get(id)?.state;
       if (state?.kind !== 'intact' || state.revision === 0) return false;
-      return state.revision !== (revisionAt(state.applied) ?? state.revision);
+      return state.revision !== (this.#parts.revisionAt(state.applied) ?? state.revision);
     });
+  }
+
+  get #mayBringForward(): boolean {
+    return this.#parts.member.nowMs() - this.#broughtForwardMs >= this.#restMs();
+  }
+
+  #surveyed(isSuspect: boolean): void {
+    const { member, store } = this.#parts;
     const compaction = store.hashes.all.at(-1);
-    if (isSuspect && member.nowMs() - this.#broughtForwardMs >= this.#restMs()) {
+    if (isSuspect && this.#mayBringForward) {
       this.#broughtForwardMs = member.nowMs();
       this.#compareFully();
     } else if (compaction !== undefined && compaction.revision > this.#comparedCompaction)
@@ -215,10 +235,15 @@ export class HashCheck {
     return nowMs - this.#fullMs >= restMs * (isIdle ? idleFactor : 1) && nowMs - this.#triedMs >= restMs * retryShare;
   }
 
-  /** Changes with the data, and when a voter connects, because it may have been started on other data. */
+  /** Changes with each entry, and when a voter connects, because it may have been started on other data. */
   #situation(): string {
-    const { store, peers } = this.#parts;
-    return [store.revision, store.compactedRevision, ...this.#voters.map(({ id }) => peers.activeSinceMs(id))].join();
+    const { store, member, peers } = this.#parts;
+    return [
+      member.applied,
+      store.revision,
+      store.compactedRevision,
+      ...this.#voters.map(({ id }) => peers.activeSinceMs(id)),
+    ].join();
   }
 
   #compareKept(own: KvHash): void {
@@ -236,6 +261,7 @@ export class HashCheck {
     const { store, hashing } = this.#parts;
     const { resets } = store;
     const situation = this.#situation();
+    this.#surveyedRevision = store.revision;
     this.#isFullWanted = false;
     this.#triedMs = this.#parts.member.nowMs();
     // For the revision of a compaction, members answer with the hash that it has left. For 0, they do not.

@@ -9,10 +9,11 @@
  */
 import { type MemberId, noMember } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
+import type { Member } from '../../cluster/member.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { MemberHash } from '../../diagnosis/hash-verdict.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
-import { askPeerHashes, type PeerHashAnswer } from '../peers/peer-hashes.js';
+import { askPeerHashes, type PeerHashAnswer, type PeerHashParts } from '../peers/peer-hashes.js';
 import type { MemberApi } from '../ports/member-api.js';
 import { askEach, getRequest, type Peers } from '../ports/peers.js';
 import type { KvHashing } from './kv-hashing.js';
@@ -21,7 +22,9 @@ import type { KvHashing } from './kv-hashing.js';
 const askTimeoutMs = 5 * 60_000;
 
 export interface HashRoundParts {
-  readonly member: Pick<MemberApi, 'memberId' | 'clusterId' | 'leader' | 'revision' | 'readIndex'>;
+  readonly member: Pick<MemberApi, 'memberId' | 'clusterId' | 'leader' | 'revision' | 'readIndex'> & {
+    readonly applied: number;
+  };
   readonly members: Pick<MembershipStore, 'list'>;
   readonly peers: Pick<Peers, 'ask' | 'activeSinceMs'>;
   readonly hashing: KvHashing;
@@ -38,6 +41,8 @@ const [fewer, more] = [-1, -2];
 /** The one request on etcd's peer port that waits for a read index. */
 const catchUp = getRequest('/downgrade/enabled', 10_000);
 
+type Hashes = ReadonlyMap<MemberId, number | undefined>;
+
 export interface HashQuestion {
   /** A hash that this member has. */
   readonly own: KvHash;
@@ -50,29 +55,67 @@ export interface HashQuestion {
 export function compareHash(parts: HashRoundParts, question: HashQuestion, done: (round: HashRound) => void): void {
   const { own, asked, asksLearners = false } = question;
   const { member, members, peers } = parts;
-  const { memberId, clusterId } = member;
+  const { memberId } = member;
   const others = members
     .list()
     .filter(({ id, isLearner }) => id !== memberId && (asksLearners || !isLearner))
     .filter(({ id }) => peers.activeSinceMs(id) !== undefined);
-  // A member that cannot answer is common here, and not worth a warning.
-  const quietly = { log: silentLogger, requestTimeoutMs: askTimeoutMs };
-  const asks = { memberId, clusterId, members: { list: () => others }, peers, ...quietly };
-  const finish = (found: ReadonlyMap<MemberId, number | undefined>) => {
+  const asks = asksOf(parts, others);
+  const finish = (found: Hashes) => {
     const hashOf = (id: MemberId) => (id === memberId ? own.hash : found.get(id));
     done({
       revision: own.revision,
       hashes: members.list().map(({ id, isLearner }) => ({ id, isLearner, hash: hashOf(id) })),
     });
   };
+  const { revision } = member;
   askEach<MemberId, boolean>(
     others.map(({ id }) => id),
     (id, answered) => peers.ask(id, catchUp, (answer) => answered(answer?.status === 200)),
     (caughtUp) =>
       askPeerHashes(asks, asked, (answers) =>
-        findAhead(member, answers, (ahead) => finish(hashesOf(own, answers, { caughtUp, ahead }))),
+        findAhead(member, answers, (ahead) =>
+          tellApart({ ...asks, member }, hashesOf(own, answers, { revision, caughtUp, ahead }), finish),
+        ),
       ),
   );
+}
+
+/** Members that all have fewer revisions, or more, may differ from each other too. That shows while no entry is applied. */
+function tellApart(
+  parts: PeerHashParts & Pick<HashRoundParts, 'member'>,
+  hashes: Hashes,
+  done: (hashes: Hashes) => void,
+): void {
+  const { member } = parts;
+  const marked = parts.members.list().filter(({ id }) => (hashes.get(id) ?? 0) < 0);
+  if (marked.length < 2) return done(hashes);
+  const { applied } = member;
+  askPeerHashes({ ...parts, members: { list: () => marked } }, 0, (answers) => {
+    const confirmed = () => {
+      const told = answers.map(
+        (each) => [each.id, each.kind === 'hash' ? more - 1 - each.hash.hash : undefined] as const,
+      );
+      done(member.applied === applied ? new Map([...hashes, ...told]) : hashes);
+    };
+    member.readIndex({ confirmed, failed: () => done(hashes) });
+  });
+}
+
+/** Calls `done` with whether a voter has a revision that this member has not made from the same entries. It costs an idle cluster no hashing. */
+export function probeAhead(parts: HashRoundParts, ids: readonly MemberId[], done: (isAhead: boolean) => void): void {
+  const { member, members } = parts;
+  const asked = members.list().filter(({ id }) => ids.includes(id));
+  askPeerHashes(asksOf(parts, asked), member.revision + 1, (answers) =>
+    findAhead(member, answers, (ahead) => done(ahead.length > 0)),
+  );
+}
+
+/** A member that cannot answer is common here, and not worth a warning. */
+function asksOf({ member, peers }: HashRoundParts, asked: readonly Member[]): PeerHashParts {
+  const { memberId, clusterId } = member;
+  const members = { list: () => asked };
+  return { memberId, clusterId, members, peers, log: silentLogger, requestTimeoutMs: askTimeoutMs };
 }
 
 /** After a read index, this member has applied every entry that the others had applied when they answered. */
@@ -87,16 +130,19 @@ function findAhead(
   else member.readIndex({ confirmed: () => done(ahead()), failed: () => done([]) });
 }
 
-function hashesOf(
-  own: KvHash,
-  answers: readonly PeerHashAnswer[],
-  { caughtUp, ahead }: { readonly caughtUp: ReadonlyMap<MemberId, boolean>; readonly ahead: readonly MemberId[] },
-): Map<MemberId, number | undefined> {
+interface Counts {
+  /** This member's revision before the others caught up. */
+  readonly revision: number;
+  readonly caughtUp: ReadonlyMap<MemberId, boolean>;
+  readonly ahead: readonly MemberId[];
+}
+
+function hashesOf(own: KvHash, answers: readonly PeerHashAnswer[], { revision, caughtUp, ahead }: Counts): Hashes {
   const hashOf = (answer: PeerHashAnswer) => {
-    const isShort = answer.kind === 'hash' ? answer.hash.current < own.revision : answer.kind === 'futureRevision';
-    if (isShort) return caughtUp.get(answer.id) === true ? fewer : undefined;
     const hash = comparable(own, answer);
     if (hash !== undefined && hash !== own.hash) return hash;
+    const isShort = answer.kind === 'hash' ? answer.hash.current < revision : answer.kind === 'futureRevision';
+    if (isShort && caughtUp.get(answer.id) === true) return fewer;
     if (ahead.includes(answer.id)) return more;
     // One that lags may be about to make those further revisions too.
     return ahead.length > 0 && caughtUp.get(answer.id) !== true ? undefined : hash;

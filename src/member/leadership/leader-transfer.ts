@@ -143,7 +143,7 @@ export class LeaderTransfer {
 
   /**
    * The connected member with the highest priority among those that keep up, and then with the most entries. Among
-   * equals, as in etcd, the one that has been connected longest.
+   * equals, as in etcd, the one that has been connected longest. One that may be installing a snapshot comes later.
    */
   #successorAmong(ids: ReadonlySet<MemberId>): MemberId | undefined {
     const { member, peers, alarms, heartbeatMs } = this.#parts;
@@ -152,8 +152,10 @@ export class LeaderTransfer {
       const keepsUp =
         match >= member.committed || (next > member.committed && member.appendTimes.latestMs(id) <= heartbeatMs);
       const priority = keepsUp && !alarms.corrupt ? peers.priorityOf(id) : -Number.MAX_VALUE;
-      return sinceMs === undefined || !ids.has(id) ? [] : [{ id, priority, match, sinceMs }];
+      const rank = keepsUp ? 2 - Number(member.loop.snapshotSends.mayBeInstalling(id)) : 0;
+      return sinceMs === undefined || !ids.has(id) ? [] : [{ id, rank, priority, match, sinceMs }];
     });
-    return connected.sort((a, b) => b.priority - a.priority || b.match - a.match || a.sinceMs - b.sinceMs)[0]?.id;
+    connected.sort((a, b) => b.rank - a.rank || b.priority - a.priority || b.match - a.match || a.sinceMs - b.sinceMs);
+    return connected[0]?.id;
   }
 }

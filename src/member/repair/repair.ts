@@ -198,7 +198,7 @@ export class Repair {
       lacksV2: summary.figures.lacksV2,
       isStalled: member.isStalled,
       isFull: this.resources?.isFull === true,
-      isStarting: link?.lifecycle.state === 'starting',
+      isStarting: link?.lifecycle.state === 'starting' || member.loop.logWriter.isReceiving,
       needingSnapshot: raft.members.flatMap(({ id }) => (member.loop.needsSnapshot(id) ? id : [])),
       connected: this.#connected,
       learnersMax: this.#options.learnersMax,

@@ -39,7 +39,7 @@ export interface RepairReport extends WalMetadata {
   readonly isStalled?: boolean;
   /** Its memory or its disk is full. */
   readonly isFull?: boolean;
-  /** It has not caught up since its start, so nobody knows yet whether its disk can hold the data. */
+  /** It has not caught up since its start, or installs a snapshot, so nobody knows yet whether its disk can hold the data. */
   readonly isStarting?: boolean;
   /** If it leads: the followers that its log cannot bring up to date. */
   readonly needingSnapshot?: readonly MemberId[];

@@ -8,13 +8,15 @@
  */
 import { payloadSizeOf } from '../../raft/entry-size.js';
 import type { RaftLog } from '../../raft/raft-log.js';
-import type { Message } from '../../wire/raftpb/types.js';
+import type { Entry, Message } from '../../wire/raftpb/types.js';
 import type { StateCommitter } from '../state/state-committer.js';
 
 /** Between two ticks, it measures again whenever this share of the limit has arrived. */
 const unmeasuredShare = 1 / 4;
 /** A leader of the same size holds its clients back before its followers get this far. */
 const valuesFactor = 2;
+/** What an entry takes beside its data. That matters during an installation, when entries wait for minutes. */
+const entryOverheadBytes = 512;
 
 export class AppendBacklog {
   readonly #log: RaftLog;
@@ -43,13 +45,18 @@ export class AppendBacklog {
   admits({ entries, commit }: Message): boolean {
     this.#leaderCommit = commit;
     if (this.#unmeasuredBytes > this.#bytesMax * unmeasuredShare) this.measure();
-    if (!this.#isFull) this.#unmeasuredBytes += payloadSizeOf(entries);
+    if (!this.#isFull) this.#unmeasuredBytes += this.#bytesOf(entries);
     return !this.#isFull;
+  }
+
+  #bytesOf(entries: readonly Entry[]): number {
+    const isInstalling = this.#log.unstable.snapshot !== undefined;
+    return payloadSizeOf(entries) + (isInstalling ? entryOverheadBytes * entries.length : 0);
   }
 
   measure(): void {
     const { unstable, committed } = this.#log;
-    const unwrittenBytes = payloadSizeOf(unstable.slice(unstable.offset, unstable.end));
+    const unwrittenBytes = this.#bytesOf(unstable.slice(unstable.offset, unstable.end));
     this.#unmeasuredBytes = 0;
     this.#entryBytes = unwrittenBytes / Math.max(1, unstable.length);
     this.#isFull =

@@ -21,6 +21,8 @@ import type { World } from '../ports/world.js';
  * may be waiting for that follower.
  */
 const pauseMs = 1000;
+/** An installation reads and writes what the transfer has only written. */
+const installFactor = 4;
 
 export interface SnapshotSendsParts {
   readonly world: Pick<World, 'sendSnapshot' | 'cancelSnapshot' | 'nowMs'>;
@@ -42,6 +44,7 @@ export class SnapshotSends {
   /** The receivers of the snapshots that raft has asked for. A repair's snapshot has no term, and needs no leader. */
   readonly #forRaft = new Set<MemberId>();
   readonly #arrived: { readonly to: MemberId; readonly index: number; readonly untilMs: number }[] = [];
+  readonly #installedByMs = new Map<MemberId, number>();
   readonly #retryAtMs = new Map<MemberId, number>();
 
   constructor(parts: SnapshotSendsParts) {
@@ -61,6 +64,11 @@ export class SnapshotSends {
 
   isSending(to: MemberId): boolean {
     return this.#underWay.has(to);
+  }
+
+  /** A follower acknowledges entries while it installs a snapshot, but cannot lead. This is a guess. */
+  mayBeInstalling(id: MemberId): boolean {
+    return this.#parts.world.nowMs() < (this.#installedByMs.get(id) ?? 0);
   }
 
   /** This member no longer leads, so its followers would discard what it sends. */
@@ -102,6 +110,8 @@ export class SnapshotSends {
       this.#forRaft.delete(to);
       if (arrived) this.#arrived.push({ to, index: kept, untilMs: nowMs + workSizes.keptAfterSnapshotMs });
       else this.#retryAtMs.set(to, nowMs + pauseMs);
+      const installMs = Math.max(workSizes.keptAfterSnapshotMs, installFactor * (nowMs - beganMs));
+      if (arrived) this.#installedByMs.set(to, nowMs + installMs);
       const took = printDuration(nowMs - beganMs);
       if (arrived) log.info('sent merged snapshot', { ...fields, ...sizeOf(dump), took });
       else log.warn('failed to send merged snapshot', { ...fields, took });

@@ -62,11 +62,16 @@ export const slowInstalls: readonly Scenario[] = [
         await cluster.run(5000);
       }
       const { unstable } = member.node.raft.log;
-      const heldBytes = unstable.slice(unstable.offset, unstable.end).reduce((sum, { data }) => sum + data.length, 0);
-      rule(member.missedBytes > 0 && heldBytes < 2 * budget.writeBytes, () => `${heldBytes} bytes wait in memory`);
+      const heldBytes = unstable
+        .slice(unstable.offset, unstable.end)
+        .reduce((sum, { data }) => sum + data.length + 512, 0);
+      // The last append may overshoot the limit. All entries together are over twenty times as large.
+      rule(heldBytes < 4 * budget.writeBytes, () => `${heldBytes} bytes wait in memory`);
+      const { missedBytes } = member;
       finish();
       await cluster.settle();
       rule(cluster.network.snapshots === snapshots, () => 'the member has needed a second snapshot');
+      rule(missedBytes > 0, () => 'all entries have fitted into memory');
     },
   },
   {

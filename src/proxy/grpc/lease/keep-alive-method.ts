@@ -11,13 +11,30 @@ import { encode } from '../../../wire/proto/table-codec.js';
 import { ByToken, type Shared } from '../by-token.js';
 import { tokenOf } from '../identity.js';
 
-/** A client is paused when it has more pending requests than this. */
-const waitingMax = 1_000;
+/**
+ * A client is paused while it waits for this many leases, or answers. Go's client repeats all its unanswered requests in
+ * rounds, so the copies can be merged only if a whole round is read.
+ */
+const leasesMax = 25_000;
+const requestsMax = 8 * leasesMax;
+/** A lease is renewed three times per TTL, so two renewals at once keep it alive while answers take half of the TTL. */
+const inFlightMax = 2;
 
-/** One client's stream. Each request gets one response: the first answer to a renewal that was sent after it arrived. */
+/** The unanswered requests of one client for one lease. */
+interface Requests {
+  unsent: number;
+  /** The renewals in flight, oldest first, and how many requests each one answers. */
+  readonly sent: { readonly atMs: number; readonly count: number }[];
+}
+
+/**
+ * One client's stream. Each request gets one response: the answer to a renewal that was sent after it arrived. Requests
+ * for one lease share a renewal if they arrive in the same turn, or while `inFlightMax` renewals are unanswered.
+ */
 class KeepAliveClient implements RenewalWaiter {
-  /** When the unanswered requests for each lease arrived. */
-  readonly #askedMs = new Map<bigint, number[]>();
+  readonly #requests = new Map<bigint, Requests>();
+  /** The leases to renew at the end of this turn. */
+  readonly #due = new Map<bigint, Requests>();
   #waiting = 0;
   #isHalfClosed = false;
   readonly #call: Call;
@@ -33,21 +50,47 @@ class KeepAliveClient implements RenewalWaiter {
     return this.#call.ended;
   }
 
+  get #isFull(): boolean {
+    return this.#requests.size >= leasesMax || this.#waiting >= requestsMax;
+  }
+
   renew(id: bigint): void {
-    if (++this.#waiting >= waitingMax) this.#call.pause();
-    this.#askedMs.set(id, [...(this.#askedMs.get(id) ?? []), performance.now()]);
-    this.#shared.renew(id, this);
+    const requests = this.#requests.get(id) ?? { unsent: 0, sent: [] };
+    if (requests.unsent++ === 0) {
+      this.#requests.set(id, requests);
+      this.#schedule(id, requests);
+    }
+    this.#waiting++;
+    if (this.#isFull) this.#call.pause();
+  }
+
+  #schedule(id: bigint, requests: Requests): void {
+    if (requests.sent.length >= inFlightMax) return;
+    if (this.#due.size === 0) setImmediate(() => this.#forward());
+    this.#due.set(id, requests);
+  }
+
+  #forward(): void {
+    const atMs = performance.now();
+    for (const [id, requests] of this.hasLeft ? [] : this.#due) {
+      requests.sent.push({ atMs, count: requests.unsent });
+      requests.unsent = 0;
+      this.#shared.renew(id, this);
+    }
+    this.#due.clear();
   }
 
   renewed(response: LeaseKeepAliveResponse, sentMs: number): void {
-    const askedMs = this.#askedMs.get(response.ID) ?? [];
+    const requests = this.#requests.get(response.ID);
+    if (requests === undefined) return;
+    const { sent, unsent } = requests;
     const bytes = encode(LeaseKeepAliveResponse, response);
-    while (askedMs[0] !== undefined && askedMs[0] <= sentMs) {
-      askedMs.shift();
-      this.#waiting--;
-      this.#call.send(bytes, 0, bytes.length, true);
+    for (; sent[0] !== undefined && sent[0].atMs <= sentMs; sent.shift()) {
+      this.#waiting -= sent[0].count;
+      for (let left = sent[0].count; left > 0 && !this.hasLeft; left--) this.#call.send(bytes, 0, bytes.length, true);
     }
-    if (askedMs.length === 0) this.#askedMs.delete(response.ID);
+    if (unsent > 0) this.#schedule(response.ID, requests);
+    else if (sent.length === 0) this.#requests.delete(response.ID);
     this.advance();
   }
 
@@ -73,7 +116,7 @@ class KeepAliveClient implements RenewalWaiter {
       this.#call.end();
       this.leave();
     } else if (!this.#call.writable) this.#call.pause();
-    else if (this.#waiting < waitingMax) this.#call.resume();
+    else if (!this.#isFull) this.#call.resume();
   }
 
   leave(): void {

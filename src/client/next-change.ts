@@ -5,7 +5,10 @@ import type { Caller } from './caller.js';
 import { EtcdError } from './errors.js';
 import type { Span } from './kv/keys.js';
 
-/** Resolves when a key has changed after the given revision. Rejects with `EtcdError` if the watch ends before that. */
+/**
+ * Resolves when a key has changed after the given revision, or when the member cannot serve and so would not tell. Rejects
+ * with `EtcdError` if the watch ends before that.
+ */
 export function nextChange(caller: Caller, span: Span, afterRevision: number): Promise<void> {
   return new Promise((resolve, reject) => {
     const message = ({ canceled, cancelReason, events }: WatchResponse) => {
@@ -15,7 +18,11 @@ export function nextChange(caller: Caller, span: Span, afterRevision: number): P
       stream.cancel();
     };
     const ended = (error?: EtcdError) => reject(error ?? new EtcdError(grpcCode.unavailable, 'the watch has ended'));
-    const stream = caller.open(watchService.watch, { message, ended });
+    const silent = () => {
+      resolve();
+      stream.cancel();
+    };
+    const stream = caller.open(watchService.watch, { message, ended, silent });
     stream.send({ createRequest: { ...span, startRevision: afterRevision + 1 } });
   });
 }

@@ -8,6 +8,7 @@ import type { Init, Method } from '../base/message-table.js';
 import type { RangeRequest, RequestOp, ResponseHeader, TxnRequest } from '../gen/api.js';
 import type { Caller, CallOptions, Stream, StreamEvents } from './caller.js';
 import { EtcdError } from './errors.js';
+import { mappedEvents } from './mapped-events.js';
 
 export class OrderedReads implements Caller {
   readonly #inner: Caller;
@@ -46,11 +47,11 @@ export class OrderedReads implements Caller {
     events: StreamEvents<Response>,
     options?: CallOptions,
   ): Stream<Request> {
-    const message = (response: Response) => {
+    const seen = (response: Response) => {
       this.#see(response as object);
-      events.message(response);
+      return response;
     };
-    return this.#inner.open(method, { message, ended: (error) => events.ended(error) }, options);
+    return this.#inner.open(method, mappedEvents(events, seen), options);
   }
 
   /** Returns the revision of the response. */

@@ -1,6 +1,7 @@
 /** Makes calls for clients that see only a namespace. */
 import type { Init, Method } from '../../base/message-table.js';
 import type { Caller, CallOptions, Stream, StreamEvents } from '../../client/caller.js';
+import { mappedEvents } from '../../client/mapped-events.js';
 import type { Namespace } from './namespace.js';
 
 export class NamespacedCaller implements Caller {
@@ -29,20 +30,14 @@ export class NamespacedCaller implements Caller {
     method: Method<Request, Response>,
     events: StreamEvents<Response>,
     options?: CallOptions,
-  ): Stream<Request> {
-    const stream = this.#caller.open(
-      method,
-      {
-        message: (response) => events.message(this.#namespace.response(response as object) as Response),
-        ended: (error) => events.ended(error),
-        silent: (isAlive) => events.silent?.(isAlive),
-      },
-      options,
-    );
+  ): Required<Stream<Request>> {
+    const inside = (response: Response) => this.#namespace.response(response as object) as Response;
+    const stream = this.#caller.open(method, mappedEvents(events, inside), options);
     return {
       send: (request) => stream.send(this.#namespace.request(request as object) as Init<Request>),
       halfClose: () => stream.halfClose(),
       cancel: (why) => stream.cancel(why),
+      overdue: (isOverdue) => stream.overdue?.(isOverdue),
       pause: () => stream.pause(),
       resume: () => stream.resume(),
     };

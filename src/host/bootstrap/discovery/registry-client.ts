@@ -77,7 +77,7 @@ export class RegistryClient implements JoinableRegistry {
     await this.#put(this.keys.size, String(size));
   }
 
-  /** Resolves when a member has registered, or has changed its entry, since the given revision. */
+  /** Resolves when a member may have registered, or changed its entry, since the given revision. */
   async changed(since: number): Promise<void> {
     await nextChange(this.#channel, this.#span, since).catch(plainly);
   }

@@ -1,0 +1,14 @@
+/** Lets a wrapper of a `Caller` see or change a stream's messages, without losing its other events. */
+import type { StreamEvents } from './caller.js';
+
+/** The result is `Required`, so that an event that is added later cannot be forgotten. */
+export function mappedEvents<Response>(
+  events: StreamEvents<Response>,
+  map: (response: Response) => Response,
+): Required<StreamEvents<Response>> {
+  return {
+    message: (response) => events.message(map(response)),
+    ended: (error) => events.ended(error),
+    silent: (isAlive) => events.silent?.(isAlive),
+  };
+}

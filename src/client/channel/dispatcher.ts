@@ -10,7 +10,7 @@
 import type { Bytes } from '../../base/bytes.js';
 import type { Init, Method } from '../../base/message-table.js';
 import { SerialMap } from '../../base/serial-map.js';
-import { authService } from '../../gen/api.js';
+import { authService, leaseService } from '../../gen/api.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { encode } from '../../wire/proto/table-codec.js';
 import { clientClosed, EtcdError, unreachable } from '../errors.js';
@@ -20,6 +20,7 @@ import type { Call, CallSettings } from './call.js';
 import { CallTimer } from './call-timer.js';
 import type { Credentials } from './credentials.js';
 import { Failover } from './failover.js';
+import { grantSentMs } from './grant-times.js';
 import { History, type HistoryHost } from './history.js';
 import type { Link } from './link.js';
 import type { Links } from './links.js';
@@ -72,6 +73,7 @@ export class Dispatcher {
     call: (method, request, terms) => this.#callOwn(method, request, terms),
     hedge: (call, link) => this.#hedge(call, link),
     token: () => this.credentials.token,
+    calls: () => this.#calls.values(),
     renewToken: () => void this.#login.renew(this.usualTimeoutMs),
     changed: () => this.pump(),
   });
@@ -132,6 +134,7 @@ export class Dispatcher {
   /** Called with each response. */
   answered(call: Call, request: Bytes, response: WithHeader): void {
     if (call.terms.isProbe !== true) this.monitor.lastError = undefined;
+    if (call.terms.traits.path === leaseService.leaseGrant.path) grantSentMs.set(response, call.begunMs);
     if (response.header === undefined) return;
     // An endpoint that the user has named for one call may belong to another cluster.
     if (call.terms.link === undefined) this.history?.see(call, call.terms.traits.path, request, response);

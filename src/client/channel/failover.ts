@@ -7,7 +7,7 @@
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { Init, Method } from '../../base/message-table.js';
-import { clusterService, kvService, maintenanceService } from '../../gen/api.js';
+import { kvService, maintenanceService } from '../../gen/api.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { EtcdError } from '../errors.js';
 import type { Call, CallSettings } from './call.js';
@@ -23,7 +23,10 @@ const slowMs = 1_000;
 const silentMs = 2_000;
 /** Younger calls are not looked at. */
 const youngMs = 200;
-/** A longer gap between two ticks means that this process was paused, and may have unread responses. */
+/**
+ * A longer gap between two ticks means that this process was paused, and may have unread responses. Only the first of
+ * several such ticks is skipped, because a program may block its event loop all the time.
+ */
 const pauseMs = 1_000;
 /** The longest wait for the proof that an endpoint serves. No call spends more than a third of its timeout on it. */
 const proofWaitMs = 1_500;
@@ -42,6 +45,7 @@ export interface FailoverHost {
   ): Promise<Response>;
   hedge(call: RequestCall, link: Link): void;
   token(): string;
+  calls(): Iterable<Call>;
   renewToken(): void;
   /** Called when queued calls may be able to begin. */
   changed(): void;
@@ -55,6 +59,7 @@ export class Failover {
   readonly #host: FailoverHost;
   readonly #freshLeases = new FreshLeases();
   #tickedMs = 0;
+  #wasLate = false;
   #nextLoginMs = 0;
 
   constructor(host: FailoverHost) {
@@ -93,8 +98,10 @@ export class Failover {
 
   /** `calls` must be ordered oldest first. */
   tick(calls: Iterable<Call>, nowMs: number): void {
-    const wasPaused = nowMs - this.#tickedMs > pauseMs;
+    const isLate = nowMs - this.#tickedMs > pauseMs;
+    const wasPaused = isLate && !this.#wasLate;
     this.#tickedMs = nowMs;
+    this.#wasLate = isLate;
     const waiting = new Map<Call, Link>();
     const waitsAt = new Map<Link, Wait>();
     const waitAt = (link: Link) => waitsAt.get(link) ?? 'none';
@@ -143,22 +150,20 @@ export class Failover {
   }
 
   async #probe(link: Link): Promise<void> {
-    const terms = { ...probeTerms, link };
-    // A member confirms a `Range` with the leader before it checks permissions, so that needs no token. But the client
-    // returns to a preferred endpoint only if its token works there.
-    const probe =
-      link.isPreferred && link.health.state === 'failed' && this.#host.token() !== ''
-        ? this.#host.call(clusterService.memberList, { linearizable: true }, { ...terms, token: this.#host.token() })
-        : this.#host.call(kvService.range, { ...noKeys, countOnly: true, limit: 1 }, { ...terms, token: '' });
-    const result = await probe.then(
+    // Without a token, etcd takes the name in the client's certificate for the user, and logs an error if there is none.
+    const terms = { ...probeTerms, link, token: this.#host.token() || tokenOfStreams(this.#host.calls()) };
+    // A member confirms a `Range` with the leader before it looks at the token, so even a refusal of that proves service.
+    // But the client returns to a preferred endpoint only if its token works there.
+    const needsToken = link.isPreferred && link.health.state === 'failed';
+    const result = await this.#host.call(kvService.range, { ...noKeys, countOnly: true, limit: 1 }, terms).then(
       () => 'served' as const,
-      (cause: unknown) => this.#resultOf(cause, link),
+      (cause: unknown) => this.#resultOf(cause, link, needsToken),
     );
     this.router.probed(link, result, performance.now());
     this.#host.changed();
   }
 
-  #resultOf(cause: unknown, link: Link): ProbeResult {
+  #resultOf(cause: unknown, link: Link, needsToken: boolean): ProbeResult {
     if (!(cause instanceof EtcdError) || !link.isOpen || cause.is('contextDeadlineExceeded')) return 'unanswered';
     if (isTokenRefused(cause.text)) {
       // A member that has restarted, or has not seen a token for a while, no longer knows it. A new one reaches all members.
@@ -166,7 +171,7 @@ export class Failover {
         this.#nextLoginMs = performance.now() + loginPauseMs;
         this.#host.renewToken();
       }
-      return 'refused';
+      return needsToken ? 'refused' : 'served';
     }
     return cannotServe.has(cause.code) || cause.is('notSupportedForLearner') ? 'refused' : 'served';
   }
@@ -176,6 +181,13 @@ export class Failover {
     const status = await this.#host.call(maintenanceService.status, {}, terms).catch(() => undefined);
     this.router.identified(link, status !== undefined && status.leader === status.header?.memberId, performance.now());
   }
+}
+
+/** For a proxy, which has no token of its own. etcd may never answer a call with a token that it has not accepted before. */
+function tokenOfStreams(calls: Iterable<Call>): string {
+  let newest = '';
+  for (const call of calls) if (call instanceof StreamCall && call.isAnswered) newest = call.token || newest;
+  return newest;
 }
 
 /** A range, because a proxy may answer the read of a single key from its cache. */

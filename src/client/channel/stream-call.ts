@@ -38,6 +38,10 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
     super(dispatcher, terms);
   }
 
+  get isAnswered(): boolean {
+    return this.#sent === undefined;
+  }
+
   protected override attempt(link: Link, head: CallHead, timeoutMs: number): void {
     const call = link.connection?.open(head, this, timeoutMs);
     this.current = call;

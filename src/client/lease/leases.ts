@@ -3,6 +3,7 @@ import { text } from '../../base/bytes.js';
 import { leaseService } from '../../gen/api.js';
 import { abortable } from '../abortable.js';
 import type { Caller, CallOptions } from '../caller.js';
+import { grantSentMs } from '../channel/grant-times.js';
 import type { Monitor } from '../channel/monitor.js';
 import { EtcdError } from '../errors.js';
 import type { Space } from '../kv/space.js';
@@ -45,19 +46,26 @@ export class Leases implements LeaseHost {
     ttlSeconds: number,
     options: { readonly id?: bigint } & CallOptions = {},
   ): Promise<{ readonly id: bigint; readonly ttlSeconds: number }> {
+    const granted = await this.#grant(ttlSeconds, options);
+    return printable({ id: granted.id, ttlSeconds: granted.ttlSeconds });
+  }
+
+  async #grant(ttlSeconds: number, options: { readonly id?: bigint } & CallOptions) {
     // etcd accepts only whole seconds. Round up, so that the lease lasts at least as long as requested.
     const wholeSeconds = Math.ceil(ttlSeconds);
     if (!Number.isFinite(wholeSeconds))
       throw new TypeError(`ttlSeconds must be a number of seconds, not ${ttlSeconds}`);
     const request = { TTL: wholeSeconds, ID: options.id };
-    const { ID: id, TTL } = await this.#caller.call(leaseService.leaseGrant, request, options);
+    const askedMs = performance.now();
+    const response = await this.#caller.call(leaseService.leaseGrant, request, options);
+    const { ID: id, TTL } = response;
     // The cluster grants an ID only if its former lease has ended.
     const former = this.#keeper.find(id);
     if (former !== undefined) {
       former.isSuperseded = true;
       this.#keeper.release(former, expired());
     }
-    return printable({ id, ttlSeconds: TTL });
+    return { id, ttlSeconds: TTL, sentMs: grantSentMs.get(response) ?? askedMs };
   }
 
   /** @deprecated Use `etcd.lease`. */
@@ -67,9 +75,8 @@ export class Leases implements LeaseHost {
 
   /** @internal */
   async grantAndKeepAlive(ttlSeconds: number, options: { readonly id?: bigint } & CallOptions = {}): Promise<Lease> {
-    const askedMs = performance.now();
     const granted = await this.#grantAbortably(ttlSeconds, options);
-    const lease = this.#kept(granted.id, granted.ttlSeconds, askedMs);
+    const lease = this.#kept(granted.id, granted.ttlSeconds, granted.sentMs);
     lease.isGranted = true;
     return lease;
   }
@@ -78,7 +85,7 @@ export class Leases implements LeaseHost {
   async #grantAbortably(ttlSeconds: number, { signal, ...options }: { readonly id?: bigint } & CallOptions) {
     signal?.throwIfAborted();
     try {
-      return await abortable(this.grant(ttlSeconds, options), signal, ({ id }) => this.revoke(id));
+      return await abortable(this.#grant(ttlSeconds, options), signal, ({ id }) => this.revoke(id));
     } catch (cause) {
       explainTimeout(cause, this.#monitor.lastError);
       throw cause;

@@ -90,7 +90,8 @@ export class Etcd extends Namespace implements AsyncDisposable {
    * do not have to wait for that.
    *
    * If you have just cancelled a wait for a lock, the client may still be deleting the key that held your place in
-   * line. `close` waits up to a second for that deletion.
+   * line. `close` waits up to a second for that deletion. It waits up to 10 seconds if a `take` from a Go queue is
+   * removing an item or putting it back.
    */
   async close(): Promise<void> {
     const { watches, keeper } = this.parts;

@@ -1,6 +1,7 @@
 /** A key prefix with the full API: reads, writes, watches, leases, locks and elections. */
 import type { CallOptions } from './caller.js';
 import type { ClientEvents, ClientListener, ConnectionState } from './channel/monitor.js';
+import { channelDefaults } from './channel/options.js';
 import { Collection } from './collection.js';
 import type { EtcdError } from './errors.js';
 import { jsonCodec, type StandardSchema } from './kv/codec.js';
@@ -94,6 +95,11 @@ export class Namespace extends Collection {
   /** Returns the election with this name, to campaign in or to observe. */
   election(name: string): Election {
     return new Election(this, name);
+  }
+
+  /** Makes `close` wait for work whose interruption would lose data, for as long as a call usually may take. @internal */
+  finishBeforeClose(work: Promise<unknown>): void {
+    this.parts.keeper.removals.add(work, channelDefaults.requestTimeoutMs);
   }
 
   /** Whether the client is connected to a member. */

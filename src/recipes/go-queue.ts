@@ -33,7 +33,8 @@ export interface GoQueue {
   /**
    * Removes and returns the first item, waiting if the queue is empty. If the call rejects with `outcomeUnknown`,
    * an item may be lost: the cluster may have removed it, although you never received it. If you abort
-   * the call just as it removes an item, it first puts that back, and returns it if there is no room.
+   * the call just as it removes an item, it first puts that back, and returns it if there is no room. If the cluster
+   * is slow, the call rejects after a second, and the client puts the item back before it closes.
    */
   take(options?: LockOptions): Promise<Pair>;
 }
@@ -137,18 +138,22 @@ async function remove(etcd: Namespace, pair: Pair, signal: AbortSignal | undefin
   const item = etcd.at(pair.keyBytes);
   // Do not retry, because after a lost response we cannot tell which worker deleted the item.
   const removal = etcd.txn().if(item.modRevision.equals(pair.modRevision)).then(item.delete()).commit();
-  try {
-    return (await abortable(removal, signal)).succeeded;
-  } catch (cause) {
-    const putBack = () => etcd.txn().if(item.version.equals(0)).then(item.put(pair.valueBytes)).commit();
-    const late = await abortable(
-      removal,
-      signalOf({ timeoutMs: removalMsMax }),
-      ({ succeeded }) => succeeded && retryUntilRoom(putBack, undefined),
-    ).catch(() => undefined);
-    if (late?.succeeded && (await putBack().then(() => false, lacksRoom))) return true;
-    throw cause;
-  }
+  const putBack = () => etcd.txn().if(item.version.equals(0)).then(item.put(pair.valueBytes)).commit();
+  let lateReturn: Promise<unknown> | undefined;
+  const taking = abortable(removal, signal).then(
+    ({ succeeded }) => succeeded,
+    async (cause: unknown) => {
+      const late = await abortable(removal, signalOf({ timeoutMs: removalMsMax })).catch(() => {
+        lateReturn = removal
+          .then(async ({ succeeded }) => succeeded && retryUntilRoom(putBack, undefined))
+          .catch(() => {});
+      });
+      if (late?.succeeded && (await putBack().then(() => false, lacksRoom))) return true;
+      throw cause;
+    },
+  );
+  etcd.finishBeforeClose(taking.catch(() => lateReturn));
+  return taking;
 }
 
 const lacksRoom = (cause: unknown) =>

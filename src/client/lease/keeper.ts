@@ -11,18 +11,21 @@ import { intervalMsOf, type RenewalWaiter, Renewer } from './renewer.js';
 
 /** Tracks background deletions of keys and leases, so that closing the client can wait for them. */
 export class Removals {
-  readonly #running = new Set<Promise<void>>();
+  /** How long to wait for each. */
+  readonly #running = new Map<Promise<unknown>, number>();
 
-  add(removal: Promise<void>): void {
+  add(removal: Promise<unknown>, waitMsMax = disposalMsMax): void {
     const forget = () => this.#running.delete(removal);
-    this.#running.add(removal);
+    this.#running.set(removal, waitMsMax);
     removal.then(forget, forget);
   }
 
-  /** Resolves when the pending removals finish, or after a short timeout. Returns undefined if there are none. */
+  /** Resolves when the pending removals finish or time out. Returns undefined if there are none. */
   finished(): Promise<unknown> | undefined {
     if (this.#running.size === 0) return undefined;
-    return abortable(Promise.allSettled(this.#running), signalOf({ timeoutMs: disposalMsMax })).catch(() => {});
+    return Promise.allSettled(
+      Array.from(this.#running, ([removal, timeoutMs]) => abortable(removal, signalOf({ timeoutMs }))),
+    );
   }
 }
 
@@ -30,9 +33,10 @@ export class Removals {
 const refusedMs = 500;
 /**
  * Leases up to this TTL are renewed on schedule even while an answer is outstanding. etcd's gRPC proxy answers only when
- * its own renewal is due, which for them takes up to half of the TTL.
+ * its own renewal is due. That takes up to half of their TTL, so a renewal that waited for it would leave no time for an
+ * election.
  */
-const shortTtlSeconds = 3;
+const shortTtlSeconds = 9;
 
 interface KeptLease extends RenewalWaiter {
   readonly lease: Lease;

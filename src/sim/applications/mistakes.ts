@@ -23,7 +23,7 @@ const { commit } = Txn.prototype;
 
 export const mistakes: Readonly<Record<string, Mistake>> = {
   'a lease is trusted for two TTLs': {
-    breaks: 'leaseAborts',
+    breaks: 'leaseTrust',
     workload: 'leases',
     plant: (runtime) =>
       runtime.replace(Lease.prototype, {
@@ -31,6 +31,21 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
           renewed.call(this, sentMs, 2 * ttlSeconds);
         },
       }),
+  },
+  'a TTL is counted from the answer': {
+    breaks: 'leaseTrust',
+    workload: 'leases',
+    plant: (runtime) =>
+      runtime.replace(Lease.prototype, {
+        renewed(_sentMs: number, ttlSeconds: number) {
+          renewed.call(this, runtime.schedule.nowMs, ttlSeconds);
+        },
+      }),
+  },
+  "a lease's signal never aborts": {
+    breaks: 'leaseAborts',
+    workload: 'leases',
+    plant: (runtime) => runtime.replace(Lease.prototype, { end() {} }),
   },
   'each renewal is sent twice': {
     breaks: 'renewalLoad',

@@ -2,12 +2,13 @@
  * What the client, the recipes and the proxy guarantee. Every seed checks those of its workloads.
  *
  * The three properties of availability (`leaseSurvives`, `callsMove` and `watchesMove`) hold while at most one member or
- * the network to it is faulty. Their bounds do not include the time that the cluster takes to elect a leader. All other
- * properties hold under any combination of faults.
+ * the network to it is faulty. Their bounds do not include the time that the cluster takes to elect a leader, nor four
+ * pauses of a program that blocks its event loop. All other properties hold under any combination of faults.
  */
 export const properties = {
   leaseSurvives: 'a lease of 10 s survives one faulty member, and answers that take up to 4 s',
   leaseAborts: "a lease's signal aborts before the cluster expires it, unless its program is paused",
+  leaseTrust: 'a client never trusts a lease for longer than the leader keeps it',
   renewalLoad: 'a lease is renewed three times per TTL, plus six times for each fault and once for each retry',
   callsMove: 'a busy client completes the calls that it makes 3 s or more after a member has failed',
   callLoad: 'a write reaches the members once, and a read twice, plus once for each retry',

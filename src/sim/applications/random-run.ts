@@ -4,6 +4,7 @@ import { Monitor } from '../../client/channel/monitor.js';
 import { StreamCall } from '../../client/channel/stream-call.js';
 import { noLimits, type Rule } from '../../quotas/rules.js';
 import { type Application, Applications, type Conditions, outcomeOf } from './applications.js';
+import { drawStyles, keepBusy } from './client-styles.js';
 import { type Connected, Deployment, type DeploymentOptions } from './deployment.js';
 import { type FaultName, faults, memberFaults, partialFaults } from './faults.js';
 import type { MemberPort } from './member-port.js';
@@ -73,6 +74,10 @@ class RandomRun {
     this.#countRetries();
     deployment.spawn(() => this.#followLeader());
     if (this.#random.oneIn(3)) deployment.spawn(() => this.#compact());
+    if (kind !== 'slow' && this.#random.oneIn(5)) {
+      this.#note('b blocks its event loop');
+      keepBusy(deployment, this.applications.all[1].program, 1050, () => !this.applications.isEnding);
+    }
   }
 
   #connect(): Applications['all'] {
@@ -84,7 +89,10 @@ class RandomRun {
     const connect = (name: string): Application => {
       const prefer = random.oneIn(2) ? members.find(({ machine }) => machine.readReplica) : undefined;
       const requestTimeoutMs = this.#conditions.kind === 'slow' ? 10_000 : random.pick([1000, 2500, 10_000]);
-      const made = deployment.client(proxy ? [proxy] : members, { order: 'random', prefer, requestTimeoutMs });
+      const styles = drawStyles(random);
+      const options = { ...styles.options, order: 'random', prefer, requestTimeoutMs } as const;
+      const made = deployment.client(proxy ? [proxy] : members, options);
+      if (styles.names.length > 0) this.#note(`${name} is ${styles.names.join(', ')}`);
       this.#note(`${name} has a timeout of ${requestTimeoutMs} ms${proxy ? ', behind a proxy' : ''}`);
       this.#users.push(made);
       return { ...made, program: new Program(deployment.runtime) };

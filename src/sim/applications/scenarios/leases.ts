@@ -144,6 +144,30 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
+    holds: 'the time that a client takes to connect does not count against its first lease',
+    async play(script) {
+      const etcd = script.connect();
+      for (const member of script.members) void script.fault('unreachable', member, 1900);
+      await sleep(1).then(() => script.members.map((member) => (script.pathTo(member).roundTripMs = 200)));
+      const lost = await script.keep(etcd, 3, 2);
+      await sleep(4000);
+      script.atMost('lost', lost(), 0);
+    },
+  },
+  {
+    holds: "leases of 5 s have time to spare behind a proxy that answers only every 2 s, as etcd's does",
+    size: 1,
+    async play(script) {
+      const lost = await script.keep(script.connect(), 6, 5, 1665);
+      const { responses } = script.pathTo(script.leader);
+      for (const ms of [2000, 2000, 2000, 2000, 3200, 2000, 2000]) {
+        responses.blockedUntilMs = script.nowMs + ms;
+        await sleep(ms + 0.5);
+      }
+      script.atMost('lost', lost(), 0);
+    },
+  },
+  {
     holds: 'short leases leave a member whose link gets slower and slower',
     async play(script) {
       const etcd = script.connect();
@@ -178,7 +202,9 @@ const ofClient: ClientScenario[] = [
     holds: 'a signal aborts at the end of the TTL, also between two attempts',
     size: 1,
     async play(script) {
-      const [etcd, beganMs] = [script.connect(), script.nowMs];
+      const etcd = script.connect();
+      await script.warmUp(etcd);
+      const beganMs = script.nowMs;
       const leases = await Promise.all([4, 7, 11, 16].map((ttlSeconds) => etcd.lease(ttlSeconds)));
       for (const { signal, ttlSeconds } of leases)
         signal.onabort = () => script.atMost('late', script.nowMs - beganMs - ttlSeconds * 1000, 1);
@@ -247,8 +273,36 @@ const ofProxy: ClientScenario = {
   },
 };
 
+/** Go's client repeats all unanswered renewals every half second. */
+const repeatedRenewals = (stalled: 'proxy' | 'member', copiesMax: number): ClientScenario => ({
+  holds: `the proxy merges the renewals that a Go client repeats while the ${stalled} stalls`,
+  size: 1,
+  async play(script) {
+    const [{ deployment }, { leases }] = [script, script.bystander()];
+    const granted = await Promise.all(Array.from({ length: 30 }, () => leases.grant(60)));
+    const proxy = deployment.proxy(script.members);
+    const [path] = deployment.client([proxy]).paths.values();
+    using channel = new Channel({ endpoints: path?.url });
+    let unanswered = 0;
+    const stream = channel.open(leaseService.leaseKeepAlive, { message: () => unanswered--, ended() {} });
+    await channel.call(leaseService.leaseLeases, {});
+    const sent = script.counter(renewal);
+    const slow = stalled === 'proxy' ? path : proxy.paths.get(script.leader);
+    slow?.blockUntil(script.nowMs + 4000);
+    for (let round = 0; round < 8; round++, await sleep(500)) {
+      unanswered += granted.length;
+      for (const { id } of granted) stream.send({ ID: id });
+    }
+    await sleep(500);
+    script.atMost('missing or extra', Math.abs(unanswered), 0);
+    script.atMost('renewals', sent(), copiesMax * granted.length);
+  },
+});
+
 export const leaseScenarios: readonly ClientScenario[] = [
   ...ways.flatMap((way) => ofBoth(way).map((scenario) => ({ ...scenario, holds: `${scenario.holds}, ${way}` }))),
   ...ofClient,
   ofProxy,
+  repeatedRenewals('proxy', 2),
+  repeatedRenewals('member', 4),
 ];

@@ -146,6 +146,27 @@ export const recipeScenarios: readonly ClientScenario[] = [
       script.atMost('items', await etcd.count({ prefix: 'go/' }), 2);
     },
   },
+  ...[400, 4500].flatMap((answerMs) =>
+    [false, true].map(
+      (awaitsTake): ClientScenario => ({
+        holds: `closing ${awaitsTake ? 'after' : 'during'} an aborted take loses no item, if answers take ${answerMs} ms`,
+        size: 1,
+        async play(script) {
+          const [etcd, controller] = [script.connect(), new AbortController()];
+          await recipes.goQueue(etcd, 'go').add('');
+          script.pathTo(script.leader).responses.delayMs = answerMs;
+          const taking = recipes
+            .goQueue(etcd, 'go')
+            .take({ signal: controller.signal })
+            .catch(() => {});
+          await sleep(answerMs + 100).then(() => controller.abort());
+          if (awaitsTake) await taking;
+          await etcd.close();
+          script.atMost('lost', 1 - (await script.bystander().count({ prefix: 'go/' })), 0);
+        },
+      }),
+    ),
+  ),
   {
     holds: 'a refusal of a repeated write has an unknown outcome',
     size: 1,

@@ -6,6 +6,7 @@ import { proxyWatchScenarios } from './proxy-watches.js';
 import { quotaScenarios } from './quotas.js';
 import { recipeScenarios } from './recipes.js';
 import { playScenario } from './script.js';
+import { styleScenarios } from './styles.js';
 
 for (const scenario of [
   ...failoverScenarios,
@@ -13,5 +14,6 @@ for (const scenario of [
   ...proxyWatchScenarios,
   ...quotaScenarios,
   ...recipeScenarios,
+  ...styleScenarios,
 ])
   test(scenario.holds, async (t) => t.diagnostic(await playScenario(scenario)));

@@ -4,6 +4,8 @@ import { WatchCompactedError } from '../../../client/index.js';
 import { LeaseKeepAliveRequest } from '../../../gen/api.js';
 import { decode } from '../../../wire/proto/table-codec.js';
 import { insist, misreported, type Outcome, outcomeOf, type Workload } from '../applications.js';
+import { busyPrograms } from '../client-styles.js';
+import { leaseTrustOf } from '../lease-trust.js';
 import { sleep } from '../runtime.js';
 
 /** A lease of 10 s has this much to spare for an election, if its renewal is due just when the leader fails. */
@@ -11,12 +13,15 @@ const electionMsMax = 4500;
 
 export const leases: Workload = (run) => {
   const { conditions, deployment } = run;
+  const checkTrust = leaseTrustOf(run);
   for (const application of run.all)
     for (const ttlSeconds of [3, 10])
       run.loop(application, 'a lease', async (etcd) => {
         const [beganMs, isEarly] = [run.nowMs, conditions.faults === 0];
-        const { id, signal } = await etcd.lease(ttlSeconds);
+        const lease = await etcd.lease(ttlSeconds);
+        const { id, signal } = lease;
         while (!signal.aborted && !run.isEnding) {
+          checkTrust(lease);
           const isAwake = run.nowMs > application.program.pausedUntilMs + 1;
           run.check('leaseAborts', !isAwake || !deployment.model.ended.has(id), `lease ${id} has expired`);
           await sleep(100);
@@ -109,7 +114,8 @@ export const watches: Workload = (run) => {
     const committed: number[] = [];
     for (; run.conditions.kind === 'single' && !run.isEnding; await sleep(1000)) {
       committed.push(run.changes(prefix).length);
-      const seconds = run.deployment.model.store.compacted > 0 ? 45 : 14;
+      const seconds =
+        (run.deployment.model.store.compacted > 0 ? 45 : 14) + (busyPrograms.has(watcher.program) ? 4 : 0);
       run.check('watchesMove', delivered >= (committed.at(-1 - seconds) ?? 0), `change ${delivered} is missing`);
     }
   });

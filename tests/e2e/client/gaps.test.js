@@ -4,11 +4,13 @@ import { equal, ok } from 'node:assert/strict';
 import { join } from 'node:path';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { Certificates } from '../../harness/certificates.js';
 import { createCluster, startCluster } from '../../harness/cluster.js';
+import { ControlGroup } from '../../harness/control-group.js';
 import { freePort } from '../../harness/member.js';
 import { outputOf, startProcess } from '../../harness/processes.js';
 import { commandOf, releaseFolder, root } from '../../harness/programs.js';
-import { defer } from '../../harness/scope.js';
+import { defer, tempDir } from '../../harness/scope.js';
 import { SmallDisk } from '../../harness/small-disk.js';
 import { waitFor } from '../../harness/wait.js';
 
@@ -17,9 +19,9 @@ const faultMs = 13_000;
 const goUser = commandOf('gaps');
 
 /** Starts a read and a write every 100 ms. Resolves to a function that returns the longest gaps, and what was lost. */
-async function startUser(t, folder, urls) {
+async function startUser(t, folder, urls, options = {}) {
   const { connect } = await import(join(folder, 'dist/client/index.js'));
-  const etcd = connect(urls, { order: 'given', requestTimeoutMs: 3000 });
+  const etcd = connect(urls, { order: 'given', requestTimeoutMs: 3000, ...options });
   const leases = await Promise.all(Array.from({ length: 20 }, (_, at) => sleep(at * 165).then(() => etcd.lease(10))));
   const [figures, last] = [{ reads: 0, writes: 0, events: 0, failed: 0 }, {}];
   const served = (kind) => {
@@ -85,6 +87,61 @@ for (const program of ['quorate', 'etcd'])
         equal(own.lost, 0);
         ok(Math.max(own.reads, own.writes, own.events) < faultMs - 2000);
       });
+
+for (const program of ['quorate', 'etcd'])
+  for (const fault of ['killed', 'paused'])
+    test(`with TLS and users, a leader of ${program} is ${fault}`, async (t) => {
+      const certificates = new Certificates(tempDir(t));
+      for (const name of ['m1', 'm2', 'm3']) certificates.issue(name);
+      const flags = ['--bcrypt-cost=4'];
+      const cluster = await startCluster(t, { programs: Array(3).fill(program), certificates, flags });
+      defer(t, () => cluster.stop('SIGKILL'));
+      const leader = await cluster.leader();
+      const members = [leader, ...cluster.members.filter((member) => member !== leader)];
+      const urls = members.map(({ url }) => url);
+      const { auth } = leader.connect();
+      await auth.addRole('writer');
+      await auth.grantPermission('writer', 'readwrite', { prefix: 'written' });
+      for (const [user, role] of Object.entries({ root: 'root', app: 'writer' }))
+        await auth.addUser(user, 'secret').then(() => auth.grantRole(user, role));
+      await auth.enable();
+      const options = { tls: certificates.client('good'), auth: { user: 'app', password: 'secret' } };
+      const files = Object.entries({ cacert: 'authority.crt', cert: 'good.crt', key: 'good.key' });
+      const goFlags = ['-user=app:secret', ...files.map(([flag, file]) => `-${flag}=${certificates.path(file)}`)];
+      const users = await Promise.all([startUser(t, root, urls, options), startGoUser(t, ...goFlags, ...urls)]);
+      await sleep(1000);
+      await faults[fault](t, { members });
+      await sleep(faultMs);
+      const [own, go] = await Promise.all(users.map((figures) => figures()));
+      for (const [name, figures] of Object.entries({ own, go })) t.diagnostic(`${name}: ${line(figures)}`);
+      equal(own.lost, 0);
+      ok(Math.max(own.reads, own.writes, own.events) < faultMs - 2000);
+    });
+
+test("4,000 leases of Go's client outlast a stall of 4 s in a proxy that has a fifth of a core", async (t) => {
+  const lost = [];
+  for (const program of ['quorate', `quorate-${release}`]) {
+    const cluster = await startCluster(t, { programs: ['quorate'] });
+    const port = await freePort();
+    const address = `127.0.0.1:${port}`;
+    const flags = [`--listen-addr=${address}`, `--advertise-client-url=${address}`, `--endpoints=${cluster.urls}`];
+    const group = new ControlGroup(t, 'cpu', { port, stop: (signal) => proxy.stop(signal) });
+    const proxy = startProcess(t, group.wrap(commandOf(program, 'grpc-proxy', 'start', ...flags)));
+    await proxy.logged('started gRPC proxy');
+    const user = await startGoUser(t, '-leases=4000', address);
+    group.limitCpu(20);
+    await sleep(8000);
+    proxy.signal('SIGSTOP');
+    await sleep(4000);
+    proxy.signal('SIGCONT');
+    await sleep(15_000);
+    const figures = await user();
+    await Promise.all([proxy.stop('SIGKILL'), cluster.stop('SIGKILL')]);
+    t.diagnostic(`${program}: ${line(figures)}`);
+    lost.push(figures.lost);
+  }
+  ok(lost[0] <= 40);
+});
 
 for (const size of [3, 1])
   test(`8,000 leases of Go's client behind the proxy outlast a pause of 6 s, in the leader of ${size}`, async (t) => {

@@ -4,15 +4,18 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
 	"os/signal"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
 
+	"go.etcd.io/etcd/client/pkg/v3/transport"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
 )
@@ -25,10 +28,20 @@ var (
 
 func main() {
 	leases := flag.Int("leases", 20, "how many leases of 10 s to keep alive")
+	user := flag.String("user", "", "NAME:PASSWORD")
+	var files transport.TLSInfo
+	flag.StringVar(&files.TrustedCAFile, "cacert", "", "turns TLS on")
+	flag.StringVar(&files.CertFile, "cert", "", "the client's certificate")
+	flag.StringVar(&files.KeyFile, "key", "", "its key")
 	flag.Parse()
+	var secure *tls.Config
+	if files.TrustedCAFile != "" {
+		secure = must(files.ClientConfig())
+	}
+	name, password, _ := strings.Cut(*user, ":")
 	stopped, _ := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	client := must(clientv3.New(clientv3.Config{
-		Endpoints: flag.Args(), Logger: zap.NewNop(),
+		Endpoints: flag.Args(), Logger: zap.NewNop(), TLS: secure, Username: name, Password: password,
 		DialKeepAliveTime: 10 * time.Second, DialKeepAliveTimeout: 5 * time.Second,
 	}))
 	keepAlive(client, *leases)

@@ -169,7 +169,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "${instance} refused ${count} connections because it ran out of file descriptors."
+          summary: "${instance} refused ${count} connections because it ran out of file descriptors or memory for them."
 
       - alert: QuorateReplicaCutOff
         expr: etcd_server_has_leader == 0 and ${replicas}

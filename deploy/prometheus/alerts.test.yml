@@ -230,7 +230,7 @@ tests:
         exp_alerts:
           - exp_labels: { severity: warning, job: etcd, instance: sick }
             exp_annotations:
-              summary: "sick refused 4 connections because it ran out of file descriptors."
+              summary: "sick refused 4 connections because it ran out of file descriptors or memory for them."
 
   - name: QuorateLoopDelayed
     interval: 1m

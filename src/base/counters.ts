@@ -177,7 +177,7 @@ const versionsMax = 100;
 export class ClientCounters {
   receivedBytes = 0;
   sentBytes = 0;
-  /** Connections closed because the remaining file descriptors are reserved. */
+  /** Connections closed for lack of file descriptors or memory. */
   connectionsRefused = 0;
   readonly requests: RequestCount[] = [];
 

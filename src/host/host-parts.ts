@@ -6,7 +6,7 @@ import type { Logger } from '../base/logger.js';
 import type { Io } from '../disk/io.js';
 import { nodeIo } from '../disk/node-io.js';
 import type { Identity, Storage } from '../disk/storage.js';
-import { memoryPlanOf } from '../member/config/memory-plan.js';
+import { connectionBytesOf, memoryPlanOf } from '../member/config/memory-plan.js';
 import { shareDescriptors } from '../net/connections.js';
 import { http1Limits } from '../net/http1/server.js';
 import { type PeerEvents, streamTimeoutMsMin } from '../net/peers/peer-setup.js';
@@ -19,6 +19,8 @@ import type { DirectoryWatch } from './directory-watch.js';
 import type { HostOptions } from './host-options.js';
 import { Ports } from './ports.js';
 import { fdLimit, ProcessWatch } from './process/process-stats.js';
+
+const followMemoryMs = 2000;
 
 type Loaded = Pick<HostParts, 'log' | 'counters' | 'createBackups' | 'replacement'>;
 
@@ -37,23 +39,27 @@ export class HostParts {
   /** Set once the data directory is locked. It outlasts `close`, because the storage is closed after that. */
   directoryWatch: DirectoryWatch | undefined;
   readonly #options: HostOptions;
+  readonly #memoryTimer: NodeJS.Timeout;
   #closing: Promise<void> | undefined;
 
   constructor(options: HostOptions, { log, counters, createBackups, replacement }: Loaded) {
-    const { member, reusePort = false, isBackground = false } = options;
+    const { member, urls, reusePort = false, isBackground = false } = options;
     const { turn } = this;
     this.#options = options;
     this.log = log;
     this.counters = counters;
     this.createBackups = createBackups;
     this.replacement = replacement;
-    const shares = shareDescriptors({
+    const { followMemory, ...shares } = shareDescriptors({
       limit: fdLimit(),
       files: () => this.storage?.openFiles ?? 0,
+      memoryBytes: () => this.#connectionBytes(),
+      isSecure: [...urls.listenClientUrls, ...urls.listenClientHttpUrls].some((url) => /^(https|unixs):/.test(url)),
       counters: counters.client,
       log,
       nowMs: () => performance.now(),
     });
+    this.#memoryTimer = setInterval(followMemory, followMemoryMs).unref();
     this.dialing = new SecureDialing(options.tls.peer ?? {}, log, options.localAddress);
     const limits = http1Limits(member.maxRequestBytes);
     this.ports = new Ports({ log, turn, limits, reusePort, isBackground, ...shares });
@@ -62,6 +68,15 @@ export class HostParts {
       clientConnections: () => shares.clients.count,
       waitingPasswords: () => this.passwords.waiting,
     });
+  }
+
+  #connectionBytes(): number {
+    const { member, memoryLimitBytes } = this.#options;
+    const plan = memoryPlanOf({ memoryLimitBytes: memoryLimitBytes?.() ?? member.memoryLimitBytes });
+    // The budget that the member reports lacks what watchers have borrowed. It is 0 until it has been measured.
+    const { stateBytes, stateBudgetBytes } = this.counters.server;
+    const borrowedBytes = stateBudgetBytes > 0 ? Math.max(0, plan.stateBytes - stateBudgetBytes) : 0;
+    return connectionBytesOf(plan, stateBytes + borrowedBytes);
   }
 
   /** The way to the files of the data directory. */
@@ -94,6 +109,7 @@ export class HostParts {
   }
 
   async #close(): Promise<void> {
+    clearInterval(this.#memoryTimer);
     this.watch.close();
     await this.passwords.close();
     await this.ports.close();

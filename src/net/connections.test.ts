@@ -121,3 +121,27 @@ test('open files reduce the share of clients, and the log reports closed connect
   match(told[0]?.[0] ?? '', /file descriptors/);
   throws(() => shareDescriptors({ ...shares, limit: 150 }), /too low/);
 });
+
+test('memory limits connections too, other hosts still get in, and the greediest host gives back what is needed', () => {
+  const told: string[] = [];
+  const log = { ...silentLogger, warn: (line: string) => told.push(line) };
+  let bytes = 64 * 65_536;
+  const shares = { limit: 10_000, files: () => 0, counters: new ClientCounters(), log, nowMs: () => 0 };
+  const { clients, others, followMemory } = shareDescriptors({ ...shares, memoryBytes: () => bytes, isSecure: true });
+  const connectFrom = (remoteAddress: string) => {
+    const socket = Object.assign(new FakeSocket(1), { remoteAddress });
+    clients.admit(socket);
+    if (!socket.destroyed) clients.admitPermanently(socket);
+    return socket;
+  };
+  for (let i = 0; i < 100; i++) connectFrom('leaking');
+  equal(clients.count, 56);
+  match(told.join(), /memory limit/);
+  const [other, probe] = [connectFrom('other'), came(clients, [1])];
+  equal(places([other, ...probe, ...came(others, [1])]), 'ooo');
+  bytes /= 4;
+  followMemory();
+  deepEqual([clients.count, places([other, ...probe])], [14, 'oo']);
+  const spacious = shareDescriptors({ ...shares, limit: 158, memoryBytes: () => 2 ** 30 });
+  equal(places(came(spacious.clients, Array(40).fill(1))).lastIndexOf('o') + 1, 7 + 16);
+});

@@ -1,10 +1,10 @@
 /**
- * Limits how many connections a server accepts, so that file descriptors remain for its files. A member that cannot
- * open the next segment of its log stops.
+ * Limits how many connections a server accepts, so that file descriptors remain for its files, and memory for its work. A
+ * member that cannot open the next segment of its log stops.
  *
  *     reserved    100 for files, plus one for each file whose number grows with the data;
  *                 34 for peers and metrics; 16 for visitors
- *     the rest    7/8 for clients, 1/8 for peers and metrics
+ *     the rest    as many as fit into memory: 7/8 for clients, 1/8 for peers and metrics
  *
  * When a port exceeds its share, it closes the oldest connection that has never sent anything. If there is none, it
  * closes the newest connection of the host that has the most. Client ports accept a few short-lived connections
@@ -22,6 +22,8 @@ const visitorsMax = 16;
 const reserved = filesReserved + othersReserved + visitorsMax;
 /** The part of the unreserved descriptors that is for peers and metrics. */
 const othersPart = 1 / 8;
+/** The memory that an idle connection takes, as measured on Linux. */
+const connectionBytes = { plain: 16 * 1024, secure: 64 * 1024 };
 /** Minimum interval between two log lines about closed connections. */
 const logEveryMs = 60_000;
 
@@ -74,12 +76,27 @@ export class Connections {
     return this.#keepTo(this.#max(), socket);
   }
 
+  /** Closes up to `count` connections that exceed the limit: the newest of the hosts that have the most. */
+  shed(count: number): void {
+    let left = Math.min(count, this.#open.size - this.#max());
+    if (left <= 0) return;
+    const heldBy = (socket: Peer) => this.#countByHost.get(this.#open.get(socket) ?? '') ?? 0;
+    for (const socket of [...this.#open.keys()].reverse().sort((a, b) => heldBy(b) - heldBy(a))) {
+      if (left-- === 0) return;
+      this.#close(socket);
+    }
+  }
+
+  #close(socket: Peer): void {
+    this.#forget(socket);
+    socket.destroy();
+    this.#closed();
+  }
+
   #keepTo(max: number, latest: Peer): boolean {
     while (this.#open.size > max) {
       const leaving = this.#longestSilent(latest) ?? this.#ofGreediestHost(latest);
-      this.#forget(leaving);
-      leaving.destroy();
-      this.#closed();
+      this.#close(leaving);
       if (leaving === latest) return false;
     }
     return true;
@@ -118,12 +135,16 @@ export interface DescriptorShares {
   readonly limit: number;
   /** The number of open data files, which grows with the database. */
   files(): number;
+  /** The memory that connections may take now. By default, it sets no limit. */
+  readonly memoryBytes?: (() => number) | undefined;
+  /** Whether clients may use TLS. */
+  readonly isSecure?: boolean;
   readonly counters: ClientCounters;
   readonly log: Logger;
   nowMs(): number;
 }
 
-export function shareDescriptors({ limit, files, counters, log, nowMs }: DescriptorShares) {
+export function shareDescriptors({ limit, files, memoryBytes, isSecure, counters, log, nowMs }: DescriptorShares) {
   if (limit > 0 && limit <= reserved) {
     log.error('file descriptor limit of etcd process is too low; please set higher', {
       limit,
@@ -131,23 +152,39 @@ export function shareDescriptors({ limit, files, counters, log, nowMs }: Descrip
     });
     throw new Error(`file descriptor limit ${limit} is too low: ${reserved} are reserved`);
   }
-  const left = () => (limit === 0 ? Number.POSITIVE_INFINITY : Math.max(0, limit - reserved - files()));
+  const descriptors = () => (limit === 0 ? Number.POSITIVE_INFINITY : Math.max(0, limit - reserved - files()));
+  const fitting = () =>
+    Math.floor((memoryBytes?.() ?? Number.POSITIVE_INFINITY) / connectionBytes[isSecure ? 'secure' : 'plain']);
+  const left = () => Math.min(descriptors(), fitting());
+  const clientsMax = () => Math.ceil(left() * (1 - othersPart));
   let loggedMs = Number.NEGATIVE_INFINITY;
   let unlogged = 0;
   const closed = () => {
     counters.connectionsRefused++;
     unlogged++;
     if (nowMs() - loggedMs < logEveryMs) return;
-    log.warn('closed connections because the remaining file descriptors are reserved', {
-      closed: unlogged,
-      limit,
-      reserved: reserved + files(),
-    });
+    if (fitting() < descriptors())
+      log.warn('closed connections because the memory limit leaves no room for more', {
+        closed: unlogged,
+        'client-connections-max': clientsMax(),
+      });
+    else
+      log.warn('closed connections because the remaining file descriptors are reserved', {
+        closed: unlogged,
+        limit,
+        reserved: reserved + files(),
+      });
     loggedMs = nowMs();
     unlogged = 0;
   };
-  return {
-    clients: new Connections(() => Math.ceil(left() * (1 - othersPart)), visitorsMax, closed),
-    others: new Connections(() => othersReserved + Math.floor(left() * othersPart), 0, closed),
+  const clients = new Connections(clientsMax, visitorsMax, closed);
+  const others = new Connections(() => othersReserved + Math.floor(left() * othersPart), 0, closed);
+  let fitted = fitting();
+  /** Closes the connections whose memory is needed for something else by now. Call it regularly if `memoryBytes` changes. */
+  const followMemory = () => {
+    const before = fitted;
+    fitted = fitting();
+    if (fitted < before) for (const port of [clients, others]) port.shed(before - fitted);
   };
+  return { clients, others, followMemory };
 }

@@ -74,7 +74,7 @@ const runbooks = {
   },
   QuorateConnectionsRefused: {
     finding: risky('descriptorsHigh'),
-    note: 'The member keeps working, because it reserves file descriptors for its own files and its peer connections.',
+    note: 'The member keeps working, because it reserves file descriptors for its own files and its peer connections, and memory for its data. Its log says which is short. If that is memory, raise the memory limit.',
   },
   QuorateTenantNearLimit: {
     finding: { kind: 'tenantNearLimit', level, values },

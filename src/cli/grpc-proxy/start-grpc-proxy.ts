@@ -14,6 +14,7 @@ import { authService } from '../../gen/api.js';
 import { ownCertificate } from '../../host/credentials/own-certificate.js';
 import { openLogger } from '../../host/logging/open-logger.js';
 import { exitOnUncaughtError } from '../../host/process/crash.js';
+import { followedConnectionBytes } from '../../host/process/memory-limit.js';
 import { notifyReady } from '../../host/process/notify-init.js';
 import { fdLimit, ProcessWatch } from '../../host/process/process-stats.js';
 import { stopOnSignals } from '../../host/process/signals.js';
@@ -57,6 +58,8 @@ async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
   const { clients: connections } = shareDescriptors({
     limit: fdLimit(),
     files: () => 0,
+    memoryBytes: followedConnectionBytes(),
+    isSecure: listenTls !== undefined,
     counters: new ClientCounters(),
     log,
     nowMs: () => performance.now(),

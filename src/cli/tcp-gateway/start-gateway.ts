@@ -4,6 +4,7 @@ import type { Logger } from '../../base/logger.js';
 import { redactArguments } from '../../base/redact.js';
 import { openLogger } from '../../host/logging/open-logger.js';
 import { exitOnUncaughtError } from '../../host/process/crash.js';
+import { followedConnectionBytes } from '../../host/process/memory-limit.js';
 import { notifyReady } from '../../host/process/notify-init.js';
 import { fdLimit } from '../../host/process/process-stats.js';
 import { stopOnSignals } from '../../host/process/signals.js';
@@ -56,6 +57,7 @@ async function run(settings: GatewaySettings, log: Logger): Promise<void> {
   const gateway = await TcpGateway.listen({
     ...{ address, endpoints, dialing, retryDelayMs, log },
     descriptorsMax: fdLimit(),
+    connectionBytes: followedConnectionBytes(),
   });
   const following = srv?.follow(retryDelayMs, (changed) => void gateway.use(changed));
   stopOnSignals(log, () => {

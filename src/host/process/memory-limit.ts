@@ -7,6 +7,7 @@
 import { readFileSync } from 'node:fs';
 import { freemem, totalmem } from 'node:os';
 import { posix } from 'node:path';
+import { connectionBytesOf, memoryPlanOf } from '../../member/config/memory-plan.js';
 
 const rereadMs = 2000;
 
@@ -44,6 +45,11 @@ export function followedPageCache(limitBytes: () => number): () => number {
       return 0;
     }
   });
+}
+
+/** Returns a function for the memory that a proxy's connections may take: as much as those of a member without data. */
+export function followedConnectionBytes(): () => number {
+  return followed(() => connectionBytesOf(memoryPlanOf({ memoryLimitBytes: memoryLimitBytes() })));
 }
 
 function followed(measure: () => number): () => number {

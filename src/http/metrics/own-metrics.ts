@@ -94,7 +94,7 @@ const clientRows: Rows<ClientCounters> = [
     'quorate_connections_refused_total',
     'counter',
     'connectionsRefused',
-    'Client connections closed because the remaining file descriptors are reserved for files and peers.',
+    'Client connections closed because the file descriptors or the memory for connections are used up.',
   ],
 ];
 

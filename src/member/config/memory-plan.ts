@@ -38,6 +38,8 @@ export function memoryPlanOf({ memoryLimitBytes: limitBytes = Number.POSITIVE_IN
     /** All watchers. What exceeds `ownWatcherBytes` is borrowed from `stateBytes`. */
     watcherBytes: limitBytes / 4,
     ownWatcherBytes: limitBytes / 16,
+    /** Connections, apart from what they borrow. See `connectionBytesOf`. */
+    ownConnectionBytes: limitBytes / 8,
     /** All sorted and filtered ranges in progress. */
     selectionBytes: limitBytes / 4,
     /** One response that has to be built whole, such as the events of one revision. */
@@ -81,6 +83,13 @@ export function memoryPlanOf({ memoryLimitBytes: limitBytes = Number.POSITIVE_IN
 
 /** The plan of a member that has no memory limit. */
 export const fullPlan: MemoryPlan = memoryPlanOf();
+
+/**
+ * The memory for connections while the state and the watchers take `usedBytes` of the state's budget. Connections borrow
+ * most of the rest, and give it back by being closed.
+ */
+export const connectionBytesOf = ({ ownConnectionBytes, stateBytes }: MemoryPlan, usedBytes = 0): number =>
+  ownConnectionBytes + Math.max(0, 0.75 * stateBytes - usedBytes);
 
 /** The options that fit buffers and caches into `limitBytes`. */
 export function sizesFor(limitBytes: number, maxRequestBytes: number) {

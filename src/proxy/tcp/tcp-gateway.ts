@@ -38,6 +38,8 @@ export interface TcpGatewayOptions {
   readonly checkMs?: number;
   /** Number of file descriptors that the process may open. 0 if unknown. */
   readonly descriptorsMax?: number;
+  /** The memory that connections may take. */
+  readonly connectionBytes?: () => number;
   readonly log: Logger;
 }
 
@@ -92,6 +94,7 @@ export class TcpGateway {
       limit,
       // Each client connection also needs an upstream connection.
       files: () => this.#connections.count,
+      memoryBytes: options.connectionBytes,
       counters: new ClientCounters(),
       log,
       nowMs: () => performance.now(),

@@ -140,7 +140,7 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: "{{ $labels.instance }} refused {{ $value | humanize }} connections because it ran out of file descriptors."
+          summary: "{{ $labels.instance }} refused {{ $value | humanize }} connections because it ran out of file descriptors or memory for them."
 
       - alert: QuorateReplicaCutOff
         expr: etcd_server_has_leader == 0 and on (job, instance) quorate_is_replica == 1

@@ -6,6 +6,7 @@ import { lookUpBoth } from '../../../client/srv-endpoints.js';
 import { initialMembers } from '../../../cluster/initial.js';
 import { clusterAtUrl } from '../../../host/bootstrap/discovery/by-url.js';
 import { openToClients } from '../../../host/listener-fault.js';
+import { followedConnectionBytes } from '../../../host/process/memory-limit.js';
 import { fdLimit, ProcessWatch } from '../../../host/process/process-stats.js';
 import { processFamilies } from '../../../http/metrics/process-metrics.js';
 import { shareDescriptors } from '../../../net/connections.js';
@@ -37,6 +38,8 @@ export async function startProxy(config: Config, log: Logger): Promise<RunningMe
     limit: fdLimit(),
     // Reserve one descriptor per client for its upstream connection.
     files: () => connections.count,
+    memoryBytes: followedConnectionBytes(),
+    isSecure: hasCertificate(tls.client),
     counters: new ClientCounters(),
     log,
     nowMs: () => performance.now(),

@@ -64,9 +64,14 @@ export interface LeaderProof {
 
 /**
  * `asksLeader`: if this member turns out not to lead, the renewal goes on to the leader. Renewals from another member
- * fail instead, and that member tries again.
+ * fail instead, and that member tries again. `isCleared`: the remaining time that was recorded before it is gone.
  */
-type Renewal = { readonly id: LeaseId; readonly waiter: RenewWaiter; readonly asksLeader: boolean };
+type Renewal = {
+  readonly id: LeaseId;
+  readonly waiter: RenewWaiter;
+  readonly asksLeader: boolean;
+  readonly isCleared?: true;
+};
 /** A renewal that waits until its expired lease is revoked. */
 type Waiting = { readonly renewal: Renewal; readonly slot: LeaseSlot };
 
@@ -170,9 +175,11 @@ export class Lessor implements LeaseFollower {
       waiter.renewed(0);
     } else if (deadlines.isDue(slot)) {
       this.#waiting.push({ renewal, slot });
-    } else if (this.#parts.forgetCheckpoint !== undefined && this.#hasCheckpoint(slot)) {
+    } else if (this.#parts.forgetCheckpoint !== undefined && !renewal.isCleared && this.#hasCheckpoint(slot)) {
+      // Later checkpoints then count from this renewal. Clearing those too would never end while commits are slow.
+      deadlines.renew(slot);
       this.#parts.forgetCheckpoint(id, {
-        confirmed: () => this.#renew(renewal),
+        confirmed: () => this.#renew({ ...renewal, isCleared: true }),
         failed: (error) => waiter.failed(error),
       });
     } else {

@@ -170,6 +170,17 @@ test('a checkpoint in flight is cleared before its lease is renewed', () => {
   few.until(() => settled, 'the cleared checkpoint');
 });
 
+test('a renewal ends although a new checkpoint is always in flight', () => {
+  const { few, leader } = led({ leaseCheckpointMs: 500 });
+  grant(leader, lease, 30n);
+  few.until(() => leader.parts.leaseTasks.hasPendingCheckpoint, 'a checkpoint in flight');
+  for (const member of few.members) member.diskMs = 700;
+  const renewed: number[] = [];
+  leader.server.services.lessor.renew(lease, { renewed: (ttl) => renewed.push(ttl), failed() {} });
+  few.pass(3000);
+  deepEqual(renewed, [30]);
+});
+
 test('a lease that is too short for checkpoints is renewed without waiting for those of others', () => {
   const { few, leader } = led({ leaseCheckpointMs: 5000 });
   const short = 8n as LeaseId;

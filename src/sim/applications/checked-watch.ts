@@ -1,4 +1,4 @@
-/** A watch on a stream of its own, without the client's help. Each response is compared with the committed history. */
+/** A watch that does without the client's help. Each response is compared with the committed history. */
 import { text, utf8 } from '../../base/bytes.js';
 import type { Caller, Stream } from '../../client/caller.js';
 import type { Etcd } from '../../client/index.js';
@@ -26,23 +26,38 @@ export class CheckedWatch {
   /** When it made the oldest progress request that has no answer yet. */
   askedMs: number | undefined;
   readonly stream: Stream<WatchRequest>;
+  /** The watches of its stream, by ID. */
+  readonly #all: CheckedWatch[];
 
+  /** It opens a stream with a client, or joins that of another watch. */
   constructor(
     readonly deployment: Deployment,
-    etcd: Etcd,
+    via: Etcd | CheckedWatch,
     readonly wish: WatchWish,
   ) {
     const { key, startRevision = 0, prevKv = false, noPut = false, progressNotify = false } = wish;
-    const { caller } = Reflect.get(etcd, 'parts') as { caller: Caller };
-    const ended = () => {
-      if (this.state !== 'compacted') this.state = 'ended';
-    };
     this.next = startRevision;
-    const events = { message: (response: WatchResponse) => this.#receive(response), ended };
-    this.stream = caller.open(watchService.watch, events, { requireLeader: false });
+    this.#all = via instanceof CheckedWatch ? via.#all : [];
+    this.#all.push(this);
+    this.stream = via instanceof CheckedWatch ? via.stream : this.#open(via);
     const range = { key: utf8(key), rangeEnd: utf8(key.endsWith('/') ? `${key.slice(0, -1)}0` : '') };
     const filters = filtersOf({ noPut, noDelete: false });
-    this.stream.send({ createRequest: { ...range, startRevision, prevKv, progressNotify, filters } });
+    const watchId = this.#all.length - 1;
+    this.stream.send({ createRequest: { ...range, watchId, startRevision, prevKv, progressNotify, filters } });
+  }
+
+  #open(etcd: Etcd): Stream<WatchRequest> {
+    const { caller } = Reflect.get(etcd, 'parts') as { caller: Caller };
+    let createdCount = 0;
+    const message = (response: WatchResponse) => {
+      const id = response.created ? createdCount++ : response.watchId;
+      for (const [at, watch] of this.#all.entries())
+        if (id === -1 ? watch.state === 'running' : id === at) watch.#receive(response);
+    };
+    const ended = () => {
+      for (const watch of this.#all) if (watch.state !== 'compacted') watch.state = 'ended';
+    };
+    return caller.open(watchService.watch, { message, ended }, { requireLeader: false });
   }
 
   /** The committed changes that it has yet to get. */

@@ -6,6 +6,7 @@ import { Lease, retry } from '../../client/index.js';
 import { Txn } from '../../client/kv/txn.js';
 import { Position } from '../../client/watch/position.js';
 import { Feed } from '../../proxy/grpc/watch/feed.js';
+import { ResumingStream } from '../../proxy/grpc/watch/resuming-stream.js';
 import { QueueLayout } from '../../recipes/queue/layout.js';
 import { firstSeedThatShows } from '../faults/detection.js';
 import type { Property } from './properties.js';
@@ -77,16 +78,20 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
         },
       }),
   },
-  "the proxy's feed starts at the revision of its first watcher": {
+  "the proxy's feeds replay their history": {
     breaks: 'watchesApart',
     workload: 'sharedWatches',
     plant: (runtime) =>
       runtime.replace(Feed.prototype, {
         request(watchId: number) {
-          const [watcher] = this.watchers;
-          return { ...request.call(this, watchId), ...(watcher && { startRevision: watcher.next }) };
+          return { ...request.call(this, watchId), startRevision: 1 };
         },
       }),
+  },
+  'the proxy applies a progress answer to a replay that began after the request': {
+    breaks: 'progressTrue',
+    workload: 'sharedWatches',
+    plant: (runtime) => runtime.replace(ResumingStream.prototype, { hasAskedProgress: false }),
   },
   'a barrier repeats its write': {
     breaks: 'barrier',

@@ -53,9 +53,13 @@ export const sharedWatches: Workload = (run) => {
   /** Watches from the past or the future, asks for progress at once, and may stop reading for a while. */
   async function disturb(): Promise<void> {
     for (; !run.isEnding; await sleep(random.below(200))) {
-      const startRevision = Math.max(1, revision() + random.pick([-1000, -10, -2, 0, 1, 1, 1000]));
-      const watch = new CheckedWatch(deployment, etcd, { ...wish(), startRevision });
+      const from = () => Math.max(1, revision() + random.pick([-1000, -10, -2, -2, 0, 1, 1, 1000]));
+      const watch = new CheckedWatch(deployment, etcd, { ...wish(), startRevision: from() });
       watch.askProgress();
+      for (let more = random.below(3); more > 0; more--) {
+        await sleep(random.below(40));
+        new CheckedWatch(deployment, watch, { ...wish(), startRevision: from() }).askProgress();
+      }
       if (random.oneIn(4)) watch.stream.pause();
       await sleep(random.below(2000));
       watch.stream.resume();

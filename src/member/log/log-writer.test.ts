@@ -16,11 +16,9 @@ class Stage {
   readonly storage = new MemoryStorage();
   saved: (() => void)[] = [];
   installed: (() => void) | undefined;
-  answersLate = false;
   readonly writer = new LogWriter({
     hasPeers: () => false,
     stored() {},
-    answersLate: () => this.answersLate,
     world: {
       nowMs: () => 0,
       persist: (batch) => this.told.push(`persist ${describe(batch)}`),
@@ -159,19 +157,6 @@ test('a snapshot is acknowledged once it is recorded, and only raft waits for it
   deepEqual([storage.firstIndex(), storage.lastIndex()], [21, 21]);
   writer.persisted();
   deepEqual(stage.take(), ['promise 22', 'stored 22 in 2']);
-});
-
-test('a late answer follows the installation, and precedes the entries after the snapshot', () => {
-  const stage = new Stage();
-  const { writer } = stage;
-  stage.answersLate = true;
-  writer.write(withStored(append([], 20, [20], snapshotAt(20)), 2, 20));
-  writer.write(append([21], 21, [21]));
-  stage.saved.shift()?.();
-  writer.persisted();
-  deepEqual(stage.take(), ['save 20', 'persist snapshot 20, commit 20', 'install 20']);
-  stage.installed?.();
-  deepEqual(stage.take(), ['promise 20', 'stored 20 in 2', 'persist entries 21, commit 21']);
 });
 
 test('a snapshot that arrives during an installation waits for its end, as does all that follows', () => {

@@ -31,8 +31,6 @@ export interface LogWriterParts {
    * a write, so this is the safest moment for one that blocks.
    */
   readonly stored: (hardState: HardState) => void;
-  /** Whether this snapshot is acknowledged only once it is installed. */
-  readonly answersLate: (snapshot: Snapshot) => boolean;
   /** Receives each response as soon as it may be delivered. */
   readonly deliver: (response: Message) => void;
   /** Replaces this member's state with that of a snapshot from the leader. The log already begins at that snapshot. */
@@ -60,7 +58,7 @@ export class LogWriter {
   /** Oldest first. */
   readonly #writing: Written[] = [];
   #unwrittenHardState: HardState | undefined;
-  /** The messages behind a snapshot that is not acknowledged yet. Undefined if there is no such snapshot. */
+  /** The messages behind a snapshot that the log has yet to record. Undefined if there is no such snapshot. */
   #held: Message[] | undefined;
   /** Raft's confirmations that wait for the end of an installation. Undefined if none is running. */
   #unconfirmed: Message[] | undefined;
@@ -94,7 +92,7 @@ export class LogWriter {
     return this.isHolding || this.#unconfirmed !== undefined;
   }
 
-  /** Whether nothing is answered for now, because of a snapshot. */
+  /** Whether nothing is answered until the log has recorded a snapshot. */
   get isHolding(): boolean {
     return this.#held !== undefined;
   }
@@ -247,18 +245,15 @@ export class LogWriter {
 
   #install(written: Written, snapshot: Snapshot): void {
     const confirmations: Message[] = [];
-    const isLate = this.#parts.answersLate(snapshot);
     this.#parts.install(snapshot, {
       began: () => {
         this.#unconfirmed = confirmations;
         this.#parts.storage.applySnapshot(snapshot);
-        if (isLate) return;
         this.#complete(written);
         this.#writeHeld();
       },
       installed: () => {
         this.#unconfirmed = undefined;
-        if (isLate) this.#complete(written);
         for (const confirmation of confirmations) this.#parts.deliver(confirmation);
         this.#writeHeld();
       },

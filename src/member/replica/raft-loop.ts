@@ -74,9 +74,6 @@ export class RaftLoop {
       storage: parts.storage,
       hasPeers: () => !applier.isSoleVoter(memberId),
       stored: ({ term, vote }) => parts.votes?.recordVote(term, vote),
-      // No quorum needs a learner, and etcd would promote one that has acknowledged, even if its installation then fails.
-      answersLate: ({ metadata }) =>
-        metadata.confState.learners.includes(memberId) && !parts.world.peers.supports(this.leader.id, 'pressure'),
       deliver: (response) => (response.to === memberId ? node.step(response) : this.peerMessages.add(response)),
       install: (snapshot, listener) => this.listener?.install(snapshot, listener),
     });

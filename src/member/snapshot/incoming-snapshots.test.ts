@@ -112,10 +112,9 @@ test('a sender waits longer after each stall, until a snapshot arrives', () => {
   deepEqual(timeouts, [10_000, 20_000, 40_000, 40_000, 10_000]);
 });
 
-test('etcd waits for its answer during an installation, unless that costs it too much memory or time', () => {
+test('etcd waits for its answer during an installation, unless that costs it too much memory', () => {
   const position = { term: 2, lastIndex: 9, committed: 9, durable: 0, held: undefined };
-  const waits = (missedBytes: number | undefined, waitedMs = 0) =>
-    keepsEtcdWaiting({ databaseBytes: 1e9, waitedMs }, { ...position, missedBytes });
-  deepEqual([waits(0), waits(1e9, 600_000)], [true, true]);
-  deepEqual([waits(undefined), waits(1e9 + 1), waits(0, 1_800_000)], [false, false, false]);
+  const waits = (missedBytes: number | undefined) => keepsEtcdWaiting(1e9, { ...position, missedBytes });
+  deepEqual([waits(0), waits(1e9)], [true, true]);
+  deepEqual([waits(undefined), waits(1e9 + 1)], [false, false]);
 });

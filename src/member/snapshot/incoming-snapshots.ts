@@ -246,18 +246,13 @@ const isInUse = (index: number, { held, durable, committed }: RaftPosition): boo
   index === held || (index > durable && index <= committed);
 
 const missedBytesMin = 256 << 20;
-/** A learner is sent no entries while it installs, so it cannot tell how much it misses. */
-const waitMsMax = 30 * 60_000;
 
 /**
  * Whether an etcd sender must still wait for the answer to its post. It keeps its log until 30 s after that answer, and
  * a long installation needs the entries that did not fit into this member's memory. They take the leader's memory, so
  * the wait ends once they outweigh a new snapshot. Our own leaders keep them on disk, without being asked.
  */
-export function keepsEtcdWaiting(
-  { databaseBytes, waitedMs }: { readonly databaseBytes: number; readonly waitedMs: number },
-  raft: RaftPosition | undefined,
-): boolean {
+export function keepsEtcdWaiting(databaseBytes: number, raft: RaftPosition | undefined): boolean {
   const missedBytes = raft?.held === undefined ? raft?.missedBytes : 0;
-  return missedBytes !== undefined && waitedMs < waitMsMax && missedBytes <= Math.max(databaseBytes, missedBytesMin);
+  return missedBytes !== undefined && missedBytes <= Math.max(databaseBytes, missedBytesMin);
 }

@@ -6,10 +6,8 @@ import { test } from 'node:test';
 import { create, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../../apply/request-field.js';
 import { text, utf8 } from '../../base/bytes.js';
-import type { MemberId } from '../../base/ids.js';
 import { endOfKey } from '../../base/range-ends.js';
 import { Budget, finish, withBudget } from '../../base/work.js';
-import { encodeContext } from '../../cluster/member.js';
 import {
   AlarmRequest_AlarmAction as AlarmAction,
   AlarmRequestSchema,
@@ -328,30 +326,16 @@ test('a hash in progress starts again, and callbacks that wait for the store run
   ok((seen[1] as number) > 1, 'followers are notified first');
 });
 
-test("an installing member reports that, is passed over by a stopping leader, and as etcd's learner answers nothing", () => {
-  for (const isLearner of [false, true]) {
-    const few = new MemoryCluster(3, options);
-    const { leader, away } = withOneAway(few);
-    few.hasFeatures = false;
-    if (isLearner) {
-      const { members } = leader.parts;
-      const joined = { id: 4n as MemberId, name: '', peerUrls: ['http://4'], clientUrls: [], isLearner };
-      const context = encodeContext({ member: joined, isPromote: false });
-      const change = { type: confChangeType.addLearnerNode, nodeId: joined.id, context };
-      leader.replica.proposeConfChange(change, { applied() {}, failed() {} });
-      few.until(() => members.member(joined.id) !== undefined, 'the addition');
-    } else few.heal();
-    const member = isLearner ? few.join(4n as MemberId) : away;
-    member.parts.restoring.step = () => {};
-    few.until(() => member.parts.mode.current === 'restoring', 'an installation');
-    few.pass(500);
-    const { match = 0 } = leader.replica.node.raft.tracker.get(member.id) ?? {};
-    equal(match, isLearner ? 0 : leader.replica.committed);
-    equal(member.parts.repair.describe().isStarting, true);
-    if (isLearner) continue;
-    for (const { id } of few.members) if (id !== leader.id) leader.activeSince.set(id, id === away.id ? 0 : 1);
-    leader.parts.transfer.beforeStop(() => {});
-    few.pass(300);
-    ok(few.leader !== undefined && ![leader, away].includes(few.leader));
-  }
+test('an installing member keeps up with the log, says that it installs, and is passed over by a stopping leader', () => {
+  const { few, leader, away } = withOneAway();
+  few.heal();
+  away.parts.restoring.step = () => {};
+  few.until(() => away.parts.mode.current === 'restoring', 'an installation');
+  few.pass(500);
+  equal(leader.replica.node.raft.tracker.get(away.id)?.match, leader.replica.committed);
+  equal(away.parts.repair.describe().isStarting, true);
+  for (const { id } of few.members) if (id !== leader.id) leader.activeSince.set(id, id === away.id ? 0 : 1);
+  leader.parts.transfer.beforeStop(() => {});
+  few.pass(300);
+  ok(few.leader !== undefined && ![leader, away].includes(few.leader));
 });

@@ -16,7 +16,6 @@ import {
   type TransferEvent,
   type TransferId,
 } from '../../member/snapshot/incoming-snapshots.js';
-import { transferTickMs } from '../../member/snapshot/transfer-progress.js';
 import { newMessage } from '../../raft/message.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import { filePaths, receiveFiles } from './snapshot-files.js';
@@ -39,7 +38,7 @@ export class SnapshotInbox {
   readonly #receivers = new Map<TransferId, SnapshotReceiver>();
   /** Value files come over several connections. They count as one transfer, because one may starve on a congested link. */
   readonly #fileTransfers = new Map<MemberId, TransferId>();
-  #unanswered: { readonly databaseBytes: number; waitedMs: number; readonly answer: () => void }[] = [];
+  #unanswered: { readonly databaseBytes: number; readonly answer: () => void }[] = [];
   #lastId = 0;
 
   constructor(setup: ReceiverSetup) {
@@ -81,7 +80,6 @@ export class SnapshotInbox {
       this.#report({ kind: 'ended', id });
     }
     this.#report({ kind: 'tick', timeoutMs });
-    for (const post of this.#unanswered) post.waitedMs += transferTickMs;
     if (this.#unanswered.length > 0) this.#answerEtcd(this.#setup.store.position?.());
     const { space } = this.#setup.store;
     if (space?.areWritesBlocked === true) this.#report({ kind: 'writesBlocked', stored: space.databases() });
@@ -96,7 +94,7 @@ export class SnapshotInbox {
     const posts = this.#unanswered;
     this.#unanswered = [];
     for (const post of posts) {
-      if (keepsEtcdWaiting(post, raft)) this.#unanswered.push(post);
+      if (keepsEtcdWaiting(post.databaseBytes, raft)) this.#unanswered.push(post);
       else post.answer();
     }
   }
@@ -130,7 +128,7 @@ export class SnapshotInbox {
         this.#report({ kind: 'ended', id });
       },
       cameFromEtcd: (databaseBytes, answer) => {
-        this.#unanswered.push({ databaseBytes, waitedMs: 0, answer });
+        this.#unanswered.push({ databaseBytes, answer });
         this.#answerEtcd(this.#setup.store.position?.());
       },
     });

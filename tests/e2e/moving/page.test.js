@@ -90,8 +90,8 @@ class Operator {
     this.env = { ...added.variables, NEW_ID: added.id, OLD_ID: id.toString(16) };
     const own = next.allFlags.filter((flag) => /^--(data-dir|listen|advertise)/.test(flag));
     await this.type(`NEW_FLAGS=(${own.join(' ')})\n${start.replace('quorate', program)}`, next);
-    await this.type(promote);
     await next.ready();
+    await this.type(promote);
     this.member = next;
     await this.type(remove);
     await old.stop();

@@ -68,6 +68,18 @@ test('beside etcd, which would not find them by those names, such requests are n
   equal(remove(), '');
 });
 
+test('beside etcd, such a user cannot log in', () => {
+  const servers = new MemoryServers(3);
+  servers.untilLed().propose(requestField.userAdd, message(user));
+  servers.settle();
+  const login = { name: 'j\ufffdrg', password: 'secret' };
+  equal(servers.request(1, Auth.method.userChangePassword, login).refusal, '');
+  servers.enableAuth();
+  equal(servers.request(1, Auth.method.authenticate, login).refusal, '');
+  servers.hasFeatures = false;
+  match(servers.request(1, Auth.method.authenticate, login).refusal ?? '', /authentication failed/);
+});
+
 test('the user of an entry keeps its bytes', () => {
   const [header, writer, request] = [new RequestHeader(), new Writer(), new InternalRaftRequest()];
   header.setUser(rawText(user), 1);

@@ -161,9 +161,9 @@ export const advice = {
     text: 'It may include acknowledged writes that the cluster now lacks.',
     steps: [
       {
-        text: 'To read them, run this in the data directory of {name}, and restore each old.db elsewhere:',
+        text: 'To read them, run this in the data directory of {name}, and restore each differs.db elsewhere:',
         command:
-          "find member/damaged -name differs -print -execdir quorateutl snapshot save old.db --data-dir . --despite-damage ';'",
+          'for f in $(find member/damaged -name differs); do quorateutl snapshot save $f.db --data-dir $(dirname $f) --despite-damage; done',
       },
       { text: 'Write back what is missing, and then delete member/damaged.' },
     ],

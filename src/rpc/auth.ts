@@ -264,9 +264,11 @@ class AuthService {
     reply: Reply<Response>,
   ): void {
     // Members of etcd would refuse the entry, and this one would apply it.
-    const isDisputed = (name: unknown) => typeof name === 'string' && this.#store.isLookalike(name);
-    if (Object.values(request).some(isDisputed) && this.#mayHaveEtcd())
-      return reply.refuse(field < roleAdd ? 'userNotFound' : 'roleNotFound');
+    const names = Object.entries(request).filter(
+      ([, name]) => typeof name === 'string' && this.#store.isLookalike(name),
+    );
+    if (names.length > 0 && this.#mayHaveEtcd())
+      return reply.refuse(field >= roleAdd || names[0]?.[0] === 'role' ? 'roleNotFound' : 'userNotFound');
     const bytes = toBinary(schema, request);
     // A client may send a hash of any length.
     const grows = growingFields.has(field) || (field === requestField.userChangePassword && bytes.length > 1024);

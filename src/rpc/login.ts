@@ -33,6 +33,8 @@ export interface LoginParts {
   readonly localLogins: LocalLogins;
   readonly passwords: Passwords;
   readonly log: Logger;
+  /** Whether some other member is not known to run Quorate. */
+  mayHaveEtcd(): boolean;
 }
 
 export function loginMethods(parts: LoginParts): [string, Method][] {
@@ -88,7 +90,9 @@ class Login {
 
   get #hash(): string | undefined {
     const { store } = this.#parts;
-    const user = store.isEnabled ? store.user(this.#name) : undefined;
+    // Members of etcd would refuse this user's writes, and this one would apply them.
+    const isDisputed = store.isLookalike(this.#name) && this.#parts.mayHaveEtcd();
+    const user = store.isEnabled && !isDisputed ? store.user(this.#name) : undefined;
     return user && text(user.password);
   }
 

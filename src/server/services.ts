@@ -129,7 +129,7 @@ export function memberServices(
       grantedBytes: assembled.budget.grantedBytes,
       mayHaveEtcd,
     }),
-    ...loginMethods({ answers, store: auth, tokens, localLogins, passwords, log }),
+    ...loginMethods({ answers, store: auth, tokens, localLogins, passwords, log, mayHaveEtcd }),
     ...kvMethods({
       answers,
       store,

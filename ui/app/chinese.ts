@@ -643,8 +643,8 @@ export const chinese = {
   '{name} found damaged data on its disk.': '{name} 发现磁盘上的数据损坏。',
   '{name} has quarantined data that differed from that of the other members.': '{name} 隔离了与其他成员不一致的数据。',
   'It may include acknowledged writes that the cluster now lacks.': '其中可能包含已确认、但集群现在缺少的写入。',
-  'To read them, run this in the data directory of {name}, and restore each old.db elsewhere:':
-    '要读取这些写入，请在 {name} 的数据目录中运行以下命令，再将每个 old.db 恢复到别处：',
+  'To read them, run this in the data directory of {name}, and restore each differs.db elsewhere:':
+    '要读取这些写入，请在 {name} 的数据目录中运行以下命令，再将每个 differs.db 恢复到别处：',
   'Write back what is missing, and then delete member/damaged.': '补写缺少的数据，然后删除 member/damaged。',
   '{name}: quarantined writes': '{name}：写入被隔离',
   'Check the quarantined data of {name}': '检查 {name} 被隔离的数据',

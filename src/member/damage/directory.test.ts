@@ -185,3 +185,24 @@ test('data that differed stays marked where it is, through restarts and later re
   disk.removeNow('/member/damaged/earlier-1');
   equal(restarted.hasDifferingFiles, false);
 });
+
+test('wherever the power fails, no folder has files of data that differed without the mark', () => {
+  const differing = (disk: SimDisk) => {
+    const directory = directoryOn(disk);
+    directory.begin({ ...damage, cause: 'hash' });
+    directory.replace({ log: emptied, losesEntries: true, isRedundant: false });
+  };
+  for (let call = 1, isOver = false; !isOver; call++) {
+    const disk = usedDisk();
+    disk.crashAtCall = disk.calls + call;
+    try {
+      differing(disk);
+      isOver = true;
+    } catch (cause) {
+      if (!(cause instanceof SimCrash)) throw cause;
+    }
+    disk.crash('keep');
+    const names = disk.list('/member/damaged') ?? [];
+    ok(!names.includes('member') || names.includes('differs'), `at call ${call}`);
+  }
+});

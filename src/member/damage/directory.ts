@@ -229,6 +229,7 @@ export class RepairDirectory {
     const keepsOld = aside !== 'done' || !isRedundant;
     if (keepsOld && (aside !== 'begun' || !isRedundant)) clearAside(this.options, isRedundant);
     this.#mark({ abstains: this.abstains || losesEntries, aside: keepsOld ? 'begun' : 'done' });
+    if (this.#marker.cause === 'hash') this.#noteDiffering();
     if (log?.snapshot !== undefined) this.recordCopy(true);
     this.options.keepEtcdOut();
     const hardState = log && { ...log.hardState, ...later(log.hardState, identity) };
@@ -236,11 +237,11 @@ export class RepairDirectory {
     if (log?.snapshot === undefined) this.recordCopy(false);
     // After an interruption, nobody knows what the first attempt has moved.
     if (aside === 'none' && isRedundant) markRedundant(this.options);
-    if (this.#marker.cause === 'hash') this.#noteDiffering();
     this.#mark({ isPending: false, aside: 'done' });
     this.progress.update({ setAside: this.#aside, votes: !this.abstains });
   }
 
+  /** This comes before any file is moved, so that no crash leaves one without the mark. */
   #noteDiffering(): void {
     markDiffering(this.options);
     this.#hasDifferingFiles = true;

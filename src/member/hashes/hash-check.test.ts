@@ -60,7 +60,15 @@ const stateOf = (other: Other | undefined): PeerState =>
 function clusterOf(...hashes: number[]) {
   const others = hashes.map((hash) => new Other(hash));
   const otherOf = (id: MemberId) => others[Number(id) - 2];
-  const state = { nowMs: 0, hashed: 0, repairs: 0, alarms: [] as bigint[], canRepair: true, ofNothing: false };
+  const state = {
+    applied: () => 1,
+    nowMs: 0,
+    hashed: 0,
+    repairs: 0,
+    alarms: [] as bigint[],
+    canRepair: true,
+    ofNothing: false,
+  };
   const own = { isLearner: false };
   const store = {
     revision: 100,
@@ -82,7 +90,9 @@ function clusterOf(...hashes: number[]) {
       get revision() {
         return store.revision;
       },
-      applied: 1,
+      get applied() {
+        return state.applied();
+      },
       nowMs: () => state.nowMs,
       readIndex: (waiter) => waiter.confirmed(),
       propose: (_field, bytes) => state.alarms.push(fromBinary(AlarmRequestSchema, bytes).memberID),
@@ -255,10 +265,25 @@ test('three different numbers of revisions are no majority', () => {
   }
 });
 
+test('while entries are applied, members that are both short count only if their newest hashes are equal', () => {
+  for (const [revision, repairs] of [
+    [98, 0],
+    [99, 1],
+  ] as const) {
+    const { others, state, pass } = clusterOf(7, 7);
+    let applied = 0;
+    state.applied = () => applied++;
+    [others[0].revision, others[1].revision] = [99, revision];
+    deepEqual(pass(70), { repairs, alarms: [] });
+  }
+});
+
 test('a large idle member soon notices writes that only etcd has applied', () => {
-  const { others, store, pass } = clusterOf(7, 7);
+  const { others, store, state, pass } = clusterOf(7, 7);
   store.index.liveKeys = 1_000_000;
-  pass(300);
+  pass(600);
+  equal(others[0].asked, 2, 'once for a hash, and once for the next revision');
+  state.applied = () => 2;
   for (const other of others) other.revision++;
   ok(pass(75).repairs > 0);
 });

@@ -90,6 +90,7 @@ export class HashCheck {
   /** When a voter's revision last brought a full comparison forward. */
   #broughtForwardMs = Number.NEGATIVE_INFINITY;
   #surveyedRevision = 0;
+  #probedIndex = 0;
   /** The difference that the last comparisons have found, and how many of them. */
   #suspicion = '';
   #suspected = 0;
@@ -187,12 +188,14 @@ export class HashCheck {
 
   /** etcd does not report its applied index to peers, and hashes whenever it has the revision that it is asked for. */
   #probeEtcd(survey: Survey, done: (isAhead: boolean) => void): void {
-    const { revision } = this.#parts.member;
-    const isIdle = revision === this.#surveyedRevision;
+    const { revision, applied } = this.#parts.member;
+    // etcd logs each such question, so it is asked only once after new entries, when the revision stands still.
+    const isStill = revision === this.#surveyedRevision;
     this.#surveyedRevision = revision;
     const etcd = this.#voters.flatMap(({ id }) => (survey.get(id)?.state.kind === 'etcd' ? id : []));
-    if (isIdle && this.#mayBringForward) probeAhead(this.#parts, etcd, done);
-    else done(false);
+    if (!isStill || applied === this.#probedIndex || !this.#mayBringForward) return done(false);
+    this.#probedIndex = applied;
+    probeAhead(this.#parts, etcd, done);
   }
 
   #differsFrom(survey: Survey): boolean {

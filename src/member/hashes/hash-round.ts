@@ -81,7 +81,10 @@ export function compareHash(parts: HashRoundParts, question: HashQuestion, done:
   );
 }
 
-/** Members that all have fewer revisions, or more, may differ from each other too. That shows while no entry is applied. */
+/**
+ * Members that all have fewer revisions, or more, may differ from each other too. So each hashes its newest revision.
+ * If an entry is applied meanwhile, different hashes prove nothing, and count as no answer.
+ */
 function tellApart(
   parts: PeerHashParts & Pick<HashRoundParts, 'member'>,
   hashes: Hashes,
@@ -92,13 +95,14 @@ function tellApart(
   if (marked.length < 2) return done(hashes);
   const { applied } = member;
   askPeerHashes({ ...parts, members: { list: () => marked } }, 0, (answers) => {
-    const confirmed = () => {
-      const told = answers.map(
-        (each) => [each.id, each.kind === 'hash' ? more - 1 - each.hash.hash : undefined] as const,
-      );
-      done(member.applied === applied ? new Map([...hashes, ...told]) : hashes);
+    const told = new Map(
+      answers.map((each) => [each.id, each.kind === 'hash' ? more - 1 - each.hash.hash : undefined]),
+    );
+    const finish = (isStill: boolean) => {
+      const counts = isStill || new Set(told.values()).size === 1;
+      done(new Map([...hashes, ...marked.map(({ id }) => [id, counts ? told.get(id) : undefined] as const)]));
     };
-    member.readIndex({ confirmed, failed: () => done(hashes) });
+    member.readIndex({ confirmed: () => finish(member.applied === applied), failed: () => finish(false) });
   });
 }
 

@@ -183,7 +183,10 @@ async function moveInAndOut(t, program, size, { move, keepsIds }) {
   const members = await checkMembers(cluster);
   const state = await cluster.ask((etcd) => stateOf(etcd, revision));
   ok(state.hasAuth && state.users.length === 3 && state.leases.length === 2);
-  match(await outputOf(cluster.ctl('migrate', 'check')), /Ready to migrate/);
+  const check = outputOf(cluster.ctl('migrate', 'check'));
+  // This cluster moves all the same, because its clients send none of the transactions in question.
+  if (program === 'etcd-3.5.16' && size > 1) await rejects(check, /Upgrade etcd to 3\.5\.30 or later first/);
+  else match(await check, /Ready to migrate/);
   for (const next of ['quorate', program]) {
     await cluster.ask(() => writes.put(0));
     await move(cluster, next, writes);

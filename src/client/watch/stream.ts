@@ -193,6 +193,8 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
 
   #canceled(id: number, watcher: Watcher, response: WatchResponse): void {
     const { compactRevision, cancelReason } = response;
+    // etcd keeps a compacted watch until it is canceled, and meanwhile answers no progress request on its stream.
+    if (compactRevision > 0) this.cancel(watcher);
     this.#forget(id, watcher);
     this.#overQuota.delete(watcher);
     const cause = refusalOf(cancelReason);

@@ -54,12 +54,12 @@ export class Channel implements Caller, Disposable {
   #syncTimer: NodeJS.Timeout | undefined;
 
   /** Throws if an endpoint or a duration is invalid, or if a certificate cannot be read. */
-  constructor(options: ClientChannelOptions = {}) {
+  constructor(options: ClientChannelOptions = {}, limits: Partial<ClientLimits> = {}) {
     checkTimes(options);
     this.#options = options;
     this.#tls = new TlsSource(options);
     if (typeof options.headers !== 'function') headersOf(options.headers);
-    this.#limits = { ...clientDefaults, keepalive: keepaliveOf(options) };
+    this.#limits = { ...clientDefaults, ...limits, keepalive: keepaliveOf(options) };
     this.#links = new Links((endpoint, lost) => this.#dial(endpoint, lost), {
       dialing: () => this.monitor.dialing(),
       connected: (link) => this.#dispatcher.connected(link),
@@ -100,6 +100,11 @@ export class Channel implements Caller, Disposable {
   /** The URLs of the endpoints that are used. */
   get endpoints(): readonly string[] {
     return this.#links.all.map(({ endpoint }) => endpoint.url);
+  }
+
+  /** Returns a channel with the same options and the current endpoints, and with connections of its own. */
+  fork(limits: Partial<ClientLimits>): Channel {
+    return new Channel({ ...this.#options, endpoints: this.endpoints, order: 'given' }, limits);
   }
 
   /** Uses other endpoints from now on. Open streams are not disturbed. */

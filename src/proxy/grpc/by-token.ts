@@ -11,11 +11,11 @@ export interface Shared {
 
 export class ByToken<Value extends Shared> {
   readonly #caller: Caller;
-  readonly #create: (caller: Caller) => Value;
+  readonly #create: (caller: Caller, token: string) => Value;
   readonly #values = new Map<string, Value>();
 
   /** `create` receives a caller that authenticates with the token. */
-  constructor(caller: Caller, create: (caller: Caller) => Value) {
+  constructor(caller: Caller, create: (caller: Caller, token: string) => Value) {
     this.#caller = caller;
     this.#create = create;
   }
@@ -23,7 +23,7 @@ export class ByToken<Value extends Shared> {
   of(token: string): Value {
     let value = this.#values.get(token);
     if (value === undefined) {
-      value = this.#create(new TokenCaller(this.#caller, token));
+      value = this.#create(new TokenCaller(this.#caller, token), token);
       this.#values.set(token, value);
     }
     return value;
@@ -48,7 +48,7 @@ export class ByToken<Value extends Shared> {
 }
 
 /** Calls the cluster with a client's token. */
-class TokenCaller implements Caller {
+export class TokenCaller implements Caller {
   readonly #caller: Caller;
   readonly #token: string;
 

@@ -146,6 +146,7 @@ export class GrpcProxy {
     await Promise.all([this.#clients.close(graceMs), this.#scrapers.close(0)]);
     clearInterval(this.#timer);
     this.#services.watch.close();
+    this.#services.replayChannel.close();
     this.#services.keepAlive.close();
     await this.#options.self?.close();
     await this.#cluster.close();

@@ -1,5 +1,7 @@
 /** The proxy's gRPC methods. Those without special handling are forwarded unchanged. */
+
 import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
+import type { Caller } from '../../client/caller.js';
 import { RangeRequest } from '../../gen/api.js';
 import { Auth, Cluster, KV, Lease, Maintenance } from '../../gen/etcdserverpb/rpc_pb.js';
 import { Election } from '../../gen/v3electionpb/v3election_pb.js';
@@ -20,6 +22,7 @@ import { NamespacedCaller } from './namespaced-caller.js';
 import type { Registration } from './registration.js';
 import { Span } from './span.js';
 import type { Upstream } from './upstream.js';
+import { ReplayChannel } from './watch/replay-channel.js';
 import { JoiningWatchMethod } from './watch/watch-method.js';
 
 export interface ServiceOptions extends Upstream {
@@ -36,6 +39,7 @@ export interface ServiceOptions extends Upstream {
 export interface ProxyServices {
   readonly methods: Services;
   readonly watch: JoiningWatchMethod;
+  readonly replayChannel: ReplayChannel;
   readonly keepAlive: JoiningKeepAliveMethod;
   readonly cache: RangeCache;
 }
@@ -43,16 +47,22 @@ export interface ProxyServices {
 export function proxyServices(options: ServiceOptions, registration: Registration | undefined): ProxyServices {
   const { channel, namespace: prefix, isOrdered = false, windowBytesMax, advertised } = options;
   const namespace = prefix === '' ? undefined : new Namespace(utf8(prefix));
-  const caller = namespace === undefined ? channel : new NamespacedCaller(channel, namespace);
+  const confined = (caller: Caller) => (namespace === undefined ? caller : new NamespacedCaller(caller, namespace));
   const cache = new RangeCache();
   // Invalidate the cache, so that a client that has seen an event cannot read the older value.
   const changed = (key: Bytes) => {
     if (cache.size > 0) cache.invalidate(new Span(namespace?.request({ key }).key ?? key, noBytes));
   };
-  const watch = new JoiningWatchMethod(caller, changed, windowBytesMax);
-  channel.monitor.on('historyReset', () => {
+  const restored = () => {
     cache.clear();
     watch.restored();
+  };
+  const replayChannel = new ReplayChannel(channel, restored);
+  const watch = new JoiningWatchMethod(confined(channel), changed, windowBytesMax, confined(replayChannel));
+  channel.monitor.on('historyReset', () => {
+    restored();
+    // Otherwise it would report the same restore again.
+    replayChannel.close();
   });
   const keepAlive = new JoiningKeepAliveMethod(channel);
   const methods = new Map<string, Method>();
@@ -78,7 +88,7 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
     methods.set(memberList, memberListMethod(advertised, registration));
   }
   if (isOrdered) methods.set(range, linearized(methods.get(range) as Method));
-  return { methods, watch, keepAlive, cache };
+  return { methods, watch, replayChannel, keepAlive, cache };
 }
 
 const range = '/etcdserverpb.KV/Range';

@@ -40,6 +40,7 @@ export interface DeploymentOptions {
   readonly tokenLifetimeMs?: number | undefined;
   readonly hasQuotas?: boolean;
   readonly progressNotifyMs?: number;
+  readonly concurrentStreamsMax?: number;
 }
 
 export interface Server {
@@ -88,6 +89,7 @@ export class Deployment {
         fileBytes: 1 << 18,
         segmentBytes: 1 << 17,
         progressNotifyMs: options.progressNotifyMs ?? 600_000,
+        concurrentStreamsMax: options.concurrentStreamsMax ?? Number.POSITIVE_INFINITY,
         quotas: hasQuotas ? { source } : undefined,
       },
     };
@@ -157,10 +159,10 @@ export class Deployment {
     const upstream = { order: 'given', detectsHistoryReset: true, keepaliveTimeoutMs: 20_000 } as const;
     const channel = new Channel({ ...upstream, endpoints: urlsOf(paths) });
     const options = { channel, namespace: '', advertised: '', sentBytesMax: 1 << 21, receivedBytesMax: 1 << 30 };
-    const { methods, watch, keepAlive } = proxyServices({ ...options, ...settings }, undefined);
+    const { methods, watch, replayChannel, keepAlive } = proxyServices({ ...options, ...settings }, undefined);
     const [grpc, turn] = [createGrpcServer(methods, {}), new Turn()];
     const ticking = new Set<{ tick(nowMs: number): void }>([watch, keepAlive]);
-    this.#opened.push(watch, keepAlive, channel);
+    this.#opened.push(watch, replayChannel, keepAlive, channel);
     this.spawn(async () => {
       for (; ; await sleep(100)) for (const each of ticking) each.tick(this.nowMs);
     }, this.#servers);

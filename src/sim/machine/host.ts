@@ -372,7 +372,7 @@ function serverOptions(world: SimWorld): ServerOptions {
     progressNotifyMs: world.options.progressNotifyMs ?? 5000,
     quotas: world.options.hasQuotas ? simulatedQuotas : world.options.quotas,
     warningUnaryMs: Number.POSITIVE_INFINITY,
-    grpc: {},
+    grpc: { concurrentStreamsMax: world.options.concurrentStreamsMax ?? Number.POSITIVE_INFINITY },
     endpoints: { rules: { cors: ['*'], hostWhitelist: ['*'] }, extensiveMetrics: false, gateway: true, features: [] },
     httpApart: false,
     bodyBytesMax: 1 << 20,

@@ -50,6 +50,7 @@ export interface WorldOptions {
   /** Members repair themselves. */
   readonly repairs?: boolean;
   readonly progressNotifyMs?: number;
+  readonly concurrentStreamsMax?: number;
   readonly hasQuotas?: boolean;
   /** Quotas that may refuse, in place of those of `hasQuotas`, which only warn. */
   readonly quotas?: QuotaOptions | undefined;

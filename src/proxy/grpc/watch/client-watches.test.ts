@@ -88,7 +88,7 @@ function connected(t: TestContext) {
       const { header, created, events } = decode(WatchResponse, bytes);
       return `${created ? 'created' : events.length > 0 ? 'event' : 'progress'} at ${header?.revision}`;
     });
-  return { cluster, client, ask, answers };
+  return { cluster, method, client, ask, answers };
 }
 
 for (const isConfirmed of [false, true])
@@ -158,6 +158,54 @@ test('a client that does not read pauses its replay, and not the feeds', async (
   deepEqual([shared.isPaused, own.isPaused], [false, true]);
   client.drain();
   equal(own.isPaused, false);
+});
+
+test('a replay asks for fragments, and passes on only whole revisions', async (t) => {
+  const { cluster, client, ask } = connected(t);
+  await ask({ createRequest: { key: utf8('a'), startRevision: 2 } });
+  equal(cluster.last.requests.at(-1)?.createRequest?.fragment, true);
+  const watchId = cluster.last.confirm();
+  const say = (fragment: boolean, ...revisions: number[]) => {
+    client.sent.length = 0;
+    const events = revisions.map((modRevision) => ({ kv: { key: utf8('a'), modRevision } }));
+    cluster.last.say({ header, watchId, fragment, events });
+    return client.sent.map((bytes) => decode(WatchResponse, bytes).events.map(({ kv }) => kv?.modRevision));
+  };
+  deepEqual(
+    [say(true, 2, 3, 4), say(true, 4), say(true, 4, 5), say(false, 5, 6)],
+    [[[2, 3]], [], [[4, 4, 4]], [[5, 5, 6]]],
+  );
+});
+
+test('a replay gives up its stream while its client stalls, and resumes with the revision that was cut', async (t) => {
+  const { cluster, method, client, ask, answers } = connected(t);
+  await ask({ createRequest: { key: utf8('a'), startRevision: 2 } });
+  const first = cluster.last;
+  const events = [2, 3].map((modRevision) => ({ kv: { key: utf8('a'), modRevision } }));
+  client.writable = false;
+  first.say({ header, watchId: first.confirm(), fragment: true, events });
+  method.tick(performance.now());
+  equal(first.isCanceled, false);
+  method.tick(performance.now() + 1000);
+  deepEqual([first.isCanceled, answers()], [true, ['created at 9', 'event at 9']]);
+
+  client.drain();
+  equal(cluster.last.requests.at(-1)?.createRequest?.startRevision, 3);
+  cluster.last.put(cluster.last.confirm(), 'a', 3);
+  deepEqual(
+    client.sent.map((bytes) => decode(WatchResponse, bytes).events.length),
+    [1],
+  );
+});
+
+test('a compacted watch is canceled upstream, because etcd would report no more progress', async (t) => {
+  const { cluster, ask } = connected(t);
+  await ask({ createRequest: { key: utf8('quiet'), startRevision: 5 } });
+  await ask({ createRequest: { key: utf8('old'), startRevision: 2 } });
+  cluster.last.confirm();
+  const watchId = cluster.last.confirm();
+  cluster.last.say({ header, watchId, canceled: true, compactRevision: 4 });
+  deepEqual(cluster.last.requests.at(-1), { cancelRequest: { watchId } });
 });
 
 test('an id may be any number of 64 bits', async () => {

@@ -37,9 +37,14 @@ import type { Windows } from './window.js';
 
 const restoredReason = 'the cluster has been restored from a backup';
 
+export interface Callers {
+  readonly shared: Caller;
+  readonly replays: Caller;
+}
+
 export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
   readonly admission: WatchAdmission;
-  readonly #caller: Caller;
+  readonly #replayCaller: Caller;
   readonly #windows: Windows;
   readonly #changed: (key: Bytes) => void;
   readonly #idleFeeds: IdleFeeds;
@@ -55,13 +60,13 @@ export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
   /** The latest response header from the cluster. */
   header: ResponseHeader | undefined;
 
-  constructor(caller: Caller, windows: Windows, changed: (key: Bytes) => void, idleFeeds: IdleFeeds) {
-    this.#caller = caller;
+  constructor(callers: Callers, windows: Windows, changed: (key: Bytes) => void, idleFeeds: IdleFeeds) {
+    this.#replayCaller = callers.replays;
     this.#idleFeeds = idleFeeds;
-    this.admission = new WatchAdmission(caller);
+    this.admission = new WatchAdmission(callers.shared);
     this.#windows = windows;
     this.#changed = changed;
-    this.#stream = new ResumingStream(caller, {
+    this.#stream = new ResumingStream(callers.shared, {
       refused: (watch, cause) => (watch instanceof Feed ? this.#refusedFeed(watch, cause) : this.#stopTimer()),
       lost: () => this.#lost(),
       leaderless: () => {
@@ -133,7 +138,7 @@ export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
 
   #replay(watcher: ClientWatcher): void {
     const { stream } = watcher;
-    const replays = this.#replays.get(stream) ?? new Replays(this.#caller, this, stream);
+    const replays = this.#replays.get(stream) ?? new Replays(this.#replayCaller, this, stream);
     this.#replays.set(stream, replays);
     watcher.isBehind = false;
     replays.add(watcher);

@@ -2,13 +2,17 @@
  * The watchers of one client that no feed can serve, because they need older events.
  *
  * They have an upstream stream of their own, which is paused while the client does not read. So they are served as at a
- * member: they delay nobody else, and fetch their history once. Each moves to a feed as soon as one has its next revision.
+ * member: they delay nobody else, and fetch their history about once. Each moves to a feed as soon as one has
+ * its next revision.
+ *
+ * A member's response can have 32 MiB, and each client has its own. So the proxy asks for fragments, and passes on the whole
+ * revisions of each before it takes the next.
  */
 import type { Init } from '../../../base/message-table.js';
 import type { Caller } from '../../../client/caller.js';
 import type { EtcdError } from '../../../client/errors.js';
 import type { StreamWatch } from '../../../client/watch/stream.js';
-import type { WatchCreateRequest, WatchResponse } from '../../../gen/api.js';
+import type { Event, WatchCreateRequest, WatchResponse } from '../../../gen/api.js';
 import { type ClientWatcher, filtersOf } from './client-watcher.js';
 import { EventBatch } from './event-batch.js';
 import { type ProgressListener, type ProgressRequests, progressEveryMs } from './progress-requests.js';
@@ -41,6 +45,8 @@ class Replay implements StreamWatch {
   /** Whether a progress request preceded the watch on its stream. */
   isLate = false;
   hasCaughtUp = false;
+  /** The events of a revision that the next fragment may continue. */
+  #unfinished: Event[] = [];
 
   constructor(watcher: ClientWatcher, replays: Replays) {
     this.watcher = watcher;
@@ -55,8 +61,10 @@ class Replay implements StreamWatch {
     const { span, next, prevKv, progressNotify } = this.watcher;
     this.createdAt = Number.POSITIVE_INFINITY;
     this.isLate = this.#replays.hasAskedProgress;
+    this.#unfinished = [];
+    const { key, rangeEnd } = span;
     const filters = filtersOf(this.watcher);
-    return { key: span.key, rangeEnd: span.rangeEnd, startRevision: next, prevKv, progressNotify, filters, watchId };
+    return { key, rangeEnd, startRevision: next, prevKv, progressNotify, filters, fragment: true, watchId };
   }
 
   created({ header }: WatchResponse): void {
@@ -65,7 +73,10 @@ class Replay implements StreamWatch {
   }
 
   receive(response: WatchResponse): void {
-    this.#replays.received(this, response);
+    const events = this.#unfinished.concat(response.events);
+    const last = events.at(-1)?.kv?.modRevision;
+    this.#unfinished = response.fragment ? events.splice(events.findIndex(({ kv }) => kv?.modRevision === last)) : [];
+    if (events.length > 0 || !response.fragment) this.#replays.received(this, { ...response, events });
   }
 }
 
@@ -162,6 +173,7 @@ export class Replays {
 
   /** Only a progress answer shows that a quiet watcher has caught up. And its feed may have been refused or closed. */
   tick(nowMs: number): void {
+    this.#stream.tick(nowMs);
     if (nowMs - this.#checkedMs < this.#pauseMs || !this.#client.writable) return;
     this.#checkedMs = nowMs;
     this.#pauseMs = Math.min(2 * this.#pauseMs, progressEveryMs);

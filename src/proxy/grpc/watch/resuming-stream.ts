@@ -16,6 +16,7 @@ export interface ResumingStreamEvents<Watch> {
 
 /** The cluster counts as leaderless after this many consecutive "no leader" errors. */
 const leaderlessMax = 3;
+const pausedMsMax = 1_000;
 
 export class ResumingStream<Watch extends StreamWatch> {
   readonly #caller: Caller;
@@ -25,7 +26,8 @@ export class ResumingStream<Watch extends StreamWatch> {
   #stream: WatchStream<Watch> | undefined;
   #retry: NodeJS.Timeout | undefined;
   #leaderless = 0;
-  #isPaused = false;
+  /** When it was paused, if it is. */
+  #pausedMs: number | undefined;
   /** Progress can be requested only once the member has accepted a watch, so a request may be `deferred` until then. */
   #progress: 'tooEarly' | 'deferred' | 'possible' | 'asked' = 'tooEarly';
 
@@ -58,13 +60,19 @@ export class ResumingStream<Watch extends StreamWatch> {
   }
 
   pause(): void {
-    this.#isPaused = true;
+    this.#pausedMs ??= performance.now();
     this.#stream?.pause();
   }
 
   resume(): void {
-    this.#isPaused = false;
-    this.#stream?.resume();
+    this.#pausedMs = undefined;
+    if (this.#stream !== undefined) this.#stream.resume();
+    else if (this.#retry === undefined) this.restart();
+  }
+
+  /** Closes the stream during a long pause, because it holds memory here, and a share of its connection at the member. */
+  tick(nowMs: number): void {
+    if (this.#pausedMs !== undefined && nowMs - this.#pausedMs >= pausedMsMax) this.#end();
   }
 
   /** Creates all watches again, on a new stream. */
@@ -78,7 +86,7 @@ export class ResumingStream<Watch extends StreamWatch> {
       progressed: (revision) => this.#events.progressed(revision),
     });
     this.#stream = stream;
-    if (this.#isPaused) stream.pause();
+    if (this.#pausedMs !== undefined) stream.pause();
     stream.examine();
     for (const watch of this.#watches) stream.create(watch);
   }

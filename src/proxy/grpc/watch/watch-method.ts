@@ -4,7 +4,7 @@ import type { Caller } from '../../../client/caller.js';
 import type { Call, Method } from '../../../wire/grpc/service.js';
 import { WatchRequest } from '../../../wire/messages/watch-request.js';
 import { decodeFailure, streamRefusal } from '../../../wire/proto/failure.js';
-import { ByToken } from '../by-token.js';
+import { ByToken, TokenCaller } from '../by-token.js';
 import { tokenOf } from '../identity.js';
 import { ClientWatches } from './client-watches.js';
 import { IdleFeeds } from './idle-feeds.js';
@@ -36,9 +36,12 @@ export class JoiningWatchMethod implements Method {
   readonly #request = new WatchRequest();
 
   /** `changed` is called with the key of each event, before clients are sent the event. */
-  constructor(caller: Caller, changed: (key: Bytes) => void, bytesMax = windowBytesMax) {
+  constructor(caller: Caller, changed: (key: Bytes) => void, bytesMax = windowBytesMax, replayCaller = caller) {
     this.#windows = new Windows(bytesMax);
-    this.#joined = new ByToken(caller, (asUser) => new JoinedWatches(asUser, this.#windows, changed, this.#idleFeeds));
+    this.#joined = new ByToken(caller, (shared, token) => {
+      const callers = { shared, replays: new TokenCaller(replayCaller, token) };
+      return new JoinedWatches(callers, this.#windows, changed, this.#idleFeeds);
+    });
   }
 
   open(call: Call): void {

@@ -128,6 +128,27 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
     },
   },
   {
+    holds: 'replays that stall behind the proxy delay no call, and other replays only briefly',
+    concurrentStreamsMax: 4,
+    async play(script) {
+      const { etcd, watch, writer, upstreamBytes } = setUp(script);
+      for (let at = 0; at < 80; at++) await writer.put('log/old', large);
+      const { revision } = await writer.put('late', '');
+      const stalled = Array.from({ length: 4 }, () => watch({ key: 'log/', startRevision: 1 }));
+      for (const { stream } of stalled) stream.pause();
+      await sleep(500);
+      script.atMost('ms for a put', await script.timeMs(etcd.put('other', '')), 50);
+      const late = watch({ key: 'late', startRevision: revision });
+      await sleep(1000);
+      script.atMost('late replays', failures([late]), 0);
+      script.atMost('MB fetched for each', upstreamBytes() / stalled.length / 1e6, 4);
+      for (const { stream } of stalled) stream.resume();
+      await sleep(1000);
+      script.atMost('percent fetched', upstreamBytes() / stalled.length / 80 / 1000, 110);
+      script.atMost('failed watches', failures(stalled), 0);
+    },
+  },
+  {
     holds: 'a reader that stalls until the proxy has dropped its events fetches them once more',
     async play(script) {
       const { watch, writer, upstreamBytes } = setUp(script, script.members, 300_000);

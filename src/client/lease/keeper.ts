@@ -33,10 +33,10 @@ export class Removals {
 const refusedMs = 500;
 /**
  * Leases up to this TTL are renewed on schedule even while an answer is outstanding. etcd's gRPC proxy answers only when
- * its own renewal is due. That takes up to half of their TTL, so a renewal that waited for it would leave no time for an
- * election.
+ * its own renewal is due. For them, that takes up to half of the TTL. Longer leases wait for their answers, because
+ * otherwise the queue at a slow member would grow without end.
  */
-const shortTtlSeconds = 9;
+const shortTtlSeconds = 3;
 
 interface KeptLease extends RenewalWaiter {
   readonly lease: Lease;

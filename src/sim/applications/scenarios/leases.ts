@@ -155,15 +155,13 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
-    holds: "leases of 5 s have time to spare behind a proxy that answers only every 2 s, as etcd's does",
+    holds: 'leases of 6 s outlast a member that needs more than a third of that to renew them all',
     size: 1,
     async play(script) {
-      const lost = await script.keep(script.connect(), 6, 5, 1665);
-      const { responses } = script.pathTo(script.leader);
-      for (const ms of [2000, 2000, 2000, 2000, 3200, 2000, 2000]) {
-        responses.blockedUntilMs = script.nowMs + ms;
-        await sleep(ms + 0.5);
-      }
+      const lost = await script.keep(script.connect(), 10, 6, 2000);
+      script.leader.requestsPerSecond = 4.4;
+      await sleep(45_000);
+      script.leader.requestsPerSecond = Number.POSITIVE_INFINITY;
       script.atMost('lost', lost(), 0);
     },
   },

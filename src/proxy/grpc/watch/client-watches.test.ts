@@ -11,6 +11,7 @@ import { WatchRequestSchema, WatchResponseSchema } from '../../../gen/etcdserver
 import { RecordingCall } from '../../../server/fixtures/recording-call.js';
 import { decode, encode } from '../../../wire/proto/table-codec.js';
 import { Span } from '../span.js';
+import { filtersOf } from './client-watcher.js';
 import { JoiningWatchMethod } from './watch-method.js';
 
 const revision = 9;
@@ -245,6 +246,28 @@ test('a watcher that resumes from the events in the proxy gets up to a thousand 
     ['1000 up to 2009', '200 up to 2409'],
   );
   method.close();
+});
+
+test('a feed whose events are too large for the member ends only the watchers that want all of them', async (t) => {
+  const cluster = new Cluster();
+  const method = new JoiningWatchMethod(cluster, () => {});
+  t.after(() => method.close());
+  const wide = { ...prefix('a'), prevKv: true };
+  const clients = [await watching(method, wide)];
+  const watchId = cluster.last.confirm();
+  await turn();
+  for (const other of [
+    { key: utf8('a/config') },
+    prefix('a'),
+    { ...wide, filters: filtersOf({ noPut: false, noDelete: true }) },
+  ])
+    clients.push(await watching(method, other));
+  cluster.last.say({ header, watchId, canceled: true, compactRevision: 11 });
+  deepEqual(
+    clients.map(({ sent }) => sent.some((bytes) => decode(WatchResponse, bytes).canceled)),
+    [true, false, false, false],
+  );
+  equal(method.stats().watchers, 3);
 });
 
 test('an event is not compared with the ranges of other watchers', async (t) => {

@@ -31,6 +31,7 @@ import { Feed, type FeedEvents, type Interest } from './feed.js';
 import type { IdleFeeds } from './idle-feeds.js';
 import { ProgressRequests } from './progress-requests.js';
 import { ProgressTimer } from './progress-timer.js';
+import { ReplayQueue } from './replay-queue.js';
 import { type ReplayHost, Replays } from './replays.js';
 import { ResumingStream } from './resuming-stream.js';
 import type { Windows } from './window.js';
@@ -56,6 +57,7 @@ export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
   readonly progress = new ProgressRequests(() => this.#askProgress());
   readonly #timer = new ProgressTimer();
   readonly #replays = new Map<WatcherStream, Replays>();
+  readonly #queue = new ReplayQueue();
   readonly clients = new Set<WatcherStream>();
   /** The latest response header from the cluster. */
   header: ResponseHeader | undefined;
@@ -126,6 +128,7 @@ export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
 
   #subscribe(watcher: ClientWatcher, feed: Feed): void {
     this.#idleFeeds.delete(feed);
+    this.#queue.delete(watcher);
     feed.add(watcher);
     if (!watcher.progressNotify || (watcher.within === undefined && !watcher.noPut && !watcher.noDelete)) return;
     if (this.#timer.watchers.add(watcher).size === 1) this.#startTimer();
@@ -138,15 +141,17 @@ export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
 
   #replay(watcher: ClientWatcher): void {
     const { stream } = watcher;
+    watcher.isBehind = false;
+    if (!this.#queue.admit(watcher)) return;
     const replays = this.#replays.get(stream) ?? new Replays(this.#replayCaller, this, stream);
     this.#replays.set(stream, replays);
-    watcher.isBehind = false;
     replays.add(watcher);
   }
 
   remove(watcher: ClientWatcher): void {
     const { feed } = watcher;
     this.#replays.get(watcher.stream)?.delete(watcher);
+    this.#queue.delete(watcher);
     this.#unsubscribe(watcher);
     if (feed !== undefined) this.#releaseIfIdle(feed);
   }
@@ -178,6 +183,10 @@ export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
     this.#idleFeeds.add(feed, () => this.#close(feed));
     this.#stream.add(feed);
     return feed;
+  }
+
+  prepareFor(replay: ClientWatcher): void {
+    if (!this.#idleFeeds.isGivingWay) this.prepare(replay);
   }
 
   started(feed: Feed, missed: readonly ClientWatcher[]): void {
@@ -236,6 +245,7 @@ export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
   restored(): void {
     this.header = undefined;
     for (const [client, { size }] of this.#replays) if (size > 0) client.interrupt(restoredReason);
+    for (const { stream } of this.#queue.waiting) stream.interrupt(restoredReason);
     for (const feed of this.feeds.filter(({ hasStarted }) => hasStarted))
       for (const { stream } of this.#close(feed)) stream.interrupt(restoredReason);
     this.#stream.restart();
@@ -243,18 +253,25 @@ export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
 
   #refusedFeed(feed: Feed, cause: EtcdError): void {
     const needsLogin = !feed.isLive && requiresLogin(cause);
+    if (cause.is('quotaExceeded')) this.#makeRoom(feed.span.name);
     for (const watcher of this.#close(feed)) {
       // A watcher that is behind is served when its client resumes reading, and learns its own verdict then.
       if (watcher.isBehind || watcher.stream.isClosed) continue;
-      const isOwn =
-        cause instanceof WatchCompactedError ? watcher.next < cause.revision : watcher.span.name === feed.span.name;
-      if (needsLogin || isOwn) this.#refuse(watcher, cause, needsLogin);
+      if (needsLogin || wouldBeRefused(watcher, feed, cause)) this.#refuse(watcher, cause, needsLogin);
       else this.add(watcher);
     }
   }
 
   refusedReplay(watcher: ClientWatcher, cause: EtcdError): void {
+    if (cause.is('quotaExceeded') && this.#makeRoom(watcher.span.name, watcher)) return;
     this.#refuse(watcher, cause, requiresLogin(cause));
+  }
+
+  /** Stops some replays of a range that a quota has refused. Returns false if they are not the cause. */
+  #makeRoom(spanName: string, refused?: ClientWatcher): boolean {
+    const stopped = this.#queue.makeRoom(spanName, refused);
+    for (const watcher of stopped ?? []) this.#replays.get(watcher.stream)?.delete(watcher);
+    return stopped !== undefined;
   }
 
   #refuse(watcher: ClientWatcher, cause: EtcdError, needsLogin: boolean): void {
@@ -264,10 +281,14 @@ export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
     // The watch was admitted earlier, so the token has become invalid. Only the client can log in again.
     if (needsLogin) stream.interrupt('the auth token is no longer valid: log in again to resume the watches');
     else if (cause instanceof WatchCompactedError) stream.canceled(watcher, { compactRevision: cause.revision });
-    else if (isOverQuota && watcher.isBesideIdleFeeds) this.add(watcher);
+    else if (isOverQuota && watcher.isBesideIdleFeeds) this.#retry(watcher);
     // Its client resumes the watch, and meets the limit as it would at a member.
     else if (isOverQuota && watcher.wasServed) stream.interrupt('a quota has refused to resume a watch');
     else stream.canceled(watcher, { cancelReason: statusText(cause) });
+  }
+
+  #retry(watcher: ClientWatcher): void {
+    if (!this.#queue.postpone(watcher)) this.add(watcher);
   }
 
   // Progress
@@ -308,6 +329,7 @@ export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
 
   tick(nowMs: number): void {
     if (this.#feeds.size > 0) this.progress.tick(nowMs);
+    for (const watcher of this.#queue.takeDue(nowMs)) this.add(watcher);
     for (const [client, replays] of this.#replays) {
       if (replays.size === 0) this.#replays.delete(client);
       else replays.tick(nowMs);
@@ -318,6 +340,14 @@ export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
     for (const client of this.clients) client.close();
     for (const feed of this.feeds) this.#close(feed);
   }
+}
+
+/** Whether the refusal of a feed is also the member's verdict on this watcher. Any other must ask for its own. */
+function wouldBeRefused(watcher: ClientWatcher, feed: Feed, cause: EtcdError): boolean {
+  if (watcher.span.name !== feed.span.name) return false;
+  if (!(cause instanceof WatchCompactedError)) return true;
+  // A member also reports a compaction if the events of one revision are too large, and a watcher may want fewer.
+  return watcher.next < cause.revision && watcher.prevKv === feed.prevKv && !watcher.noPut && !watcher.noDelete;
 }
 
 /** Whether all watchers of `feed` should move to `other`, if that covers it. If the feeds are equivalent, the older one is kept. */

@@ -23,8 +23,8 @@ export interface ReplayHost {
   readonly progress: ProgressRequests;
   /** Adds the watcher to a live feed that has its next revision. `leave` is called first. Returns false if there is none. */
   adopt(watcher: ClientWatcher, leave: () => void): boolean;
-  /** Opens a feed for the watcher's keys, unless there is one. */
-  prepare(watcher: ClientWatcher): void;
+  /** Opens a feed for the watcher's keys, unless there is one, or a quota needs the room. */
+  prepareFor(watcher: ClientWatcher): void;
   invalidate(response: WatchResponse): void;
   refusedReplay(watcher: ClientWatcher, cause: EtcdError): void;
 }
@@ -155,7 +155,7 @@ export class Replays {
     if (this.#handOver(watcher) || hasCaughtUp || watcher.next <= createdAt) return;
     replay.hasCaughtUp = true;
     this.#pauseMs = checkMsMin;
-    this.#host.prepare(watcher);
+    this.#host.prepareFor(watcher);
   }
 
   #handOver(watcher: ClientWatcher): boolean {
@@ -178,7 +178,7 @@ export class Replays {
     this.#checkedMs = nowMs;
     this.#pauseMs = Math.min(2 * this.#pauseMs, progressEveryMs);
     for (const { watcher, hasCaughtUp } of this.#replays.values())
-      if (!this.#handOver(watcher) && hasCaughtUp) this.#host.prepare(watcher);
+      if (!this.#handOver(watcher) && hasCaughtUp) this.#host.prepareFor(watcher);
     this.askProgress();
   }
 }

@@ -3,6 +3,7 @@ import { QuotaExceededError } from '../../../client/index.js';
 import { noLimits } from '../../../quotas/rules.js';
 import { queue, tasks, topic } from '../../../recipes/index.js';
 import { outcomeOf } from '../applications.js';
+import { CheckedWatch } from '../checked-watch.js';
 import { sleep } from '../runtime.js';
 import { type ClientScenario, type Script, type Way, ways } from './script.js';
 
@@ -152,6 +153,26 @@ const proxyScenarios: readonly ClientScenario[] = [
       script.atMost('ms until all events', await events, 16_000);
     },
   },
+  ...[10, 30].map(
+    (count): ClientScenario => ({
+      ...withUsers,
+      holds: `${count} replays of one range behind the proxy end up on one feed, although a quota allows only 10 watches`,
+      async play(script) {
+        const { deployment } = script;
+        const proxy = deployment.proxy([script.follower]);
+        const { etcd } = deployment.client([proxy]);
+        const { revision } = await etcd.put('app/a', '');
+        await limit(script, { watches: 10 });
+        const wish = { key: 'app/', startRevision: revision };
+        const watches = Array.from({ length: count }, () => new CheckedWatch(deployment, etcd, wish));
+        await sleep(2000);
+        await etcd.put('app/b', '');
+        await sleep(100);
+        script.atMost('failed', watches.filter((it) => it.state !== 'running' || it.missing.length > 0).length, 0);
+        script.atMost('upstream watches', proxy.watches().feeds, 1);
+      },
+    }),
+  ),
   ...[1, 20].map(
     (logins): ClientScenario => ({
       ...withUsers,

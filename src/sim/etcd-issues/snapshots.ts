@@ -1,5 +1,6 @@
 /** etcd issues about members that are restored from the leader's snapshot. */
 
+import { messageType } from '../../wire/raftpb/types.js';
 import { snapDbName } from '../../wire/wal/snap-file.js';
 import { rule } from '../checkers/checker.js';
 import type { SnapshotTransfer } from '../network/snapshots.js';
@@ -47,7 +48,7 @@ export const snapshots: readonly EtcdIssue[] = [
     async play(cluster) {
       const { follower } = cluster;
       await cluster.fallBehind(follower);
-      // The restore is slow to begin. The leader misses the response, and sends a newer snapshot meanwhile.
+      // The restore is slow to begin. The leader misses the response and the acknowledgements, and sends a newer snapshot meanwhile.
       const { storage, io } = cluster.hostOf(follower);
       const { restore } = storage;
       storage.restore = (index, done) => {
@@ -61,11 +62,14 @@ export const snapshots: readonly EtcdIssue[] = [
       cluster.network.openAll();
       await cluster.until(() => cluster.hostOf(follower).hasDatabase(cluster.checker.lastIndex), 'a snapshot');
       first?.reset();
+      cluster.network.tampering.arrives = (message) =>
+        message.from === follower.id && message.type === messageType.appResp ? [] : [message];
       for (let seconds = 0; seconds < 5; seconds++) {
         await cluster.write(cluster.leader, 5);
         await cluster.run(1000);
       }
       rule(cluster.network.snapshots > 1, () => 'no second snapshot arrived');
+      cluster.network.tampering = {};
       await cluster.settle();
     },
   },

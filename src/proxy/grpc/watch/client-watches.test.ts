@@ -185,9 +185,9 @@ test('a replay gives up its stream while its client stalls, and resumes with the
   const events = [2, 3].map((modRevision) => ({ kv: { key: utf8('a'), modRevision } }));
   client.writable = false;
   first.say({ header, watchId: first.confirm(), fragment: true, events });
-  method.tick(performance.now());
-  equal(first.isCanceled, false);
-  method.tick(performance.now() + 1000);
+  method.tick(performance.now() + 29_000);
+  equal(first.isCanceled, false, 'a slow reader keeps its stream');
+  method.tick(performance.now() + 30_000);
   deepEqual([first.isCanceled, answers()], [true, ['created at 9', 'event at 9']]);
 
   client.drain();

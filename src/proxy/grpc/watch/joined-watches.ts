@@ -90,6 +90,10 @@ export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
   }
 
   /** The number of watchers that are on no feed, and so have an upstream watch each. */
+  get replaysByClient(): readonly Replays[] {
+    return [...this.#replays.values()];
+  }
+
   get replays(): number {
     return [...this.#replays.values()].reduce((sum, { size }) => sum + size, 0);
   }
@@ -253,7 +257,7 @@ export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
 
   #refusedFeed(feed: Feed, cause: EtcdError): void {
     const needsLogin = !feed.isLive && requiresLogin(cause);
-    if (cause.is('quotaExceeded')) this.#makeRoom(feed.span.name);
+    if (cause.is('quotaExceeded')) this.#makeRoom();
     for (const watcher of this.#close(feed)) {
       // A watcher that is behind is served when its client resumes reading, and learns its own verdict then.
       if (watcher.isBehind || watcher.stream.isClosed) continue;
@@ -263,13 +267,13 @@ export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
   }
 
   refusedReplay(watcher: ClientWatcher, cause: EtcdError): void {
-    if (cause.is('quotaExceeded') && this.#makeRoom(watcher.span.name, watcher)) return;
+    if (cause.is('quotaExceeded') && this.#makeRoom(watcher)) return;
     this.#refuse(watcher, cause, requiresLogin(cause));
   }
 
-  /** Stops some replays of a range that a quota has refused. Returns false if they are not the cause. */
-  #makeRoom(spanName: string, refused?: ClientWatcher): boolean {
-    const stopped = this.#queue.makeRoom(spanName, refused);
+  /** Stops some replays after a quota's refusal. Returns false if they are not the cause. */
+  #makeRoom(refused?: ClientWatcher): boolean {
+    const stopped = this.#queue.makeRoom(refused);
     for (const watcher of stopped ?? []) this.#replays.get(watcher.stream)?.delete(watcher);
     return stopped !== undefined;
   }

@@ -35,6 +35,13 @@ export interface ReplayClient extends ProgressListener {
 }
 
 const checkMsMin = 50;
+/** A replay that hears nothing for this long may be waiting for room on the connection. */
+const starvedMs = 500;
+/**
+ * How long a paused stream is kept. Closing it loses the rest of a response and the member's protection from compactions,
+ * so a slow reader gets as long as at a member, unless another replay starves.
+ */
+const pausedMsMax = { usually: 30_000, besideStarved: 1_000 };
 
 class Replay implements StreamWatch {
   readonly watcher: ClientWatcher;
@@ -88,6 +95,8 @@ export class Replays {
   /** The pause between two checks of whether the watchers have caught up. */
   #pauseMs = checkMsMin;
   #checkedMs = 0;
+  /** When it last heard from the member, or began to wait for it. */
+  #heardMs = 0;
 
   constructor(caller: Caller, host: ReplayHost, client: ReplayClient) {
     this.#host = host;
@@ -115,6 +124,7 @@ export class Replays {
     watcher.within = undefined;
     this.#replays.set(watcher, replay);
     this.#pauseMs = checkMsMin;
+    this.#heardMs = performance.now();
     this.#stream.add(replay);
   }
 
@@ -127,6 +137,7 @@ export class Replays {
   received(replay: Replay, response: WatchResponse): void {
     const { watcher } = replay;
     const { events, header } = response;
+    this.#heardMs = performance.now();
     this.#host.invalidate(response);
     if (events.length > 0) watcher.send(new EventBatch(events, header));
     else {
@@ -168,12 +179,21 @@ export class Replays {
 
   /** Called when the client resumes reading. */
   resume(): void {
+    this.#heardMs = performance.now();
     this.#stream.resume();
+  }
+
+  isStarved(nowMs: number): boolean {
+    if (!this.#client.writable || nowMs - this.#heardMs < starvedMs) return false;
+    return [...this.#replays.values()].some(({ hasCaughtUp }) => !hasCaughtUp);
+  }
+
+  releaseIfStalled(nowMs: number, isAnyStarved: boolean): void {
+    this.#stream.releaseIfPausedBefore(nowMs - pausedMsMax[isAnyStarved ? 'besideStarved' : 'usually']);
   }
 
   /** Only a progress answer shows that a quiet watcher has caught up. And its feed may have been refused or closed. */
   tick(nowMs: number): void {
-    this.#stream.tick(nowMs);
     if (nowMs - this.#checkedMs < this.#pauseMs || !this.#client.writable) return;
     this.#checkedMs = nowMs;
     this.#pauseMs = Math.min(2 * this.#pauseMs, progressEveryMs);

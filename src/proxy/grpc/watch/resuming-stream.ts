@@ -16,7 +16,6 @@ export interface ResumingStreamEvents<Watch> {
 
 /** The cluster counts as leaderless after this many consecutive "no leader" errors. */
 const leaderlessMax = 3;
-const pausedMsMax = 1_000;
 
 export class ResumingStream<Watch extends StreamWatch> {
   readonly #caller: Caller;
@@ -70,9 +69,9 @@ export class ResumingStream<Watch extends StreamWatch> {
     else if (this.#retry === undefined) this.restart();
   }
 
-  /** Closes the stream during a long pause, because it holds memory here, and a share of its connection at the member. */
-  tick(nowMs: number): void {
-    if (this.#pausedMs !== undefined && nowMs - this.#pausedMs >= pausedMsMax) this.#end();
+  /** Closes the stream if it was paused before this time. It holds memory here, and a share of its connection at the member. */
+  releaseIfPausedBefore(ms: number): void {
+    if (this.#pausedMs !== undefined && this.#pausedMs <= ms) this.#end();
   }
 
   /** Creates all watches again, on a new stream. */

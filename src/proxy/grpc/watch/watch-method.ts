@@ -80,6 +80,10 @@ export class JoiningWatchMethod implements Method {
   tick(nowMs: number): void {
     this.#idleFeeds.tick(nowMs);
     this.#joined.tick(nowMs);
+    // The replays of all tokens share one connection.
+    const replays = [...this.#joined.all()].flatMap(({ replaysByClient }) => replaysByClient);
+    const isAnyStarved = replays.some((each) => each.isStarved(nowMs));
+    for (const each of replays) each.releaseIfStalled(nowMs, isAnyStarved);
     this.#windows.tick();
   }
 

@@ -153,23 +153,23 @@ const proxyScenarios: readonly ClientScenario[] = [
       script.atMost('ms until all events', await events, 16_000);
     },
   },
-  ...[10, 30].map(
-    (count): ClientScenario => ({
+  ...([[10, 1], [30, 1], [36, 6]] as const).map(
+    ([count, ranges]): ClientScenario => ({
       ...withUsers,
-      holds: `${count} replays of one range behind the proxy end up on one feed, although a quota allows only 10 watches`,
+      holds: `${count} replays behind the proxy end up on one feed for each of ${ranges} ranges, although a quota allows only 10 watches`,
       async play(script) {
         const { deployment } = script;
         const proxy = deployment.proxy([script.follower]);
         const { etcd } = deployment.client([proxy]);
         const { revision } = await etcd.put('app/a', '');
         await limit(script, { watches: 10 });
-        const wish = { key: 'app/', startRevision: revision };
-        const watches = Array.from({ length: count }, () => new CheckedWatch(deployment, etcd, wish));
+        const wishOf = (at: number) => ({ key: `app/${ranges > 1 ? Math.floor(at / ranges) : ''}`, startRevision: revision });
+        const watches = Array.from({ length: count }, (_, at) => new CheckedWatch(deployment, etcd, wishOf(at)));
         await sleep(2000);
-        await etcd.put('app/b', '');
+        await etcd.put('app/5', '');
         await sleep(100);
         script.atMost('failed', watches.filter((it) => it.state !== 'running' || it.missing.length > 0).length, 0);
-        script.atMost('upstream watches', proxy.watches().feeds, 1);
+        script.atMost('upstream watches', proxy.watches().feeds, ranges);
       },
     }),
   ),

@@ -102,6 +102,7 @@ test('each row about memory has the size that the code gives it at 256 MiB', () 
   const sizes = [
     stateBytes,
     watcherBytes,
+    budget.ownConnectionBytes,
     selectionBytes,
     responseBytes,
     responseBytes,

@@ -102,9 +102,15 @@ export class Channel implements Caller, Disposable {
     return this.#links.all.map(({ endpoint }) => endpoint.url);
   }
 
-  /** Returns a channel with the same options and the current endpoints, and with connections of its own. */
-  fork(limits: Partial<ClientLimits>): Channel {
-    return new Channel({ ...this.#options, endpoints: this.endpoints, order: 'given' }, limits);
+  /** The URL of the endpoint that gets reads and streams now. */
+  get currentEndpoint(): string | undefined {
+    return this.#dispatcher.currentLink?.endpoint.url;
+  }
+
+  /** Returns a channel with the same options, and with a connection of its own to this endpoint alone. */
+  fork(endpoint: string, limits: Partial<ClientLimits>): Channel {
+    const { srv, prefer, syncIntervalMs, ...options } = this.#options;
+    return new Channel({ ...options, endpoints: endpoint }, limits);
   }
 
   /** Uses other endpoints from now on. Open streams are not disturbed. */

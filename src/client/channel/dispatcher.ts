@@ -111,6 +111,10 @@ export class Dispatcher {
     return performance.now();
   }
 
+  get currentLink(): Link | undefined {
+    return this.#router.current;
+  }
+
   submit(call: Call): void {
     call.serial = ++this.#lastSerial;
     this.#calls.add(call.serial, call);

@@ -125,6 +125,11 @@ export class Router<Target extends Routable> {
 
   // Routing
 
+  /** The endpoint that gets reads and streams. */
+  get current(): Target | undefined {
+    return this.#current;
+  }
+
   /** Returns an endpoint with a connection, or undefined if the call should wait for one. */
   route(isWrite: boolean, nowMs: number): Target | undefined {
     this.#routedMs = nowMs;

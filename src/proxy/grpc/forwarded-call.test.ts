@@ -2,6 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { type Bytes, noBytes } from '../../base/bytes.js';
+import { Credentials } from '../../client/channel/credentials.js';
 import { Dispatcher } from '../../client/channel/dispatcher.js';
 import type { Link } from '../../client/channel/link.js';
 import { Links } from '../../client/channel/links.js';
@@ -27,7 +28,8 @@ function hedgedRead(t: TestContext, kind: 'unary' | 'serverStream', path: string
   ] as never);
   for (const link of links.all) link.connection = connection as never;
   const monitor = { retrying: nothing, rested: nothing, closed: nothing };
-  const dispatcher = new Dispatcher({ links, monitor, headers: nothing, tick: nothing, resume: nothing } as never);
+  const idle = { headers: nothing, tick: nothing, resume: nothing };
+  const dispatcher = new Dispatcher({ links, monitor, credentials: new Credentials({}), ...idle } as never);
   t.after(() => dispatcher.close());
   const sent: unknown[] = [];
   const send = (bytes: Bytes) => sent.push(...bytes);

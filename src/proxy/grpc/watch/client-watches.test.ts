@@ -161,10 +161,24 @@ test('a client that does not read pauses its replay, and not the feeds', async (
   equal(own.isPaused, false);
 });
 
-test('a replay asks for fragments, and passes on only whole revisions', async (t) => {
+test('a replay asks for fragments only after a response of large events', async (t) => {
+  const { cluster, ask } = connected(t);
+  await ask({ createRequest: { key: utf8('a'), startRevision: 2 } });
+  const asked = () => cluster.last.requests.findLast(({ createRequest }) => createRequest)?.createRequest;
+  equal(asked()?.fragment, false);
+  const watchId = cluster.last.confirm();
+  const say = (modRevision: number, count: number, bytes: number) => {
+    const events = Array(count).fill({ kv: { key: utf8('a'), modRevision, value: new Uint8Array(bytes) } });
+    cluster.last.say({ header, watchId, events });
+    return [asked()?.fragment, asked()?.startRevision];
+  };
+  deepEqual(say(2, 6000, 400), [undefined, undefined], 'nothing is asked again');
+  deepEqual(say(3, 3, 1 << 20), [true, 4]);
+});
+
+test('a replay passes on only the whole revisions of a fragment', async (t) => {
   const { cluster, client, ask } = connected(t);
   await ask({ createRequest: { key: utf8('a'), startRevision: 2 } });
-  equal(cluster.last.requests.at(-1)?.createRequest?.fragment, true);
   const watchId = cluster.last.confirm();
   const say = (fragment: boolean, ...revisions: number[]) => {
     client.sent.length = 0;

@@ -58,6 +58,8 @@ export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
   readonly #timer = new ProgressTimer();
   readonly #replays = new Map<WatcherStream, Replays>();
   readonly #queue = new ReplayQueue();
+  /** It lasts until no replay is left. */
+  wantsFragments = false;
   readonly clients = new Set<WatcherStream>();
   /** The latest response header from the cluster. */
   header: ResponseHeader | undefined;
@@ -266,6 +268,11 @@ export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
     }
   }
 
+  useFragments(): void {
+    this.wantsFragments = true;
+    for (const replays of this.#replays.values()) replays.restart();
+  }
+
   refusedReplay(watcher: ClientWatcher, cause: EtcdError): void {
     if (cause.is('quotaExceeded') && this.#makeRoom(watcher)) return;
     this.#refuse(watcher, cause, requiresLogin(cause));
@@ -338,6 +345,7 @@ export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
       if (replays.size === 0) this.#replays.delete(client);
       else replays.tick(nowMs);
     }
+    this.wantsFragments &&= this.#replays.size > 0;
   }
 
   close(): void {

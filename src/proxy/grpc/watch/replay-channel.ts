@@ -1,5 +1,5 @@
 /**
- * A second channel to the cluster, for replays. It is opened by the first one.
+ * A second connection for replays, to the member that the main channel uses. Another one may not know a client's token.
  *
  * A member limits the streams and the unread responses of each connection. Replays run at their clients' pace, so on the
  * main connection they would use up those limits, and block all other calls.
@@ -14,7 +14,8 @@ const limits = { streamWindowBytes: 65_535, loanBytesMax: 8 << 20 };
 export class ReplayChannel implements Caller {
   readonly #main: Channel;
   readonly #restored: () => void;
-  #own: Channel | undefined;
+  /** By endpoint. Replays stay where they began, until their streams end. */
+  readonly #forks = new Map<string, Channel>();
 
   /** `restored` is called when a replay shows that the cluster has been restored from a backup. */
   constructor(main: Channel, restored: () => void) {
@@ -35,16 +36,20 @@ export class ReplayChannel implements Caller {
     events: StreamEvents<Response>,
     options?: CallOptions,
   ): Stream<Request> {
-    if (this.#own === undefined) {
-      this.#own = this.#main.fork(limits);
-      this.#own.monitor.on('historyReset', this.#restored);
+    const endpoint = this.#main.currentEndpoint;
+    if (endpoint === undefined) return this.#main.open(method, events, options);
+    let fork = this.#forks.get(endpoint);
+    if (fork === undefined) {
+      fork = this.#main.fork(endpoint, limits);
+      fork.monitor.on('historyReset', this.#restored);
+      this.#forks.set(endpoint, fork);
     }
-    return this.#own.open(method, events, options);
+    return fork.open(method, events, options);
   }
 
   /** The next replay opens a new channel, which remembers no revision. */
   close(): void {
-    this.#own?.close();
-    this.#own = undefined;
+    for (const fork of this.#forks.values()) fork.close();
+    this.#forks.clear();
   }
 }

@@ -5,8 +5,9 @@
  * member: they delay nobody else, and fetch their history about once. Each moves to a feed as soon as one has
  * its next revision.
  *
- * A member's response can have 32 MiB, and each client has its own. So the proxy asks for fragments, and passes on the whole
- * revisions of each before it takes the next.
+ * A member's response can have 32 MiB, and each client has its own. So once one with large events has come, the replays
+ * ask for fragments, and pass on the whole revisions of each before they take the next. They do not ask from the start,
+ * because etcd's work for a fragment grows with the square of its events.
  */
 import type { Init } from '../../../base/message-table.js';
 import type { Caller } from '../../../client/caller.js';
@@ -21,6 +22,9 @@ import { ResumingStream } from './resuming-stream.js';
 /** What replays need from the feeds of their token. */
 export interface ReplayHost {
   readonly progress: ProgressRequests;
+  readonly wantsFragments: boolean;
+  /** Restarts all replays, with fragments. */
+  useFragments(): void;
   /** Adds the watcher to a live feed that has its next revision. `leave` is called first. Returns false if there is none. */
   adopt(watcher: ClientWatcher, leave: () => void): boolean;
   /** Opens a feed for the watcher's keys, unless there is one, or a quota needs the room. */
@@ -35,6 +39,9 @@ export interface ReplayClient extends ProgressListener {
 }
 
 const checkMsMin = 50;
+const fragmentBytes = 2 << 20;
+/** A fragment has at most 4,096 of these. */
+const largeEventBytes = 512;
 /** A replay that hears nothing for this long may be waiting for room on the connection. */
 const starvedMs = 500;
 /**
@@ -42,6 +49,11 @@ const starvedMs = 500;
  * so a slow reader gets as long as at a member, unless another replay starves.
  */
 const pausedMsMax = { usually: 30_000, besideStarved: 1_000 };
+
+function hasLargeEvents(events: readonly Event[]): boolean {
+  const bytes = events.reduce((sum, { kv, prevKv }) => sum + (kv?.value.length ?? 0) + (prevKv?.value.length ?? 0), 0);
+  return bytes > Math.max(fragmentBytes, largeEventBytes * events.length);
+}
 
 class Replay implements StreamWatch {
   readonly watcher: ClientWatcher;
@@ -71,7 +83,16 @@ class Replay implements StreamWatch {
     this.#unfinished = [];
     const { key, rangeEnd } = span;
     const filters = filtersOf(this.watcher);
-    return { key, rangeEnd, startRevision: next, prevKv, progressNotify, filters, fragment: true, watchId };
+    return {
+      key,
+      rangeEnd,
+      startRevision: next,
+      prevKv,
+      progressNotify,
+      filters,
+      fragment: this.#replays.wantsFragments,
+      watchId,
+    };
   }
 
   created({ header }: WatchResponse): void {
@@ -115,6 +136,14 @@ export class Replays {
     return this.#replays.size;
   }
 
+  get wantsFragments(): boolean {
+    return this.#host.wantsFragments;
+  }
+
+  restart(): void {
+    this.#stream.restart();
+  }
+
   get hasAskedProgress(): boolean {
     return this.#stream.hasAskedProgress;
   }
@@ -146,6 +175,7 @@ export class Replays {
     }
     if (!this.#client.writable) this.#stream.pause();
     this.#advanced(replay);
+    if (!this.wantsFragments && hasLargeEvents(events)) this.#host.useFragments();
   }
 
   /**

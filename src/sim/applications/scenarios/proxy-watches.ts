@@ -83,6 +83,40 @@ export const proxyWatchScenarios: readonly ClientScenario[] = [
 /** These have many watchers or much data. */
 export const largeProxyWatchScenarios: readonly ClientScenario[] = [
   {
+    holds: 'a replay behind the proxy is served after a member has restarted, and so has forgotten the tokens',
+    tokenLifetimeMs: 300_000,
+    async play(script) {
+      const { follower, other, leader } = script;
+      const { etcd, watch, writer } = setUp(script, [follower, other, leader]);
+      const { revision } = await writer.put('old', '');
+      const live = watch({ key: 'live' });
+      await etcd.get('old');
+      await script.fault('restarted', follower, 1000);
+      await sleep(5000);
+      const replay = watch({ key: 'old', startRevision: revision });
+      await sleep(1000);
+      script.atMost('failed watches', failures([live, replay]), 0);
+    },
+  },
+  ...(['killed', 'paused'] as const).map(
+    (fault): ClientScenario => ({
+      holds: `a replay behind the proxy goes on at another member if its own is ${fault}`,
+      async play(script) {
+        const { follower, other, leader } = script;
+        const { watch, writer } = setUp(script, [follower, other, leader]);
+        for (let at = 0; at < 60; at++) await writer.put('log/old', large);
+        const replay = watch({ key: 'log/', startRevision: 1 });
+        replay.stream.pause();
+        await sleep(300);
+        const during = script.fault(fault, follower, 25_000);
+        replay.stream.resume();
+        await sleep(15_000);
+        script.atMost('failed watches', failures([replay]), 0);
+        await during;
+      },
+    }),
+  ),
+  {
     holds: '1,000 live watchers of one prefix cost one upstream watch, also after their member has failed',
     async play(script) {
       const { proxy, watch, writer } = setUp(script);

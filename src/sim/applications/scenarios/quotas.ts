@@ -153,7 +153,13 @@ const proxyScenarios: readonly ClientScenario[] = [
       script.atMost('ms until all events', await events, 16_000);
     },
   },
-  ...([[10, 1], [30, 1], [36, 6]] as const).map(
+  ...(
+    [
+      [10, 1],
+      [30, 1],
+      [36, 6],
+    ] as const
+  ).map(
     ([count, ranges]): ClientScenario => ({
       ...withUsers,
       holds: `${count} replays behind the proxy end up on one feed for each of ${ranges} ranges, although a quota allows only 10 watches`,
@@ -163,7 +169,10 @@ const proxyScenarios: readonly ClientScenario[] = [
         const { etcd } = deployment.client([proxy]);
         const { revision } = await etcd.put('app/a', '');
         await limit(script, { watches: 10 });
-        const wishOf = (at: number) => ({ key: `app/${ranges > 1 ? Math.floor(at / ranges) : ''}`, startRevision: revision });
+        const wishOf = (at: number) => ({
+          key: `app/${ranges > 1 ? Math.floor(at / ranges) : ''}`,
+          startRevision: revision,
+        });
         const watches = Array.from({ length: count }, (_, at) => new CheckedWatch(deployment, etcd, wishOf(at)));
         await sleep(2000);
         await etcd.put('app/5', '');

@@ -192,6 +192,26 @@ test('a replay passes on only the whole revisions of a fragment', async (t) => {
   );
 });
 
+test('clients take turns with a revision of many fragments', async (t) => {
+  const cluster = new Cluster();
+  const method = new JoiningWatchMethod(cluster, () => {});
+  t.after(() => method.close());
+  const events = [{ kv: { key: utf8('a'), modRevision: 2 } }];
+  const begin = async () => {
+    await watching(method, { key: utf8('a'), startRevision: 2 });
+    const upstream = cluster.last;
+    const watchId = upstream.confirm();
+    for (let i = 0; i < 2; i++) upstream.say({ header, watchId, fragment: true, events });
+    return { upstream, watchId };
+  };
+  const [first, second] = [await begin(), await begin()];
+  method.tick(performance.now());
+  deepEqual([first.upstream.isCanceled, second.upstream.isCanceled, cluster.last], [false, true, second.upstream]);
+  first.upstream.say({ header, watchId: first.watchId, events });
+  method.tick(performance.now());
+  equal(cluster.last.requests.find(({ createRequest }) => createRequest)?.createRequest?.startRevision, 2);
+});
+
 test('a replay gives up its stream while its client stalls, and resumes with the revision that was cut', async (t) => {
   const { cluster, method, client, ask, answers } = connected(t);
   await ask({ createRequest: { key: utf8('a'), startRevision: 2 } });

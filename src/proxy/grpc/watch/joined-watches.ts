@@ -60,6 +60,7 @@ export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
   readonly #queue = new ReplayQueue();
   /** It lasts until no replay is left. */
   wantsFragments = false;
+  collector: ReplayHost['collector'];
   readonly clients = new Set<WatcherStream>();
   /** The latest response header from the cluster. */
   header: ResponseHeader | undefined;

@@ -25,6 +25,8 @@ export interface ReplayHost {
   readonly wantsFragments: boolean;
   /** Restarts all replays, with fragments. */
   useFragments(): void;
+  /** The one client whose replays may collect a revision of many fragments, and since when. */
+  collector: { readonly replays: Replays; readonly sinceMs: number } | undefined;
   /** Adds the watcher to a live feed that has its next revision. `leave` is called first. Returns false if there is none. */
   adopt(watcher: ClientWatcher, leave: () => void): boolean;
   /** Opens a feed for the watcher's keys, unless there is one, or a quota needs the room. */
@@ -42,6 +44,8 @@ const checkMsMin = 50;
 const fragmentBytes = 2 << 20;
 /** A fragment has at most 4,096 of these. */
 const largeEventBytes = 512;
+/** Others wait for a client's large revision no longer than this. */
+const collectingMsMax = 10_000;
 /** A replay that hears nothing for this long may be waiting for room on the connection. */
 const starvedMs = 500;
 /**
@@ -66,6 +70,8 @@ class Replay implements StreamWatch {
   hasCaughtUp = false;
   /** The events of a revision that the next fragment may continue. */
   #unfinished: Event[] = [];
+  /** How many fragments in a row have completed no revision. */
+  #fragments = 0;
 
   constructor(watcher: ClientWatcher, replays: Replays) {
     this.watcher = watcher;
@@ -81,6 +87,7 @@ class Replay implements StreamWatch {
     this.createdAt = Number.POSITIVE_INFINITY;
     this.isLate = this.#replays.hasAskedProgress;
     this.#unfinished = [];
+    this.#fragments = 0;
     const { key, rangeEnd } = span;
     const filters = filtersOf(this.watcher);
     return {
@@ -104,7 +111,10 @@ class Replay implements StreamWatch {
     const events = this.#unfinished.concat(response.events);
     const last = events.at(-1)?.kv?.modRevision;
     this.#unfinished = response.fragment ? events.splice(events.findIndex(({ kv }) => kv?.modRevision === last)) : [];
-    if (events.length > 0 || !response.fragment) this.#replays.received(this, { ...response, events });
+    const isWhole = events.length > 0 || !response.fragment;
+    this.#fragments = isWhole ? 0 : this.#fragments + 1;
+    if (isWhole) this.#replays.received(this, { ...response, events });
+    else if (this.#fragments > 1 && !this.#replays.mayCollect()) this.#unfinished = [];
   }
 }
 
@@ -118,6 +128,8 @@ export class Replays {
   #checkedMs = 0;
   /** When it last heard from the member, or began to wait for it. */
   #heardMs = 0;
+  /** Its stream is closed until another client has its large revision. */
+  #awaitsTurn = false;
 
   constructor(caller: Caller, host: ReplayHost, client: ReplayClient) {
     this.#host = host;
@@ -144,6 +156,14 @@ export class Replays {
     this.#stream.restart();
   }
 
+  /** A revision is passed on whole, so clients take turns with those of many fragments. Otherwise this closes the stream. */
+  mayCollect(): boolean {
+    this.#host.collector ??= { replays: this, sinceMs: performance.now() };
+    this.#awaitsTurn = this.#host.collector.replays !== this;
+    if (this.#awaitsTurn) this.#stream.release();
+    return !this.#awaitsTurn;
+  }
+
   get hasAskedProgress(): boolean {
     return this.#stream.hasAskedProgress;
   }
@@ -167,6 +187,7 @@ export class Replays {
     const { watcher } = replay;
     const { events, header } = response;
     this.#heardMs = performance.now();
+    if (this.#host.collector?.replays === this) this.#host.collector = undefined;
     this.#host.invalidate(response);
     if (events.length > 0) watcher.send(new EventBatch(events, header));
     else {
@@ -214,7 +235,7 @@ export class Replays {
   }
 
   isStarved(nowMs: number): boolean {
-    if (!this.#client.writable || nowMs - this.#heardMs < starvedMs) return false;
+    if (!this.#client.writable || this.#awaitsTurn || nowMs - this.#heardMs < starvedMs) return false;
     return [...this.#replays.values()].some(({ hasCaughtUp }) => !hasCaughtUp);
   }
 
@@ -224,6 +245,10 @@ export class Replays {
 
   /** Only a progress answer shows that a quiet watcher has caught up. And its feed may have been refused or closed. */
   tick(nowMs: number): void {
+    const { collector } = this.#host;
+    if (collector !== undefined && (collector.replays.size === 0 || nowMs - collector.sinceMs >= collectingMsMax))
+      this.#host.collector = undefined;
+    if (this.#awaitsTurn && this.#client.writable && this.mayCollect()) this.restart();
     if (nowMs - this.#checkedMs < this.#pauseMs || !this.#client.writable) return;
     this.#checkedMs = nowMs;
     this.#pauseMs = Math.min(2 * this.#pauseMs, progressEveryMs);

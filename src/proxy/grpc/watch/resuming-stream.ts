@@ -74,6 +74,11 @@ export class ResumingStream<Watch extends StreamWatch> {
     if (this.#pausedMs !== undefined && this.#pausedMs <= ms) this.#end();
   }
 
+  /** Closes the stream until it is restarted or resumed, or gets another watch. */
+  release(): void {
+    this.#end();
+  }
+
   /** Creates all watches again, on a new stream. */
   restart(): void {
     this.#end();

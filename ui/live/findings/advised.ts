@@ -46,7 +46,11 @@ const headlines: { readonly [Kind in AdviceKind]?: Headline } = {
   repairReceiving: { ...repair, keyMetric: ['Received', 'receivedBytes', 'of about {totalBytes}'] },
   repairLoading: { ...repair, keyMetric: ['Received', 'receivedBytes'] },
   repairCatchingUp: { ...repair, keyMetric: ['Writes behind', 'n'] },
-  writesSetAside: { short: '{name}: quarantined writes', todo: 'Check the quarantined data of {name}' },
+  writesSetAside: {
+    short: '{name}: quarantined writes',
+    todo: 'Check the quarantined data of {name}',
+    keyMetric: ['Member', 'name'],
+  },
   damaged: { short: '{name}: damaged files', todo: 'Check the disk of {name}', keyMetric: ['Damaged files', 'n'] },
   memoryHigh: { ...memory, keyMetric: ['Memory', 'usedBytes', 'of {limitBytes}'] },
   heapHigh: { ...memory, keyMetric: ['Heap', 'usedBytes', 'of {limitBytes}'] },

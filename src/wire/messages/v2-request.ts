@@ -4,6 +4,7 @@
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { decodeFailure } from '../proto/failure.js';
+import { hasRawBytes, rawBytes } from '../proto/raw-text.js';
 import { Reader } from '../proto/reader.js';
 import type { Writer } from '../proto/writer.js';
 
@@ -63,13 +64,20 @@ const tag = {
 const methods = ['PUT', 'POST', 'DELETE'];
 const reader = new Reader();
 
+/** Only text that was read from etcd's entries has raw bytes. That of this member's clients is UTF-8. */
+function writeRawText(writer: Writer, fieldTag: number, raw: string): void {
+  if (!hasRawBytes(raw)) return writer.stringField(fieldTag, raw);
+  const bytes = rawBytes(raw);
+  writer.bytesField(fieldTag, bytes, 0, bytes.length);
+}
+
 export function writeV2Request(writer: Writer, request: V2Request): void {
   writer.reset();
   writer.stringField(tag.method, request.method);
-  writer.stringField(tag.path, request.path);
+  writeRawText(writer, tag.path, request.path);
   if (request.value.length > 0) writer.bytesField(tag.value, request.value, 0, request.value.length);
   writer.boolField(tag.isDirectory, request.isDirectory);
-  writer.stringField(tag.prevValue, request.prevValue);
+  writeRawText(writer, tag.prevValue, request.prevValue);
   writer.int64Field(tag.prevIndex, BigInt.asIntN(64, request.prevIndex));
   if (request.prevExist !== undefined) {
     writer.varint(tag.prevExist);

@@ -2,7 +2,6 @@
 /** Reads the CPU time and the memory of running processes from /proc. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { writePauseMsMax } from '../../dist/disk/values/deferral.js';
 
 /** @import { TestProcess } from '../../tests/harness/processes.js' */
 
@@ -20,7 +19,8 @@ export function cpuMicrosOf(processes) {
 
 /** @param {readonly TestProcess[]} processes */
 export async function waitUntilIdle(processes) {
-  await sleep(writePauseMsMax);
+  // Release 0.6.0 begins to compress only after five seconds without writes.
+  await sleep(5000);
   for (let before = -idleMicros; cpuMicrosOf(processes) - before >= idleMicros; await sleep(2000))
     before = cpuMicrosOf(processes);
 }

@@ -6,7 +6,6 @@ import { tmpdir } from 'node:os';
 import { test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
-import { writePauseMsMax } from '../../dist/disk/values/deferral.js';
 import { Cluster } from '../../tests/harness/cluster.js';
 import { ControlGroup } from '../../tests/harness/control-group.js';
 import { Member } from '../../tests/harness/member.js';
@@ -69,7 +68,8 @@ async function untilServes({ url, process }) {
 
 /** @param {Member} member */
 async function untilIdle({ process }) {
-  await sleep(writePauseMsMax + 1000);
+  // Background work gets all the time only after a second without writes.
+  await sleep(2000);
   for (let before = -1; cpuSeconds(`${process?.pid}`) - before > 0.1; await sleep(1000))
     before = cpuSeconds(`${process?.pid}`);
 }

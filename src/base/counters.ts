@@ -102,8 +102,6 @@ export class DiskCounters {
   /** Snapshots that clients or followers are reading, and the bytes of replaced files that only they need. */
   openViews = 0;
   heldBytes = 0;
-  /** The size of the value files whose compression is deferred. */
-  deferredBytes = 0;
   /** The file system with the least room, of those that hold the values and the log. */
   volumeBytes = 0;
   availableBytes = 0;

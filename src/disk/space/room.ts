@@ -15,8 +15,6 @@ export interface DiskReserve {
   repeatOptional(cause: unknown, bytes: number, write: () => void): void;
   /** The space available to optional work: the free space and most of the reserve. */
   spareBytes(): number;
-  /** The free space that nothing is expected to need, as last measured. It is 0 if the free space is not known. */
-  readonly surplusBytes: number;
   /** Resolves when a few small files can be created. */
   ensureInodes(): Promise<void>;
 }

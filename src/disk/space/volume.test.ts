@@ -58,23 +58,6 @@ test('a quota that statfs does not show is met from the reserve, until the reser
   ok(volume.headroomBytes > 0);
 });
 
-test('the surplus leaves room for the log and twice the data, and ends for good when a write is refused', async (t) => {
-  const { volume, stats } = volumeOf(t, { megabytes: 10_000, dataBytes: 500 * mebibyte });
-  const surplusAt = (freeMegabytes: number) => {
-    stats.bavail = freeMegabytes * 256;
-    volume.measure();
-    return volume.surplusBytes / mebibyte;
-  };
-  // The reserve takes 128 MiB, the margin 64, and `doctor` warns below 1,000.
-  deepEqual([surplusAt(3000), surplusAt(9000)], [0, 9000 - 128 - 64 - 1000 - 1024 - 2 * 500]);
-  volume.refill(mebibyte);
-  await volume.repeat(failure('EDQUOT'), 1, () => {});
-  equal(volume.surplusBytes, 0);
-  volume.recover();
-  deepEqual([volume.isExhausted, volume.surplusBytes], [false, 0]);
-  equal(volumeOf(t, { megabytes: 0 }).volume.surplusBytes, 0);
-});
-
 test('a failed sync, and any other error, is not repeated', async (t) => {
   const { volume, held } = volumeOf(t);
   volume.refill(mebibyte);

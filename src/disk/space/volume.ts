@@ -8,7 +8,6 @@
  */
 import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
-import { thresholds } from '../../diagnosis/thresholds.js';
 import type { Io, VolumeStats } from '../io.js';
 import { nodeIo } from '../node-io.js';
 import { blockBytesOf } from '../platform.js';
@@ -27,8 +26,6 @@ const untakenBytes = mebibyte;
 const probeBytes = 256 << 10;
 const freeFilesMin = 8;
 const retryMs = 200;
-/** The space that the log may grow into. */
-const logBytes = 1024 * mebibyte;
 
 export interface VolumeOptions {
   /** Default: the operating system. */
@@ -59,8 +56,6 @@ export class Volume implements DiskReserve {
    * because the reported free space ignores user quotas.
    */
   #reserveAtRefusal: number | undefined;
-  /** After a refused write, a user quota may still apply, so the reported free space proves no surplus. */
-  #hasRecovered = false;
   #waiting = 0;
   #mayWait = true;
   #hasWarned = false;
@@ -201,7 +196,6 @@ export class Volume implements DiskReserve {
       if (isDiskFull(cause)) return;
     }
     this.#reserveAtRefusal = undefined;
-    this.#hasRecovered = true;
   }
 
   creating<T>(create: () => T): T {
@@ -298,13 +292,6 @@ export class Volume implements DiskReserve {
   spareBytes(): number {
     this.measure();
     return this.availableBytes + this.#optionalBytes;
-  }
-
-  /** Leaves room for the log and for the verification of a backup, above the level at which `doctor` warns. */
-  get surplusBytes(): number {
-    if (this.#hasRecovered || this.headroomBytes === 0 || !Number.isFinite(this.sizeBytes)) return 0;
-    const lowBytes = Math.min(thresholds.diskFreeShare * this.sizeBytes, thresholds.diskFreeBytes);
-    return Math.max(0, this.headroomBytes - lowBytes - this.#io.scaled(logBytes) - 2 * this.#options.dataBytes());
   }
 
   /** Rethrows `cause` unless it is a disk-full error. */

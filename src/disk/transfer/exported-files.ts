@@ -49,8 +49,6 @@ export class ExportedFiles {
     this.#failed = failed;
     this.#view = values.view(() => this.close());
     this.#view.closeRecords();
-    // If this snapshot is too large for the peer's link or disk, the next one must be smaller.
-    values.endDeferral();
     this.#marks = (values.files?.all ?? [])
       .filter((file) => file.rows > file.droppedRows)
       .map((file) => markOf(file, 0, []));

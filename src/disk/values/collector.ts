@@ -5,7 +5,7 @@
  *     begin: chooses the files and starts to copy them in the background
  *     place: replaces them with the copy, and removes files without live rows, in one transaction of the catalog
  *
- * `debt.ts` decides how much of the time is spent on copies, and `deferral.ts` which files are not compressed yet.
+ * `debt.ts` decides how much of the time is spent on copies.
  *
  * Rule: only rows that are in the catalog are copied, and only rows whose drop is in the catalog are left out. Both
  * steps therefore run between two commits.
@@ -24,9 +24,7 @@ import type { Catalog } from './catalog.js';
 import { type Changes, markOf } from './changes.js';
 import { collect, eachDroppedSince, pickRun, pickSparsest, type RunRules, type Source } from './collect.js';
 import { type Debt, restMsOf, shareOf } from './debt.js';
-import { Deferral } from './deferral.js';
 import type { HeldFiles } from './held-files.js';
-import { pageCacheShare } from './read-ahead.js';
 import type { RecodeSource, RecodeTask } from './recode.js';
 import { Recoder } from './recoder.js';
 import type { ValueFile } from './value-file.js';
@@ -50,7 +48,6 @@ export interface CollectorParts {
   readonly appendedBytes: () => number;
   /** How much more data views may keep on disk before the store nears its quota. */
   readonly holdableBytes: () => number;
-  readonly pageCacheBytes: () => number;
   /** Whether to copy files even if less than half of their data is dropped. */
   readonly isCrowded: () => boolean;
   /** Asks for the next `place` and `begin`, usually because a copy has finished or failed. */
@@ -93,12 +90,9 @@ const recodeSourceOf = ({ valueFile: { path, index, length, rows }, leftOut }: S
   leftOut,
 });
 
-const awaitsCompression = (file: ValueFile): boolean => !file.isCompressed && !file.isRecoded;
-
 export class Collector {
   readonly #parts: CollectorParts;
   readonly #recoder: Recoder;
-  readonly #deferral = new Deferral<ValueFile>();
   /** When the last copy ended, and how long it took. */
   #last = { endedMs: 0, tookMs: 0 };
   /** The last time at which new writes were seen. */
@@ -116,9 +110,6 @@ export class Collector {
   constructor(parts: CollectorParts) {
     this.#parts = parts;
     this.#recoder = new Recoder(parts.io, parts.mayUseThread);
-    // The age of these files is unknown. With a new deadline, frequent restarts could defer them forever.
-    this.endDeferral();
-    parts.counters.deferredBytes = 0;
   }
 
   get isCopying(): boolean {
@@ -152,13 +143,6 @@ export class Collector {
     this.#asked.push(done);
     for (const valueFile of this.#parts.valueFiles.all.slice(0, -1)) this.#askedFiles.add(valueFile);
     if (this.#copy !== undefined) this.#askedFiles.add(this.#copy.into);
-    this.#deferral.expire(this.#askedFiles);
-  }
-
-  /** Makes the compression of all existing files due. */
-  endDeferral(): void {
-    this.#deferral.expire(this.#parts.valueFiles.all);
-    if (this.#copy !== undefined) this.#deferral.expire([this.#copy.into]);
   }
 
   /** Calls the callbacks of all `collectAll` calls. */
@@ -206,10 +190,7 @@ export class Collector {
 
   /** Starts copying the next files that are worth reclaiming or compressing. */
   begin(): void {
-    if (this.#isStopped) return;
-    const isWriting = this.#isWriting();
-    this.#updateDeferral();
-    if (this.#copy !== undefined) return;
+    if (this.#copy !== undefined || this.#isStopped) return;
     const { io, changes, fileBytes, copied } = this.#parts;
     const eager = this.#asked.length > 0;
     const rules: RunRules = {
@@ -218,6 +199,7 @@ export class Collector {
       takes: (valueFile) => this.#isCommitted(valueFile) && (!eager || this.#askedFiles.has(valueFile)),
       liveBytesOf: (valueFile) => changes.liveBytesOf(valueFile),
     };
+    const isWriting = this.#isWriting();
     const run = this.#runToReclaim(rules);
     if (run.length === 0) this.finish();
     // The callbacks may have stopped the collector, or requested a commit.
@@ -225,7 +207,7 @@ export class Collector {
     const plain = run.length === 0 ? this.#fileToCompress(rules) : undefined;
     this.#cancelRetry?.();
     if (plain === undefined && run.length === 0) {
-      this.#cancelRetry = io.after(this.#deferral.bytes > 0 ? idleMs : recheckMs, copied);
+      this.#cancelRetry = io.after(recheckMs, copied);
       return;
     }
     const share = eager ? 1 : this.#share();
@@ -237,8 +219,7 @@ export class Collector {
       return;
     }
     // Rows that have outlived their neighbours may soon be dropped too, so their compression waits its own turn.
-    const mayWait = isWriting || run.every((file) => this.#deferral.has(file));
-    const staysPlain = plain === undefined && mayWait && !eager && !run.some((file) => file.isCompressed);
+    const staysPlain = plain === undefined && isWriting && !eager && !run.some((file) => file.isCompressed);
     try {
       if (plain !== undefined) plain.isRecoded = true;
       this.#start(plain ? [plain] : run, plain ? 'required' : staysPlain ? 'none' : 'optional', share === 1);
@@ -253,35 +234,13 @@ export class Collector {
     return io.nowMs() - this.#written.atMs < idleMs;
   }
 
-  #updateDeferral(): void {
-    const { io, valueFiles, fileBytes, room, holdableBytes, pageCacheBytes, counters } = this.#parts;
-    const plain = valueFiles.all.slice(0, -1).filter(awaitsCompression);
-    if (plain.length === 0 && this.#deferral.bytes === 0) return;
-    const otherBytes = valueFiles.all.reduce(
-      (bytes, file) => bytes + (awaitsCompression(file) ? 0 : file.length),
-      fileBytes,
-    );
-    this.#deferral.update(plain, {
-      cacheBytes: pageCacheShare * pageCacheBytes() - otherBytes,
-      nowMs: io.nowMs(),
-      lastWriteMs: this.#written.atMs,
-      fileBytes,
-      surplusBytes: room !== undefined && holdableBytes() > 0 ? room.surplusBytes : 0,
-    });
-    counters.deferredBytes = this.#deferral.bytes;
-  }
-
-  #isDue(file: ValueFile): boolean {
-    return awaitsCompression(file) && !this.#deferral.has(file);
-  }
-
   get debt(): Debt {
     const { valueFiles, compression } = this.#parts;
     const debt = { deadBytes: 0, liveBytes: 0, plainBytes: 0 };
     for (const file of valueFiles.all) {
       debt.deadBytes += file.droppedBytes;
       debt.liveBytes += file.plainBytes - file.droppedBytes;
-      if (compression === 'all' && this.#isDue(file)) debt.plainBytes += file.length;
+      if (compression === 'all' && !file.isCompressed && !file.isRecoded) debt.plainBytes += file.length;
     }
     return debt;
   }
@@ -296,14 +255,7 @@ export class Collector {
     const { valueFiles, compression, isCrowded, freeBytes } = this.#parts;
     if (compression === 'undo')
       return valueFiles.all.filter((file) => file.isCompressed && rules.takes(file)).slice(0, 1);
-    // Deferred files are merged only with each other, because any other file would end their deferral.
-    const runOf = (isDeferred: boolean) =>
-      pickRun(valueFiles.all, {
-        ...rules,
-        takes: (file) => this.#deferral.has(file) === isDeferred && rules.takes(file),
-      });
-    const due = runOf(false);
-    const run = due.length > 0 || this.#deferral.bytes === 0 ? due : runOf(true);
+    const run = pickRun(valueFiles.all, rules);
     if (run.length === 0) return !rules.eager && isCrowded() ? pickSparsest(valueFiles.all, rules) : run;
     if (this.#copyBytesOf(run) <= freeBytes()) return run;
     const singles = valueFiles.all.filter((file) => pickRun([file], rules).length > 0);
@@ -326,7 +278,9 @@ export class Collector {
     const { valueFiles, compression, held, counters, freeBytes, holdableBytes } = this.#parts;
     if (compression !== 'all') return undefined;
     const recent = valueFiles.last.length < fileBytes / 4 ? valueFiles.all.at(-2) : undefined;
-    const waiting = valueFiles.all.filter((file) => this.#isDue(file) && file !== recent && takes(file));
+    const waiting = valueFiles.all.filter(
+      (file) => !file.isCompressed && !file.isRecoded && file !== recent && takes(file),
+    );
     const free = waiting.length === 0 ? 0 : freeBytes();
     const mayBeHeld = ({ length }: ValueFile) =>
       length <= holdableBytes() && counters.heldBytes + 2 * length <= free / 2;
@@ -346,7 +300,6 @@ export class Collector {
     }));
     const copy: Copy = { sources, into: valueFiles.create(), liveBytes, isWhole: false };
     this.#copy = copy;
-    this.#deferral.inherit(copy.into, run);
     const compression = this.#parts.compression === 'undo' ? 'none' : wanted;
     const pieces = this.#recoder.run({ sources: sources.map(recodeSourceOf), liveBytes, compression }, isUrgent);
     const goOn = () => {

@@ -22,7 +22,7 @@ const pieceBytes = 2 << 20;
 /** A longer wait counts only this much, because a throttled disk may still be paying for the last piece. */
 const credit = { msMin: 50, msMax: 250, msMaxPerWait: 1 };
 /** Value files may take this share of the page cache. The rest is left for the log, and for copies of files. */
-export const pageCacheShare = 0.75;
+const pageCacheShare = 0.75;
 /** If a file is cold again sooner than this, others are competing for the page cache. */
 const repeatMsMin = 60_000;
 

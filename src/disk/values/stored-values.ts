@@ -107,7 +107,7 @@ export class StoredValues implements ValueStore {
   quotaBytes: number;
   readonly #unwrittenBytesMax: number;
   readonly #cacheBytes: number;
-  readonly #pageCacheBytes: (() => number) | undefined;
+  readonly #pageCacheBytes: () => number;
   readonly #counters: DiskCounters;
   readonly #held: HeldFiles;
   #content: Content;
@@ -140,7 +140,7 @@ export class StoredValues implements ValueStore {
     );
     this.#unwrittenBytesMax = options.unwrittenBytesMax ?? Number.POSITIVE_INFINITY;
     this.#cacheBytes = options.cacheBytes ?? fullCaches.valueBytes;
-    this.#pageCacheBytes = options.pageCacheBytes;
+    this.#pageCacheBytes = options.pageCacheBytes ?? (() => 0);
     this.#checksums = new ValueChecksums(() => this.#content.valueFiles.all, this.#cacheBytes / 4);
     this.#onCollectFailed = options.onCollectFailed ?? (() => {});
     this.#freeBytes = () => options.room?.spareBytes() ?? freeBytesOf(folder, io);
@@ -201,13 +201,12 @@ export class StoredValues implements ValueStore {
       mayUseThread: this.#cacheBytes >= fullCaches.valueBytes / 2,
       appendedBytes: () => this.appendedBytes,
       holdableBytes: () => crowdedShare * this.quotaBytes - this.sizeBytes(),
-      pageCacheBytes: this.#pageCacheBytes ?? (() => Number.POSITIVE_INFINITY),
       isCrowded: () => this.#isCrowded(),
       copied: () => committer.wake(),
       failed: this.#onCollectFailed,
       freeBytes: this.#freeBytes,
     });
-    const readAhead = new ReadAhead(io, valueFiles, this.#pageCacheBytes ?? (() => 0));
+    const readAhead = new ReadAhead(io, valueFiles, this.#pageCacheBytes);
     const cache = new BlockCache(io, this.#cacheBytes, readAhead);
     return { catalog, valueFiles, changes, committer, collector, readAhead, cache };
   }
@@ -335,11 +334,6 @@ export class StoredValues implements ValueStore {
   /** See `Catalog.rewrite`. */
   rewriteCatalog(failed: () => void): void {
     this.#content.catalog.rewrite(failed);
-  }
-
-  /** See `Collector.endDeferral`. */
-  endDeferral(): void {
-    this.#content.collector.endDeferral();
   }
 
   /** The number of open value files, including those that only views use. */

@@ -107,12 +107,6 @@ const diskRows: Rows<DiskCounters> = [
     'Size of replaced value files that are kept only because a slow reader still needs them.',
   ],
   [
-    'quorate_db_deferred_bytes',
-    'gauge',
-    'deferredBytes',
-    'Size of the value files whose compression is deferred, because compactions may soon drop their contents.',
-  ],
-  [
     'quorate_disk_size_bytes',
     'gauge',
     'volumeBytes',
@@ -147,7 +141,7 @@ const mvccRows: Rows<MvccCounters> = [
     'quorate_db_backlog_bytes',
     'gauge',
     'backlogBytes',
-    'Size of the values whose compression is neither done nor deferred, and of compacted revisions that still take disk space. It need not fall to 0 on an idle member, which leaves up to 80 MiB of its newest values uncompressed.',
+    'Size of the values that are not compressed yet, and of compacted revisions that still take disk space. It need not fall to 0 on an idle member, which leaves up to 80 MiB of its newest values uncompressed.',
   ],
   ['quorate_quota_used_bytes', 'gauge', 'sizeInUseBytes', 'The part of the database that counts against the quota.'],
   ['quorate_compaction_running', 'gauge', 'compactionRunning', '1 while a compaction removes revisions, otherwise 0.'],
@@ -185,6 +179,13 @@ const buildFamily: Family = {
   samples: () => [[{ version: productVersion }, 1]],
 };
 
+const deferredFamily: Family = {
+  name: 'quorate_db_deferred_bytes',
+  help: 'Deprecated, and always 0. quorate_db_backlog_bytes includes all values that wait for compression.',
+  type: 'gauge',
+  samples: () => [[{}, 0]],
+};
+
 export function ownFamilies({ server, client, disk, mvcc, backup }: Counters): readonly Family[] {
   return [
     buildFamily,
@@ -192,6 +193,7 @@ export function ownFamilies({ server, client, disk, mvcc, backup }: Counters): r
     verdictsFamily(server),
     ...areaFamilies(client, clientRows),
     ...areaFamilies(disk, diskRows),
+    deferredFamily,
     ...areaFamilies(mvcc, mvccRows),
     ...areaFamilies(backup, backupRows),
   ];

@@ -23,8 +23,6 @@ export class SimExit extends Error {
 export interface SimIoParts {
   readonly disk: SimDisk;
   readonly random: Random;
-  /** See `WorldOptions`. */
-  readonly isVolumeTight?: boolean;
   nowMs(): number;
   scaled(bytes: number): number;
   /** How long a blocking read of a file takes. */
@@ -277,9 +275,7 @@ export class SimIo implements Io {
   volumeNow(): VolumeStats {
     const bavail = Math.min(this.#disk.freeBytes, volumeBytes);
     if (bavail < volumeBytes) this.failedAtMs = this.#parts.nowMs();
-    // A tight volume has as much free space, but other programs have filled most of it.
-    const blocks = this.#parts.isVolumeTight ? 16 * volumeBytes : volumeBytes;
-    return { type: 0, bsize: 1, blocks, bavail, files: 0, ffree: 0 };
+    return { type: 0, bsize: 1, blocks: volumeBytes, bavail, files: 0, ffree: 0 };
   }
 
   touch(): Promise<void> {

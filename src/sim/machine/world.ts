@@ -34,8 +34,6 @@ export interface WorldOptions {
   readonly blockBytes: number;
   readonly fileBytes: number;
   readonly cacheBytes?: number;
-  /** The volume has room for every write, but too little to defer compression. */
-  readonly isVolumeTight?: boolean;
   readonly walsMax: number;
   readonly snapshotsMax: number;
   readonly compactionBatchLimit: number;
@@ -127,7 +125,6 @@ export class SimWorld {
       disk,
       random: this.random.fork(),
       nowMs: () => this.nowMs * this.clockRate,
-      isVolumeTight: options.isVolumeTight === true,
       readMsOf: (path) => (options.hasColdReads && path.startsWith(`${valuesFolder}/`) ? coldReadMs : 0),
       scaled,
       stirred,
@@ -184,12 +181,8 @@ function scaledSize({ blockBytes, fileBytes, segmentBytes }: WorldOptions, bytes
 }
 
 /** Draws the sizes of the value store. */
-export function storeSizes(
-  random: Random,
-): Pick<WorldOptions, 'blockBytes' | 'fileBytes' | 'cacheBytes' | 'isVolumeTight'> {
+export function storeSizes(random: Random): Pick<WorldOptions, 'blockBytes' | 'fileBytes' | 'cacheBytes'> {
   // A member with a small cache has no worker.
   const cacheBytes = random.pick([4 << 20, 32 << 20]);
-  const blockBytes = random.pick([64, 128, 256]);
-  // Most volumes are tight, because a run is too short for deferred files to be compressed during its faults.
-  return { blockBytes, fileBytes: random.pick([512, 1024, 4096]), cacheBytes, isVolumeTight: blockBytes !== 128 };
+  return { blockBytes: random.pick([64, 128, 256]), fileBytes: random.pick([512, 1024, 4096]), cacheBytes };
 }

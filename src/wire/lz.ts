@@ -20,6 +20,7 @@ const sameDistance = 8;
 const lengthMask = 7;
 const hashedBytes = 6;
 const dictionaryHashBits = 17;
+const filterHashBits = 20;
 const candidatesMax = 48;
 const goodLength = 32;
 const inputHashBits = 13;
@@ -48,12 +49,17 @@ export const viewed = (bytes: Bytes): Viewed => ({
 const hashAt = (view: DataView, at: number): number =>
   Math.imul(view.getInt32(at, true) ^ Math.imul(view.getUint16(at + 4, true), 0x2c1b_3c6d), 0x9e37_79b1);
 
+/** How far the search moves on when it finds no match. Steps grow in data that does not compress. */
+const stepAfter = (literals: number): number => 1 + Math.min(12, literals >> 5);
+
 export class Compressor {
   /** The dictionary, followed by the input. */
   #window = viewed(new Uint8Array(0));
   #start = 0;
   /** For each hash, a position in the dictionary plus 1, or 0. */
   readonly #inDictionary: Uint16Array | Int32Array;
+  /** One bit for each hash, set if the dictionary has it. These hashes are longer, so few bits are set by chance. */
+  readonly #filter = new Int32Array(1 << (filterHashBits - 5));
   /** For each hash, a position in the input plus `#base`, which outdates earlier inputs. */
   readonly #inInput = new Int32Array(1 << inputHashBits);
   /** For each position of the dictionary, the previous one with its hash plus 1, or 0. */
@@ -73,7 +79,9 @@ export class Compressor {
     this.#start = this.#place(dictionary);
     this.#earlier = new Table(this.#start);
     for (let at = 0; at + hashedBytes <= this.#start; at++) {
-      const hash = hashAt(this.#window.view, at) >>> (32 - dictionaryHashBits);
+      const bit = hashAt(this.#window.view, at) >>> (32 - filterHashBits);
+      this.#filter[bit >>> 5] = (this.#filter[bit >>> 5] as number) | (1 << bit);
+      const hash = bit >>> (filterHashBits - dictionaryHashBits);
       this.#earlier[at] = this.#inDictionary[hash] as number;
       this.#inDictionary[hash] = at + 1;
     }
@@ -131,6 +139,8 @@ export class Compressor {
     let distance = this.#distance;
     let at = this.#searched;
     for (const last = Math.min(end - hashedBytes, at + sliceBytes - 1); at <= last; ) {
+      at = this.#skipLiterals(at, last, written, distance);
+      if (at > last) break;
       const hash = hashAt(view, at);
       const own = (this.#inInput[hash >>> (32 - inputHashBits)] as number) - offset;
       const preset = (this.#inDictionary[hash >>> (32 - dictionaryHashBits)] as number) - 1;
@@ -152,8 +162,7 @@ export class Compressor {
       // Where a single byte differs, it is cheaper to go on at the same distance than to jump away and back.
       const isDetour = distance > 0 && at - from !== distance && length < goodLength;
       if (length < matchMin || (isDetour && this.#lengthOf(at + 1 - distance, at + 1, end) > length - 3)) {
-        // Steps grow in data that does not compress.
-        at += 1 + Math.min(12, (at - written) >>> 5);
+        at += stepAfter(at - written);
         continue;
       }
       const next = at + length;
@@ -168,6 +177,30 @@ export class Compressor {
     this.#searched = at;
     this.#written = written;
     this.#distance = distance;
+  }
+
+  /**
+   * Takes the steps of `#writeMatches` that cannot find a match, which are most of them, and returns the next position.
+   * A match at a new distance has at least `hashedBytes`, and so the same hash as its source.
+   */
+  #skipLiterals(from: number, last: number, written: number, distance: number): number {
+    const { view } = this.#window;
+    const filter = this.#filter;
+    const inInput = this.#inInput;
+    const offset = this.#base - this.#start;
+    let at = from;
+    for (; at <= last; at += stepAfter(at - written)) {
+      const word = view.getInt32(at, true);
+      const hash = hashAt(view, at);
+      const bit = hash >>> (32 - filterHashBits);
+      if (((filter[bit >>> 5] as number) & (1 << bit)) !== 0) break;
+      const own = (inInput[hash >>> (32 - inputHashBits)] as number) - offset;
+      // An outdated position can be negative. The mask makes it 0 without a branch.
+      if (view.getInt32(own & ~(own >> 31), true) === word) break;
+      if (view.getInt32(at - distance, true) === word && distance > 0) break;
+      inInput[hash >>> (32 - inputHashBits)] = at + offset;
+    }
+    return at;
   }
 
   #lengthOf(from: number, at: number, end: number): number {

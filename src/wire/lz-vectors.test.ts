@@ -4,6 +4,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { concatBytes, noBytes, utf8 } from '../base/bytes.js';
+import { Random } from '../base/random.js';
 import { finish } from '../base/work.js';
 import { Compressor, Decompressor, viewed } from './lz.js';
 
@@ -111,4 +112,16 @@ for (const [name, dictionary, vectors] of [
 test('a short output is as recorded', () => {
   const output = new Compressor(utf8('hello, world')).compress(utf8('hello, world; hello, word; 00112233445566778899'));
   equal(Buffer.from(output).toString('hex'), '07010c263b200ef00800643b203030313132323333343435353636373738383939');
+});
+
+test('inputs full of near matches compress as they always did', () => {
+  const random = new Random(1);
+  const all = createHash('sha256');
+  for (let round = 0; round < 200; round++) {
+    const letters = random.pick([2, 3, 5, 16]);
+    const text = () => Uint8Array.from({ length: random.below(random.pick([20, 3000])) }, () => random.below(letters));
+    const compressor = new Compressor(text());
+    for (let input = 0; input < 5; input++) all.update(compressor.compress(text()));
+  }
+  equal(all.digest('hex').slice(0, 16), '4b67d7e99cfaa077');
 });

@@ -17,6 +17,9 @@ interface Collection extends PerformanceEntry {
   readonly detail: { readonly kind: number };
 }
 
+export const kindOf = (entry: PerformanceEntry): CollectionKind =>
+  kinds.get((entry as Collection).detail.kind) ?? 'incremental';
+
 export interface Pause {
   readonly endUnixMs: number;
   readonly ms: number;
@@ -36,9 +39,9 @@ export class GarbageCollections {
   constructor() {
     for (const kind of kinds.values()) this.seconds.of(kind);
     this.#observer = new PerformanceObserver((list) => {
-      for (const { detail, startTime, duration } of list.getEntries() as Collection[]) {
-        const endUnixMs = performance.timeOrigin + startTime + duration;
-        this.#add(kinds.get(detail.kind) ?? 'incremental', { ms: duration, endUnixMs });
+      for (const entry of list.getEntries()) {
+        const endUnixMs = performance.timeOrigin + entry.startTime + entry.duration;
+        this.#add(kindOf(entry), { ms: entry.duration, endUnixMs });
       }
     });
     this.#observer.observe({ entryTypes: ['gc'] });

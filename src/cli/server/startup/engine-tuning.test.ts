@@ -1,8 +1,8 @@
 // Proves: long-lived objects do not send later, short-lived ones from the same code to the old generation.
-import { ok } from 'node:assert/strict';
+import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { getHeapSpaceStatistics } from 'node:v8';
-import { keepNewObjectsYoung } from './engine-tuning.js';
+import { HeapGrowth, keepNewObjectsYoung } from './engine-tuning.js';
 
 const oldBytes = () =>
   getHeapSpaceStatistics().find(({ space_name }) => space_name === 'old_space')?.space_used_size ?? Number.NaN;
@@ -26,4 +26,20 @@ test('short requests leave nothing in the old generation beside many long ones',
     grownBytes += Math.max(0, oldBytes() - before);
   }
   ok(grownBytes < 5_000_000, `the old generation grew by ${grownBytes} bytes`);
+});
+
+test('only a small heap with memory to spare grows further, and only while full collections are frequent', () => {
+  const percents = (timesMs: number[], heapMiB: number, limitMiB: number) => {
+    const growth = new HeapGrowth();
+    return timesMs.map((atMs) =>
+      growth.percentAfter(atMs, { heapBytes: heapMiB * 2 ** 20, limitBytes: limitMiB * 2 ** 20 }),
+    );
+  };
+  const burst = [0, 100, 200, 300, 400, 9000];
+  const usual = burst.map(() => 100);
+  deepEqual(percents(burst, 20, 8192), [100, 100, 100, 100, 280, 100]);
+  deepEqual(percents(burst, 20, 1024), [100, 100, 100, 100, 160, 100]);
+  deepEqual(percents(burst, 20, 512), usual);
+  deepEqual(percents(burst, 200, 8192), usual);
+  deepEqual(percents([0, 1000, 2000, 3000, 4000, 5000], 20, 8192), usual);
 });

@@ -9,16 +9,13 @@
  */
 import { readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import { parseArgs } from 'node:util';
 import { startMember } from '../tests/harness/member.js';
 import { readReleases } from '../tests/harness/releases.js';
-import { waitFor } from '../tests/harness/wait.js';
 import { buildOf } from './cost/measure.js';
 import { generate } from './load.js';
 import { cpuMicrosOf, waitUntilIdle } from './report/processes.js';
 
-/** @import { Member } from '../tests/harness/member.js' */
 /** @import { Scope } from '../tests/harness/scope.js' */
 /** @typedef {{ valueBytes: number, keys: number, history: number, total: number, pace?: number }} Load */
 
@@ -28,9 +25,6 @@ const loads = {
   '100KB': { valueBytes: 100_000, keys: 300, history: 4000, total: 28_000 },
   paced: { valueBytes: 3072, keys: 10_000, history: 150_000, total: 600_000, pace: 500 },
 };
-
-/** An idle member leaves 80 MiB uncompressed, and the two oldest files can be half dropped. */
-const idleBacklogBytesMax = (80 + 64) * 2 ** 20;
 
 const { values: options, positionals } = parseArgs({
   allowPositionals: true,
@@ -46,17 +40,6 @@ function mebibytesIn(folder) {
   return Math.round(blocks.reduce((sum, each) => sum + each, 0) / 2048);
 }
 
-/**
- * Low CPU use does not prove this, because on a busy machine the thread that compresses hardly runs.
- *
- * @param {Member} member
- */
-async function hasCompressed(member) {
-  const [deferred = 0] = (await member.series('quorate_db_deferred_bytes')) ?? [Infinity];
-  const [backlog = 0] = (await member.series('quorate_db_backlog_bytes')) ?? [Infinity];
-  return deferred === 0 && backlog <= idleBacklogBytesMax;
-}
-
 /** @type {(scope: Scope, program: string, load: Load) => Promise<Record<string, number>>} */
 async function measure(scope, program, load) {
   const member = await startMember(scope, { program, flags: [`--quota-backend-bytes=${8 * 2 ** 30}`] });
@@ -69,8 +52,7 @@ async function measure(scope, program, load) {
   const before = cpuMicrosOf(processes);
   try {
     const { rate } = await generate([member], { work: 'put', clients: 50, realistic: true, ...load });
-    await waitFor('the end of the compression', () => sleep(1000).then(() => hasCompressed(member)), 600_000);
-    await waitUntilIdle(processes);
+    await waitUntilIdle({ processes, metrics: async () => [await (await fetch(`${member.url}/metrics`)).text()] });
     return {
       'CPU for a put, µs': Math.round((cpuMicrosOf(processes) - before) / load.total),
       'puts/s': Math.round(rate),

@@ -30,7 +30,7 @@ const pods = 100_000;
 const prefix = '/registry/pods/';
 /** Between two compactions, a tenth of the pods change, and 1,000 nodes renew their leases every ten seconds. */
 const churned = { pods: 10_000, nodes: 1000, renewalsPerPod: 3 };
-/** A member may put off compression while clients write. After this pause, it has begun, and is not counted later. */
+/** Release 0.6.0 puts off compression while clients write. After this pause, it has begun, and is not counted later. */
 const pauseMs = 7000;
 
 /** @type {(etcd: Client) => Promise<number>} */

@@ -82,21 +82,16 @@ async function start(scope, { members, cloud, secured, load }, command) {
   );
   const endpoints = leaderFirst(reached.slice(0, members), await Promise.all(leads));
   processes.push(...processes.splice(0, (await Promise.all(leads)).indexOf(true)));
-  const backlogBytes = async () => {
-    const pages = await Promise.all(metricsPorts.map((port) => pageOf(port, '/metrics', 10_000)));
-    // Most loads never compact, so deferred compression is only postponed.
-    const gauges = pages.map((page) => [...page.matchAll(/^quorate_db_(?:backlog|deferred)_bytes (.+)$/gm)]);
-    return Math.max(...gauges.map((found) => found.reduce((sum, [, bytes]) => sum + Number(bytes), 0)));
-  };
+  const metrics = () => Promise.all(metricsPorts.map(async (port) => (await pageOf(port, '/metrics', 10_000)) ?? ''));
   const first = {
     dataDir: join(dirs[0] ?? '', 'data'),
     addLearner: () => addLearner(scope, command, url(clientPorts[0]), cluster),
   };
-  if (!certificates) return { endpoints, processes, flags: [], backlogBytes, first };
+  if (!certificates) return { endpoints, processes, flags: [], metrics, first };
   if (secured === 'certificate')
-    return { endpoints, processes, flags: [`--ca=${ca}`, `--identity=${certificates.issue('bench')}`], backlogBytes };
+    return { endpoints, processes, flags: [`--ca=${ca}`, `--identity=${certificates.issue('bench')}`], metrics };
   await enableUsers(`--endpoints=${url(clientPorts[0])}`, `--cacert=${ca}`);
-  return { endpoints, processes, flags: [`--ca=${ca}`, `--user=${login}`], backlogBytes };
+  return { endpoints, processes, flags: [`--ca=${ca}`, `--user=${login}`], metrics };
 }
 
 /** @type {(scope: Scope, command: Command, endpoint: string, cluster: readonly string[]) => Promise<Learner>} */

@@ -1,22 +1,39 @@
 // @ts-check
-/** Measures a member that has just been filled: how long a new member takes to join it, and the size of its files. */
+/** Measures a member that has just been filled: how long a new member takes to join it, its files and its compactions. */
 import { spawnSync } from 'node:child_process';
 import { outputOf } from '../../tests/harness/processes.js';
 import { commandOf } from '../../tests/harness/programs.js';
 import { waitFor } from '../../tests/harness/wait.js';
-import { numberIn, waitUntilIdle } from './processes.js';
+import { cpuMicrosOf, numberIn, waitUntilIdle } from './processes.js';
 
 /** @import { Figures, Running } from './measure.js' */
 
 const patience = { timeoutMs: 600_000 };
 
+/** @type {(running: Running, ...words: string[]) => Promise<string>} */
+const ctl = ({ endpoints }, ...words) =>
+  outputOf(commandOf('etcdctl', `--endpoints=${endpoints}`, '--command-timeout=10m', ...words), patience);
+
+/** @param {Running} running */
+const newRevision = async (running) =>
+  numberIn(await ctl(running, 'put', 'beside', '1', '-w=json'), /"revision":(\d+)/);
+
+/** @type {(running: Running) => Promise<Figures>} Neither compaction has much to drop. */
+export async function measureCompactions(running) {
+  const compact = async () => {
+    const before = cpuMicrosOf(running.processes);
+    await ctl(running, 'compact', '--physical', `${await newRevision(running)}`);
+    await waitUntilIdle(running);
+    return cpuMicrosOf(running.processes) - before;
+  };
+  return { firstCompactionMicros: await compact(), secondCompactionMicros: await compact() };
+}
+
 /** @type {(running: Running) => Promise<Figures>} */
-export async function afterFilling({ endpoints, processes, first }) {
+export async function afterFilling(running) {
+  const { endpoints, first } = running;
   if (first === undefined) throw new Error('this system cannot add a member');
-  /** @type {(...words: string[]) => Promise<string>} */
-  const ctl = (...words) =>
-    outputOf(commandOf('etcdctl', `--endpoints=${endpoints}`, '--command-timeout=10m', ...words), patience);
-  const revision = numberIn(await ctl('get', 'none', '-w=json'), /"revision":(\d+)/);
+  const revision = await newRevision(running);
 
   const { url, learner } = await first.addLearner();
   const beganMs = performance.now();
@@ -39,11 +56,11 @@ export async function afterFilling({ endpoints, processes, first }) {
   const joinSeconds = (performance.now() - beganMs) / 1000;
 
   const settledMiB = async () => {
-    await waitUntilIdle(processes);
+    await waitUntilIdle(running);
     return numberIn(spawnSync('du', ['-sm', first.dataDir], { encoding: 'utf8' }).stdout, /^(\d+)/);
   };
   const historyMiB = await settledMiB();
-  await ctl('compact', '--physical', `${revision}`);
-  await ctl('defrag');
+  await ctl(running, 'compact', '--physical', `${revision}`);
+  await ctl(running, 'defrag');
   return { joinSeconds, historyMiB, compactedMiB: await settledMiB() };
 }

@@ -9,7 +9,7 @@ import { commandOf } from '../../tests/harness/programs.js';
 import { defer } from '../../tests/harness/scope.js';
 import { generate } from '../load.js';
 import { runApiServerBenchmark } from './apiserver.js';
-import { afterFilling } from './large-database.js';
+import { afterFilling, measureCompactions } from './large-database.js';
 import { cpuMicrosOf, memoryOf, numberIn, waitUntilIdle } from './processes.js';
 import { measureStart } from './starts.js';
 
@@ -30,7 +30,7 @@ import { measureStart } from './starts.js';
  * @property {string[]} endpoints
  * @property {TestProcess[]} processes
  * @property {string[]} flags For the generator.
- * @property {() => Promise<number>} [backlogBytes] The background work that is left, on the member that has most.
+ * @property {() => Promise<string[]>} [metrics] The page of each member, if it has etcd's.
  * @property {{ dataDir: string, addLearner: () => Promise<Learner> }} [first]
  *
  * @typedef {{ url: string, learner: TestProcess }} Learner
@@ -51,15 +51,14 @@ import { measureStart } from './starts.js';
  * @property {number} [switches] How often a thread of one member goes to sleep for one operation.
  * @property {number} [diskBytes] Written by one member for one operation.
  * @property {number} [catchUpSeconds] Spent on postponed background work. `rate` and `cpuMicros` include it.
+ * @property {number} [firstCompactionMicros]
+ * @property {number} [secondCompactionMicros]
  * @property {number} [joinSeconds]
  * @property {number} [historyMiB] The size of a data directory before a compaction.
  * @property {number} [compactedMiB] The same after a compaction and a defragmentation.
  */
 
 const busyLoops = 4;
-/** The backlog changes in steps of one value file, so it may grow by this much in a steady state. */
-const backlogStepBytes = 64 * 2 ** 20;
-const unsteadySecondsMax = 20;
 
 /**
  * Orders the endpoints, so that each system gets the same share of clients at its leader.
@@ -102,11 +101,17 @@ export async function measure(system, scenario, timing) {
       await underLoad(system, running, load, timing);
       return await afterFilling(running);
     }
-    if (busy || total !== undefined)
+    if (scenario.thenCompact)
+      return { ...(await underLoad(system, running, load, timing)), ...(await measureCompactions(running)) };
+    // ZooKeeper's generator prepares its keys and warms itself up, so the rivals get a single run.
+    if (load.work !== 'put' || running.metrics === undefined)
+      return await underLoad(system, running, load, { seconds, warmup });
+    if (load.total === undefined || total !== undefined) {
       await underLoad(system, running, { ...load, ...(total && { total }) }, { seconds: warmup, warmup: 0 });
+      await waitUntilIdle(running);
+    }
     if (busy) startBusyLoops(scope);
-    if (load.total !== undefined) return await underLoad(system, running, load, timing);
-    return await inSteadyState(system, running, load, { seconds, warmup: busy ? 1 : warmup });
+    return await withBackgroundWork(system, running, load, { seconds, warmup: 0 });
   } finally {
     for (const release of releases) await release();
     // Otherwise what one system has left unwritten would slow down the next.
@@ -123,35 +128,28 @@ function startBusyLoops(scope) {
 }
 
 /**
- * Repeats the measurement on the same servers until they postpone no background work past its end. If writes keep
- * outrunning that work, the time and the CPU that it takes to catch up count as part of the measurement.
+ * Measures servers that were idle. The CPU time that they need after the load, until they are idle again, counts as
+ * part of the measurement, and lengthens it.
  *
  * @type {typeof underLoad}
  */
-async function inSteadyState(system, running, load, { seconds, warmup }) {
-  const { backlogBytes, processes } = running;
-  // A load with a pace has its own compactions, and cannot run twice on the same keys.
-  if (backlogBytes === undefined || load.pace) return underLoad(system, running, load, { seconds, warmup });
-  for (let spent = seconds; ; spent += seconds, warmup = 1) {
-    const [before, figures] = await Promise.all([
-      sleep(warmup * 1000).then(backlogBytes),
-      underLoad(system, running, load, { seconds, warmup }),
-    ]);
-    const after = await backlogBytes();
-    if (after - before <= backlogStepBytes) return figures;
-    if (spent < unsteadySecondsMax) continue;
-
-    const cpuBefore = cpuMicrosOf(processes);
-    await waitUntilIdle(processes);
-    // Part of that work was left by the warm-up.
-    const share = (after - before) / Math.max(after - (await backlogBytes()), backlogStepBytes);
-    const catchUpMicros = share * (cpuMicrosOf(processes) - cpuBefore);
-    // Each member compresses on one thread.
-    const catchUpSeconds = catchUpMicros / 1e6 / Math.min(processes.length, availableParallelism());
-    const operations = (figures.rate ?? 0) * seconds;
-    const cpuMicros = (figures.cpuMicros ?? 0) + catchUpMicros / operations;
-    return { ...figures, rate: operations / (seconds + catchUpSeconds), cpuMicros, catchUpSeconds };
-  }
+async function withBackgroundWork(system, running, load, timing) {
+  const { processes } = running;
+  const before = cpuMicrosOf(processes);
+  const figures = await underLoad(system, running, load, timing);
+  await waitUntilIdle(running);
+  const { rate = 0, cpuMicros = 0 } = figures;
+  const operations = load.total ?? rate * timing.seconds;
+  const allMicros = cpuMicrosOf(processes) - before;
+  // Each member compresses on one thread.
+  const cores = Math.min(processes.length, availableParallelism());
+  const catchUpSeconds = Math.max(0, allMicros - cpuMicros * operations) / 1e6 / cores;
+  return {
+    ...figures,
+    rate: operations / (operations / rate + catchUpSeconds),
+    cpuMicros: allMicros / operations,
+    catchUpSeconds,
+  };
 }
 
 /**
@@ -161,7 +159,8 @@ async function inSteadyState(system, running, load, { seconds, warmup }) {
  * @param {Timing} timing
  * @returns {Promise<Figures>}
  */
-async function underLoad(system, { endpoints, processes, flags }, load, { seconds, warmup }) {
+async function underLoad(system, running, load, { seconds, warmup }) {
+  const { endpoints, processes, flags } = running;
   const servers = endpoints.map((endpoint, i) => ({ endpoint, process: processes[i] }));
   /** @param {object} options */
   const run = (options) =>
@@ -170,7 +169,7 @@ async function underLoad(system, { endpoints, processes, flags }, load, { second
   if (load.work === 'list-pods') {
     await run({ work: 'create-pods', clients: 50, total: load.keys ?? 0, writesPerSecond: 0 });
     // Values that are not yet compressed would be cheaper to list.
-    await waitUntilIdle(processes);
+    await waitUntilIdle(running);
   }
   const emulators = emulatorPids();
   const result = await run({ seconds, warmup, ...(emulators.length > 0 && { emulators }) });
@@ -197,10 +196,10 @@ async function underLoad(system, { endpoints, processes, flags }, load, { second
 /** @type {typeof underLoad} */
 async function fromIdleToIdle(system, running, load, timing) {
   const { processes } = running;
-  await waitUntilIdle(processes);
+  await waitUntilIdle(running);
   const before = cpuMicrosOf(processes);
   await underLoad(system, running, load, timing);
-  await waitUntilIdle(processes);
+  await waitUntilIdle(running);
   return { cpuMicros: (cpuMicrosOf(processes) - before) / (load.total ?? 1), ...memoryOf(processes) };
 }
 

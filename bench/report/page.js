@@ -10,7 +10,8 @@ import { outputOf } from '../../tests/harness/processes.js';
 import { root } from '../../tests/harness/programs.js';
 import { median } from '../load.js';
 import { chartOf } from './chart.js';
-import { headlineRoundsMin, headlines, reported as scenarios } from './scenarios.js';
+import { hasWinner, roundsMin, valuesOf } from './rounds.js';
+import { headlines, reported as scenarios } from './scenarios.js';
 
 /** @import { Figures } from './measure.js' */
 /** @import { Run } from './run.js' */
@@ -20,16 +21,14 @@ const recordPath = join(root, 'bench', 'report', 'recorded.json');
 const documents = ['README.md', 'docs/reference/performance.md'].map((path) => join(root, path));
 const chartPath = join(root, 'docs', 'images', 'performance.svg');
 /** With enough clients to keep a member's cores busy. */
-const saturating = ['3-put-3k', '3-put-many', '3-get', '1-put-many', '1-get'];
-const itemized = ['3-put-3k', '3-put-one', '3-get', '3-kubernetes', '3-cloud', '3-cloud-one'];
+const saturating = ['3-put-3k', '3-put-many', '3-get'];
+const itemized = ['3-put-3k', '3-put-one', '3-get'];
 const names = { quorate: 'Quorate', etcd: 'etcd', zookeeper: 'ZooKeeper', consul: 'Consul' };
 
 /** @param {Run} run */
 export async function writePages(run) {
-  const missing = scenarios.filter(({ id }) => !run.figures[id]?.etcd || !run.figures[id]?.quorate);
-  if (missing.length > 0) throw new Error(`the run lacks ${missing.map(({ id }) => id).join(', ')}`);
-  const short = headlines.filter(({ id }) =>
-    ['quorate', 'etcd'].some((system) => (run.quoted[id]?.[system]?.length ?? 0) < headlineRoundsMin),
+  const short = scenarios.filter(({ id }) =>
+    ['quorate', 'etcd'].some((system) => (run.rounds[id]?.[system]?.length ?? 0) < roundsMin),
   );
   if (short.length > 0) throw new Error(`the run lacks rounds of ${short.map(({ id }) => id).join(', ')}`);
   const sections = sectionsOf(run);
@@ -63,10 +62,9 @@ function sectionsOf(run) {
   const { etcd, node, zookeeper, consul } = run.versions;
   const { rounds, seconds, warmup } = run.timing;
   /** @type {(scenario: Scenario, ...figures: (keyof Figures)[]) => string[]} */
-  const compared = ({ id }, ...figures) => figures.map((figure) => comparison(run.figures[id] ?? {}, figure));
+  const compared = ({ id }, ...figures) => figures.map((figure) => comparison(run.rounds[id] ?? {}, figure));
   /** @type {(id: string, figure: keyof Figures, unit?: number) => string} */
-  const of = (id, figure, unit) => comparison(run.figures[id] ?? {}, figure, unit);
-  const headlineRounds = Math.max(rounds, headlineRoundsMin);
+  const of = (id, figure, unit) => comparison(run.rounds[id] ?? {}, figure, unit);
   /** @param {number} size */
   const cluster = (size) =>
     table(
@@ -85,8 +83,8 @@ function sectionsOf(run) {
     method: [
       `The machine has ${run.hardware}, which servers and clients share.`,
       `It ran etcd ${etcd}, ZooKeeper ${zookeeper}, Consul ${consul}, and Quorate on Node ${node}.`,
-      `Each round starts new servers. In the rows that the README quotes, the figures of Quorate and etcd are the median of ${headlineRounds} rounds. All others are ${rounds === 1 ? 'from one' : `the median of ${rounds}`}.`,
-      `Unless its name or the list below says otherwise, a row is measured for ${seconds} s after a warm-up of ${warmup} s.`,
+      `Each figure is the median of ${rounds} rounds, and each round starts new servers.`,
+      `Unless its name or the text says otherwise, a row is measured for ${seconds} s after a warm-up of ${warmup} s.`,
     ].join(' '),
     three: cluster(3),
     one: cluster(1),
@@ -106,15 +104,21 @@ function sectionsOf(run) {
       ['a new member joins in, s', 'disk with history, MiB', 'disk after a compaction, MiB'],
       [[of('1-join', 'joinSeconds'), of('1-join', 'historyMiB'), of('1-join', 'compactedMiB')]],
     ),
+    compactions: table(
+      ['CPU of the first compaction, ms', 'CPU of the second, ms'],
+      [[of('1-list', 'firstCompactionMicros', 1000), of('1-list', 'secondCompactionMicros', 1000)]],
+    ),
     rivals: table(
-      ['work', 'system', 'requests/s', 'p50, ms', 'p99, ms', 'CPU, µs', 'memory, MiB'],
+      ['work', 'system', 'requests/s', 'their range', 'p50, ms', 'p99, ms', 'CPU, µs', 'memory, MiB'],
       scenarios
         .filter(({ rivals }) => rivals)
         .flatMap((each) =>
-          rivalsOf(run, each).map(([name, { rate, p50Ms, p99Ms, cpuMicros, memoryMiB }], i) => [
+          rivalsOf(run, each).map(([name, { rate, p50Ms, p99Ms, cpuMicros, memoryMiB }, rates], i) => [
             i === 0 ? titleOf(each) : '',
             name,
-            ...[rate, p50Ms, p99Ms, cpuMicros, memoryMiB].map(shown),
+            shown(rate),
+            rangeOf(rates),
+            ...[p50Ms, p99Ms, cpuMicros, memoryMiB].map(shown),
           ]),
         ),
     ),
@@ -134,15 +138,15 @@ function sectionsOf(run) {
         }),
     ),
     costs: table(
-      ['work', 'reads and writes', 'thread switches', 'CPU of the clients, µs', 'CPU of the emulator, µs'],
+      ['work', 'reads and writes', 'thread switches', 'CPU of the clients, µs'],
       scenarios
         .filter(({ id }) => itemized.includes(id))
-        .map((each) => [each.title, ...compared(each, 'calls', 'switches', 'clientMicros', 'emulatorMicros')]),
+        .map((each) => [each.title, ...compared(each, 'calls', 'switches', 'clientMicros')]),
     ),
     headlines:
       [
-        `Quorate on Node ${node} and etcd ${etcd} each shared two cores with etcd's Go client, and [each figure](docs/reference/performance.md) is the median of ${headlineRounds} rounds.`,
-        'A rate is measured with differing values for 20 s after a warm-up, and is charged for a growing backlog of compression.\n\n',
+        `Quorate on Node ${node} and etcd ${etcd} each shared two cores with etcd's Go client, and [each figure](docs/reference/performance.md) is the median of ${rounds} rounds.`,
+        'Background work is included.\n\n',
       ].join(' ') + headlineTable(run, (values) => shown(median(values))),
     ranges: `The README's figures had these ranges over their rounds:\n\n${headlineTable(run, rangeOf)}`,
   };
@@ -154,13 +158,13 @@ function rangeOf(values) {
 }
 
 /** @type {(run: Run, summaryOf: (rounds: number[]) => string) => string} */
-function headlineTable({ quoted }, summaryOf) {
+function headlineTable({ rounds }, summaryOf) {
   const titles = new Map(scenarios.map((each) => [each.id, titleOf(each)]));
   return table(
     ['work', 'Quorate', 'etcd'],
-    headlines.map(({ id, unit, title = titles.get(id) ?? id }) => [
+    headlines.map(({ id, figure, unit, title = titles.get(id) ?? id }) => [
       title,
-      ...['quorate', 'etcd'].map((system) => `${summaryOf(quoted[id]?.[system] ?? [])} ${unit}`),
+      ...['quorate', 'etcd'].map((system) => `${summaryOf(valuesOf(rounds[id]?.[system], figure))} ${unit}`),
     ]),
   );
 }
@@ -168,12 +172,12 @@ function headlineTable({ quoted }, summaryOf) {
 /**
  * @param {Run} run
  * @param {Scenario} scenario
- * @returns {[name: string, figures: Figures][]}
+ * @returns {[name: string, figures: Figures, rates: number[]][]}
  */
 function rivalsOf(run, { id }) {
   return Object.entries(names).flatMap(([system, name]) => {
     const figures = run.figures[id]?.[system];
-    return figures === undefined ? [] : [[name, figures]];
+    return figures === undefined ? [] : [[name, figures, valuesOf(run.rounds[id]?.[system], 'rate')]];
   });
 }
 
@@ -183,13 +187,14 @@ function titleOf({ members, title }) {
 }
 
 /**
- * @param {Record<string, Figures>} systems
+ * @param {Record<string, Figures[]>} systems
  * @param {keyof Figures} figure
  */
 function comparison({ quorate, etcd }, figure, unit = 1) {
-  const [ours, theirs] = [quorate?.[figure], etcd?.[figure]];
-  if (ours === undefined || theirs === undefined) return '';
-  return `${shown(ours / unit)} / ${shown(theirs / unit)} (${(ours / theirs).toPrecision(2)})`;
+  const [ours, theirs] = [valuesOf(quorate, figure), valuesOf(etcd, figure)];
+  if (ours.length === 0 || theirs.length === 0) return '';
+  const ratio = hasWinner(ours, theirs) ? (median(ours) / median(theirs)).toPrecision(2) : '≈';
+  return `${shown(median(ours) / unit)} / ${shown(median(theirs) / unit)} (${ratio})`;
 }
 
 /** @param {number | undefined} value */

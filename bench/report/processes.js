@@ -2,11 +2,15 @@
 /** Reads the CPU time and the memory of running processes from /proc. */
 import { readdirSync, readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { waitFor } from '../../tests/harness/wait.js';
 
 /** @import { TestProcess } from '../../tests/harness/processes.js' */
 
-/** A member that uses less CPU than this in two seconds has finished its background work. */
-const idleMicros = 200_000;
+/** A member that uses less CPU than this in a second has finished its background work. */
+const idleMicros = 50_000;
+/** An idle member leaves 80 MiB uncompressed, and the two oldest files can be half dropped. */
+const idleBacklogBytesMax = (80 + 64) * 2 ** 20;
+const catchUpMsMax = 600_000;
 
 /** @param {readonly TestProcess[]} processes */
 export function cpuMicrosOf(processes) {
@@ -17,12 +21,29 @@ export function cpuMicrosOf(processes) {
   );
 }
 
-/** @param {readonly TestProcess[]} processes */
-export async function waitUntilIdle(processes) {
-  // Release 0.6.0 begins to compress only after five seconds without writes.
-  await sleep(5000);
-  for (let before = -idleMicros; cpuMicrosOf(processes) - before >= idleMicros; await sleep(2000))
-    before = cpuMicrosOf(processes);
+/**
+ * Waits for the end of all background work. Low CPU use alone does not prove it, because the thread that compresses
+ * rests after writes, and hardly runs on a busy machine.
+ *
+ * @param {{ processes: readonly TestProcess[], metrics?: () => Promise<string[]> }} servers
+ */
+export async function waitUntilIdle({ processes, metrics = async () => [] }) {
+  await sleep(2000);
+  const isIdle = async () => {
+    const isDone = (await metrics()).every(hasCompressed);
+    const before = cpuMicrosOf(processes);
+    await sleep(1000);
+    return isDone && cpuMicrosOf(processes) - before < idleMicros * processes.length;
+  };
+  await waitFor('the end of the background work', isIdle, catchUpMsMax);
+}
+
+/** @param {string} page A member's metrics. */
+function hasCompressed(page) {
+  /** @param {string} name */
+  const bytesOf = (name) => Number(new RegExp(`^quorate_db_${name}_bytes (.+)$`, 'm').exec(page)?.[1] ?? 0);
+  // Only release 0.6.0 defers compression.
+  return page !== '' && bytesOf('deferred') === 0 && bytesOf('backlog') <= idleBacklogBytesMax;
 }
 
 /** @param {string} pid */

@@ -16,13 +16,13 @@ import { outputOf } from '../../tests/harness/processes.js';
 import { commandOf, goProgram, nodeProgram, root } from '../../tests/harness/programs.js';
 import { archiveFolder, prepareRelease } from '../../tests/harness/release-artifacts.js';
 import { shippedNode } from '../../tests/harness/shipped.js';
-import { median } from '../load.js';
 import { buildApiServerBenchmarks } from './apiserver.js';
 import { etcdLike } from './etcd.js';
 import { measure } from './measure.js';
 import { writePages } from './page.js';
 import { consul, zooKeeper } from './rivals.js';
-import { headlineRoundsMin, headlines, reported, scenarios, selections } from './scenarios.js';
+import { mediansOf, rounded, roundsMin } from './rounds.js';
+import { reported, scenarios, selections } from './scenarios.js';
 
 /** @import { Figures, System } from './measure.js' */
 
@@ -31,8 +31,8 @@ import { headlineRoundsMin, headlines, reported, scenarios, selections } from '.
  * @property {string} hardware
  * @property {Record<string, string>} versions
  * @property {{ rounds: number, seconds: number, warmup: number }} timing
- * @property {Record<string, Record<string, Figures>>} figures By scenario and system.
- * @property {Record<string, Record<string, number[]>>} quoted Each round's value of the README's figures, likewise.
+ * @property {Record<string, Record<string, Figures>>} figures The medians, by scenario and system.
+ * @property {Record<string, Record<string, Figures[]>>} rounds The figures of each round, likewise.
  */
 
 const systemNames = ['etcd', 'quorate', 'before', 'zookeeper', 'consul'];
@@ -43,14 +43,14 @@ ${Object.entries(selections)
   .join('\n')}
   --systems NAME,NAME ${systemNames.join(', ')}
   --rounds N          how often each scenario runs (3)
-  --seconds S         the length of a measurement (4)
-  --warmup S          the time under load before it (4)
+  --seconds S         the length of a measurement (8)
+  --warmup S          the time under load before it (6)
   --pace N            operations a second, for the scenarios that have a fixed rate
   --before DIR        also measure the build in this clone
   --node MAJOR        download this version of Node, and run Quorate on it
   --out FILE          where the medians go (bench/out/report.json)
   --resume            continue an interrupted run that had the same options
-  --write             put the figures of a complete run into the documents, the README's from at least ${headlineRoundsMin} rounds`;
+  --write             put the figures of a complete run of at least ${roundsMin} rounds into the documents`;
 
 const options = readOptions();
 if (options.help) {
@@ -116,6 +116,7 @@ function checkOptions() {
     !(reported.every((each) => chosen.includes(each)) && systems.includes('etcd') && systems.includes('quorate'))
   )
     refuse('--write needs all scenarios, on etcd and quorate');
+  if (write && timing.rounds < roundsMin) refuse(`--write needs at least ${roundsMin} rounds`);
   if (before !== undefined && !existsSync(join(before, 'dist'))) refuse(`--before: ${before} is not a built clone`);
   try {
     appendFileSync(out, '');
@@ -142,8 +143,8 @@ function readOptions() {
         before: { type: 'string' },
         node: { type: 'string' },
         rounds: { type: 'string', default: '3' },
-        seconds: { type: 'string', default: '4' },
-        warmup: { type: 'string', default: '4' },
+        seconds: { type: 'string', default: '8' },
+        warmup: { type: 'string', default: '6' },
         resume: { type: 'boolean', default: false },
         write: { type: 'boolean', default: false },
       },
@@ -199,20 +200,19 @@ async function chosenSystems() {
 async function measureAll(systems) {
   /** @type {Record<string, Record<string, Figures[]>>} */
   const samples = options.resume ? JSON.parse(readFileSync(samplesPath, 'utf8')) : {};
-  const quoted = chosen.filter(({ id }) => options.write && headlines.some((headline) => headline.id === id));
-  for (let round = 0; round < Math.max(timing.rounds, headlineRoundsMin); round++) {
-    for (const scenario of round < timing.rounds ? chosen : quoted) {
+  for (let round = 0; round < timing.rounds; round++) {
+    for (const scenario of chosen) {
       for (const system of round % 2 === 0 ? systems : [...systems].reverse()) {
-        if (['zookeeper', 'consul'].includes(system.name) && !(scenario.rivals && round < timing.rounds)) continue;
+        if (['zookeeper', 'consul'].includes(system.name) && !scenario.rivals) continue;
         if (scenario.start !== undefined && system.program === undefined) continue;
         if ((samples[scenario.id]?.[system.name]?.length ?? 0) > round) continue;
         const label = `${scenario.id.padEnd(15)} ${system.name.padEnd(10)}`;
         try {
-          const figures = await measure(system, scenario, timing);
+          const figures = mapValues(await measure(system, scenario, timing), rounded);
           const earlier = samples[scenario.id] ?? {};
           samples[scenario.id] = { ...earlier, [system.name]: [...(earlier[system.name] ?? []), figures] };
           writeFileSync(samplesPath, JSON.stringify(samples));
-          console.log(label, ...Object.entries(figures).map(([name, value]) => `${name}=${rounded(value)}`));
+          console.log(label, ...Object.entries(figures).map(([name, value]) => `${name}=${value}`));
         } catch (error) {
           console.error(label, 'FAILED:', error instanceof Error ? error.message : error);
           process.exitCode = 1;
@@ -229,26 +229,9 @@ async function measureAll(systems) {
       ...Object.fromEntries(systems.flatMap(({ name, version }) => (version ? [[name, version]] : []))),
     },
     timing,
-    figures: mapValues(samples, (bySystem) => mapValues(bySystem, medianOf)),
-    quoted: Object.fromEntries(
-      headlines.map(({ id, figure }) => [
-        id,
-        mapValues(samples[id] ?? {}, (rounds) => rounds.map((figures) => rounded(figures[figure] ?? 0))),
-      ]),
-    ),
+    figures: mapValues(samples, (bySystem) => mapValues(bySystem, mediansOf)),
+    rounds: samples,
   };
-}
-
-/**
- * @param {readonly Figures[]} samples
- * @returns {Figures}
- */
-function medianOf(samples) {
-  const columns = /** @type {readonly Record<string, number>[]} */ (/** @type {unknown} */ (samples));
-  const middle = mapValues(Object.assign({}, ...columns), (_, name) =>
-    rounded(median(columns.map((sample) => sample[name] ?? 0))),
-  );
-  return /** @type {Figures} */ (/** @type {unknown} */ (middle));
 }
 
 /**
@@ -259,9 +242,4 @@ function medianOf(samples) {
  */
 function mapValues(record, change) {
   return Object.fromEntries(Object.entries(record).map(([name, value]) => [name, change(value, name)]));
-}
-
-/** @param {number} value */
-function rounded(value) {
-  return value >= 1000 ? Math.round(value) : Number(value.toPrecision(3));
 }

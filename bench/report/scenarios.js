@@ -26,11 +26,11 @@
  * @property {string} [apiServer] Selects one of the benchmarks in `bench/apiserver`, which makes the load instead.
  * @property {'restart' | 'login' | 'version'} [start] Measures how a program starts.
  * @property {true} [thenJoin] Measures a new member that joins after the load, and then the first member's disk.
+ * @property {true} [thenCompact] Also measures two compactions after the load.
  * @property {true} [untilIdle] Measures the CPU time of `load.total` operations and of all the work that follows them.
  * @property {number} [secondsMin] So that the measurement includes what happens at intervals.
  * @property {number} [warmupSecondsMin]
  * @property {number} [warmupTotal] The number of operations before those of `load.total`.
- * @property {true} [onRequest] Runs only if it is named, and is not in the report.
  * @property {true} [atFollower] The first connection goes to a follower instead of the leader.
  * @property {true} [busy] After the warm-up, four busy loops share the cores.
  * @property {'password' | 'certificate'} [secured] How clients identify themselves over TLS. Peers use mutual TLS.
@@ -63,14 +63,13 @@ const nodeLeases = {
 const beside = { writesPerSecond: 500 };
 /** Few requests take long to warm a server up. */
 const slow = { warmupSecondsMin: 12 };
-const headline = { secondsMin: 20, warmupSecondsMin: 12 };
 /** V8 shrinks its heap after half a minute. */
-const settled = { secondsMin: 20, warmupSecondsMin: 35 };
+const settled = { warmupSecondsMin: 35 };
 const balanced = /** @type {const} */ ({ balanced: true });
 const crowd = ['--conns=100', '--clients=1000'];
 
 /** @type {(id: string, load: Load) => Scenario} */
-const onRequest = (id, load) => ({ id, members: id.startsWith('3') ? 3 : 1, title: id, load, onRequest: true });
+const onRequest = (id, load) => ({ id, members: id.startsWith('3') ? 3 : 1, title: id, load });
 
 /** @type {readonly Scenario[]} */
 export const scenarios = [
@@ -79,9 +78,6 @@ export const scenarios = [
     members: 3,
     title: 'put 3 KB, 50 clients',
     load: put3k,
-    ...headline,
-    // Members first compare their hashes after a minute, and with this much data only hourly from then on.
-    warmupSecondsMin: 80,
     rivals: true,
   },
   { id: '3-put-3k-busy', members: 3, title: 'put 3 KB, beside four busy loops', load: put3k, busy: true },
@@ -90,8 +86,7 @@ export const scenarios = [
     members: 3,
     title: 'put 256 B, one client at the leader',
     load: onePut,
-    ...headline,
-    rivals: true,
+    ...slow,
   },
   {
     id: '3-put-follower',
@@ -102,14 +97,15 @@ export const scenarios = [
     atFollower: true,
   },
   { id: '3-put-many', members: 3, title: 'put 256 B, 1,000 clients', load: manyPuts },
-  { id: '3-get', members: 3, title: 'linearizable get, 100 clients', load: gets, ...headline, rivals: true },
+  { id: '3-get', members: 3, title: 'linearizable get, 100 clients', load: gets, rivals: true },
   { id: '3-get-writes', members: 3, title: 'linearizable get beside writes', load: { ...gets, ...beside } },
   {
     id: '3-kubernetes',
     members: 3,
     title: '500 Kubernetes writes a second',
     load: kubernetes,
-    ...headline,
+    ...slow,
+    secondsMin: 20,
   },
   { id: '3-secured', members: 3, title: 'put 3 KB, with TLS and a user', load: put3k, secured: 'password' },
   { id: '3-cloud', members: 3, title: 'put 3 KB, 1 ms disk and network', load: put3k, cloud: true },
@@ -163,7 +159,6 @@ export const scenarios = [
     members: 1,
     title: 'put 100 KB, 50 clients',
     load: { ...put3k, valueBytes: 102_400 },
-    secondsMin: 20,
   },
   { id: '1-put-one', members: 1, title: 'put 256 B, one client', load: onePut, ...slow, rivals: true },
   { id: '1-put-many', members: 1, title: 'put 256 B, 1,000 clients', load: manyPuts },
@@ -187,6 +182,7 @@ export const scenarios = [
       total: 3,
       writesPerSecond: 100,
     },
+    thenCompact: true,
   },
   { id: '1-watch', members: 1, title: '1,000 watchers: put to event', load: watches },
   { id: '1-watch-writes', members: 1, title: '1,000 watchers beside writes', load: { ...watches, ...beside } },
@@ -237,7 +233,16 @@ export const scenarios = [
   onRequest('1-million', { ...manyPuts, work: 'fill', valueBytes: 1024, keys: 1e6, total: 1e6 }),
 ];
 
-export const reported = scenarios.filter(({ onRequest }) => !onRequest);
+/**
+ * The other scenarios run only if they are named. Many of them write too little to fill a value file, so their figures
+ * leave out its compression.
+ */
+const reportedIds = [
+  ...['3-put-3k', '3-put-one', '3-put-many', '3-get', '3-secured', '3-idle'],
+  ...['1-put-3k', '1-put-100k', '1-list', '1-watch', '1-apiserver-list', '1-connect', '1-join'],
+  ...['1-restart', '1-login', '1-version'],
+];
+export const reported = scenarios.filter(({ id }) => reportedIds.includes(id));
 
 /**
  * The figures that the README quotes. A title replaces that of the scenario.
@@ -252,7 +257,6 @@ export const headlines = [
   { id: '3-idle', figure: 'memoryMiB', unit: 'MiB', title: 'resident memory of an idle member, one of three' },
   { id: '1-join', figure: 'historyMiB', unit: 'MiB', title: 'disk for 1.2 GB of values, with their history' },
 ];
-export const headlineRoundsMin = 3;
 
 /** Flags that select scenarios. The last one on the command line counts. */
 export const selections = {

@@ -102,7 +102,14 @@ export class Ports {
     const isFirst = this.#servePeers === undefined;
     this.#servePeers = serve;
     if (!isFirst) return;
-    const limits = { ...this.#limits, requestTimeoutMs: peerSilenceMs, renewsTimeout: true, idleMs: peerSilenceMs };
+    const limits = {
+      ...this.#limits,
+      requestTimeoutMs: peerSilenceMs,
+      renewsTimeout: true,
+      idleMs: peerSilenceMs,
+      // A message or snapshot that has arrived is of use even if its sender has left.
+      halfCloseMs: undefined,
+    };
     // This must not refer to `serve`, which would keep the first server's state in memory after a repair.
     const latest: Http1Serve = (exchange) => (this.#servePeers as Http1Serve)(exchange);
     this.#peer.serve({ http1: new Http1Server(latest, limits, this.#turn) });

@@ -7,6 +7,7 @@
  * Rule: a request never begins within the call that answers the one before it, because endpoints reuse their memory.
  */
 
+import { performance } from 'node:perf_hooks';
 import type { Duplex } from 'node:stream';
 import { type Bytes, noBytes, plainBytes } from '../../base/bytes.js';
 import { errorResponse, type HttpHead, readTarget } from '../../http/message.js';
@@ -57,6 +58,8 @@ export class Http1Connection implements Flushable, Carrier {
   #exchange: Http1Exchange | undefined;
   #awaited: Awaited = 'request';
   #sinceMs: number;
+  /** When the latest input arrived. */
+  #heardMs = 0;
   /** Buffered input that cannot be processed yet. */
   #held = nothing;
   #isReading = false;
@@ -78,7 +81,10 @@ export class Http1Connection implements Flushable, Carrier {
     // A client may end its side after its request and still read the response.
     socket.allowHalfOpen = true;
     readChunks(socket, (chunk) => this.#received(chunk));
-    socket.on('end', () => this.#inputEnded());
+    socket.on('end', () => {
+      this.#inputEnded();
+      this.#cancelIfAbandoned();
+    });
     socket.on('drain', () => this.#drained());
     socket.on('error', () => socket.destroy());
     socket.on('close', () => {
@@ -127,6 +133,7 @@ export class Http1Connection implements Flushable, Carrier {
   #received(chunk: Buffer): void {
     // After the last response, the rest of the input is discarded.
     if (this.#awaited === 'end') return;
+    this.#heardMs = performance.now();
     this.#held = this.#held.length === 0 ? chunk : Buffer.concat([this.#held, chunk]);
     if (this.#awaited === 'body' && this.#parts.limits.renewsTimeout) this.#await('body');
     this.#read();
@@ -230,6 +237,14 @@ export class Http1Connection implements Flushable, Carrier {
     if (exchange === undefined) return this.hasRoom && !this.#hasNext ? this.#finish() : undefined;
     exchange.inputEnded();
     this.#parts.turn.begin();
+  }
+
+  /** A write that still waits for a leader could otherwise undo what its client has written elsewhere since. */
+  #cancelIfAbandoned(): void {
+    const { halfCloseMs = Number.POSITIVE_INFINITY } = this.#parts.limits;
+    if (this.#exchange?.hasBegun !== false || performance.now() - this.#heardMs < halfCloseMs) return;
+    this.#exchange.leave();
+    this.#finish();
   }
 
   /** Rejects a malformed request with the same response as Go's server. */

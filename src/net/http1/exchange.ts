@@ -94,6 +94,11 @@ export class Http1Exchange extends Exchange {
     return !this.ended && this.#carrier.hasRoom;
   }
 
+  /** Whether the response has begun. */
+  get hasBegun(): boolean {
+    return this.#framing !== undefined;
+  }
+
   get socket(): Duplex {
     return this.#carrier.socket;
   }

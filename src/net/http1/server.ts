@@ -26,6 +26,11 @@ export type Http1Limits = {
   readonly renewsTimeout?: boolean;
   /** How long a connection may be idle between requests. Go's server sets no limit. */
   readonly idleMs: number;
+  /**
+   * TCP does not tell a client that has left from one that has only ended its side. The latter does so right after its
+   * request, so a later end cancels the request, as any end does in Go's server. By default, no end does.
+   */
+  readonly halfCloseMs?: number | undefined;
 };
 
 const overheadBytes = 512 * 1024;
@@ -35,7 +40,7 @@ const tickMs = 500;
 export function http1Limits(requestBytesMax: number): Http1Limits {
   // JSON makes a request a third larger because of base64, and field names add to that.
   const bodyBytesMax = requestBytesMax * 2 + overheadBytes;
-  return { bodyBytesMax, headersTimeoutMs: 10_000, requestTimeoutMs: 60_000, idleMs: 300_000 };
+  return { bodyBytesMax, headersTimeoutMs: 10_000, requestTimeoutMs: 60_000, idleMs: 300_000, halfCloseMs: 200 };
 }
 
 /** Like `Serve`, but with access to the HTTP/1-specific methods of the exchange. */

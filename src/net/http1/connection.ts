@@ -269,6 +269,7 @@ export class Http1Connection implements Flushable, Carrier {
     if (!exchange.isReceived) return;
     this.#exchange = undefined;
     this.#await('request');
+    if (exchange.isPaused) this.#steer();
     if (this.#held.length === 0 || this.#isReading) return;
     // Defer the next request, because the endpoint is still on the stack and may reuse its buffers.
     this.#hasNext = true;

@@ -160,7 +160,7 @@ export class Http1Exchange extends Exchange {
   /** Whether the connection must close after this exchange. */
   get isLast(): boolean {
     if (!this.keepsOpen || this.isSwitched) return true;
-    return !this.isReceived && (this.#chunks !== undefined || this.#bytesLeft > restBytesMax);
+    return !this.isReceived && (this.isPaused || this.#chunks !== undefined || this.#bytesLeft > restBytesMax);
   }
 
   /** Called when the request is truncated. The client may still read a response. */
@@ -292,6 +292,7 @@ export class Http1Exchange extends Exchange {
   }
 
   pause(): void {
+    if (this.ended) return;
     this.isPaused = true;
     this.#carrier.pause();
   }

@@ -259,3 +259,26 @@ test('a header value cannot add another header', async () => {
   const serve = whole((_, respond) => respond({ status: 200, headers: { A: 'b\r\nC: d' }, body: '' }));
   match(await exchange(serve, 'GET / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n'), /\r\nA: b C: d\r\n/);
 });
+
+test('a connection does not hang after a request that ended while it was paused', async () => {
+  for (const [length, pausesFirst, wanted] of [
+    [1, true, 'reads on'],
+    [2, true, 'closes'],
+    [2, false, 'reads on'],
+  ] as const) {
+    const serve: Serve = (exchange) => ({
+      data() {
+        if (pausesFirst) exchange.pause();
+        queueMicrotask(() => {
+          exchange.answer({ status: 503, headers: {}, body: '' });
+          if (!pausesFirst) exchange.pause();
+        });
+      },
+    });
+    const socket = new Duplex({ read() {}, write: (_chunk, _, done) => done() });
+    new Http1Server(serve, limits).connect(socket);
+    socket.push(`POST / HTTP/1.1\r\nHost: h\r\nContent-Length: ${length}\r\n\r\nx`);
+    for (let turn = 0; turn < 3; turn++) await new Promise(setImmediate);
+    equal(socket.writableEnded ? 'closes' : socket.isPaused() ? 'hangs' : 'reads on', wanted);
+  }
+});

@@ -80,8 +80,13 @@ export class Output {
   /** Takes everything written since the last call, in order. The chunks stay in use until `written` is called. */
   take(): Bytes[] {
     const chunks = this.#full;
+    // A client that stops reading would otherwise hold a whole chunk for each turn's few bytes.
+    const isCopied = this.#taken.length > 0 && this.length < chunkBytes / 2;
     for (const { buffer } of chunks) this.#taken.push(new Uint8Array(buffer));
-    if (this.length > 0) {
+    if (this.length > 0 && isCopied) {
+      chunks.push(this.bytes.slice(0, this.length));
+      this.pool.free(this.bytes);
+    } else if (this.length > 0) {
       chunks.push(this.bytes.subarray(0, this.length));
       this.#taken.push(this.bytes);
     } else if (this.bytes.length > 0) this.pool.free(this.bytes);

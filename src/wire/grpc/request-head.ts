@@ -56,11 +56,16 @@ export class Registry {
   ) {}
 
   headOf(block: HeaderBlock): RequestHead {
-    if (block.meaning instanceof RequestHead) return block.meaning;
+    if (block.meaning instanceof RequestHead && this.#isCurrent(block.meaning)) return block.meaning;
     const head = new RequestHead(block);
     head.refusal = this.#read(head) ?? this.#find(head);
     block.meaning = head;
     return head;
+  }
+
+  /** The methods are replaced when a learner becomes a voter. */
+  #isCurrent({ method, path }: RequestHead): boolean {
+    return method === undefined || method === this.methods.get(path);
   }
 
   /** Reads the fields. The first refusal in grpc-go's order wins. */

@@ -271,3 +271,9 @@ test('calls above the limit of streams wait for their turn', () => {
   );
   deepEqual(statuses, new Array(20).fill(0));
 });
+
+test('a limit of 0 streams means no limit, as in grpc-go', () => {
+  const client = new RawClient(setUp({ concurrentStreamsMax: 0 }).server).greet();
+  client.send(client.openCall(1, unary), client.message(1, 1));
+  equal(client.headersOf(1)['grpc-status'], '0');
+});

@@ -94,7 +94,9 @@ export function createGrpcServer(services: Services, options: GrpcServerOptions 
   const { inflate = {}, plain, clock, verdicts, traffic = new ClientCounters(), ...others } = options;
   const { counters = new Map<string, MethodCounters>(), slow: slowOptions, tracer, ...given } = others;
   const slow = slowOptions === undefined ? undefined : new SlowCalls(slowOptions);
-  const limits: GrpcLimits = { ...grpcDefaults, ...given };
+  // As in grpc-go, 0 means no limit.
+  const concurrentStreamsMax = given.concurrentStreamsMax || grpcDefaults.concurrentStreamsMax;
+  const limits: GrpcLimits = { ...grpcDefaults, ...given, concurrentStreamsMax };
   const registry = new Registry(services, (encoding) => Object.hasOwn(inflate, encoding), counters, traffic);
   const parts = {
     registry,

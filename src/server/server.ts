@@ -251,9 +251,10 @@ export class Server {
     this.#untilHalt(compared, () => this.services.corruption.checkAtStart(compared));
   }
 
-  /** The first step of a stop: ends the HTTP streams. Calls `leaderless` once no leader is known. */
+  /** The first step of a stop: ends the HTTP streams and lease expiry. Calls `leaderless` once no leader is known. */
   drain(leaderless: () => void): void {
     this.gateway.drain();
+    this.assembled.leaseTasks.stop();
     this.assembled.v2.watchers.stop();
     this.assembled.member.loop.leader.whenNone(leaderless);
   }

@@ -40,6 +40,7 @@ export class LeaseTasks {
   readonly expiry: Expiry;
   readonly #checkpointer: Checkpointer | undefined;
   #asking = false;
+  #isStopped = false;
   /**
    * Number of checkpoint batches proposed since the start, and how many of them are settled, counted from the first. A
    * batch is settled if it was applied, or if it can never be applied any more.
@@ -113,7 +114,13 @@ export class LeaseTasks {
     this.#settled = Math.max(this.#settled, number);
   }
 
+  /** Clients cannot renew their leases at a member that stops, so it leaves their expiry to the next leader. */
+  stop(): void {
+    this.#isStopped = true;
+  }
+
   #act(nowMs: number): void {
+    if (this.#isStopped) return;
     this.expiry.tick(nowMs);
     this.#checkpointer?.tick(nowMs);
   }

@@ -132,3 +132,12 @@ test('a token as a protocol, as browsers send it', () => {
   equal(ask({}).message, 'etcdserver: user name is empty');
   equal(ask({ 'sec-websocket-protocol': `Bearer, ${servers.login(1, 'root')}` }).message, undefined);
 });
+
+test('a client that does not read gets only its last ping answered', () => {
+  const socket = open(new JsonClient(new MemoryServers(1)), '/v3/watch');
+  socket.writable = false;
+  for (let i = 0; i < 100; i++) say(socket, opcode.ping, String(i));
+  socket.drain();
+  socket.drain();
+  deepEqual(framesOf(socket), [`${opcode.pong} 99`]);
+});

@@ -43,6 +43,7 @@ class WebSocketReceiver implements Receiver, FrameSink {
   }
 
   drained(): void {
+    this.#exchange.sendPong();
     this.#inner.drained?.();
   }
 
@@ -76,7 +77,7 @@ class MessageExchange extends Exchange {
   #isClosed = false;
   /** The unwritten bytes of the frame that `beginChunk` began. No other frame may come between them. */
   #frameBytesLeft = 0;
-  /** The answer to the last ping that arrived during that frame. */
+  /** The answer to the last ping that arrived during that frame, or while the client had no room. */
   #pong: Bytes | undefined;
 
   constructor(outer: Exchange) {
@@ -110,7 +111,7 @@ class MessageExchange extends Exchange {
     const payload = withoutLineEnd(bytes);
     this.#frameBytesLeft -= payload.length;
     this.#outer.write(payload);
-    if (this.#pong !== undefined) this.pong(this.#pong);
+    this.sendPong();
   }
 
   end(last: Bytes = noBytes): void {
@@ -132,8 +133,14 @@ class MessageExchange extends Exchange {
   }
 
   pong(payload: Bytes): void {
-    this.#pong = this.#frameBytesLeft > 0 ? payload : undefined;
-    if (this.#pong === undefined && !this.ended) this.#outer.write(frameOf(opcode.pong, true, payload));
+    this.#pong = payload;
+    if (this.writable) this.sendPong();
+  }
+
+  sendPong(): void {
+    if (this.#pong === undefined || this.#frameBytesLeft > 0 || this.ended) return;
+    this.#outer.write(frameOf(opcode.pong, true, this.#pong));
+    this.#pong = undefined;
   }
 
   close(code: number, reason: string): void {

@@ -5,8 +5,11 @@ import { isWildcard } from '../base/ip.js';
 import { ListenError, type NetAddress, removeStaleSocket } from './address.js';
 import { type BacklogOptions, drainBacklog } from './backlog.js';
 
-/** Go's listeners also probe idle connections every 15 seconds. */
-const socketOptions = { noDelay: true, keepAlive: true, keepAliveInitialDelay: 15_000 } as const;
+/**
+ * etcd's TCP keepalive. If an idle connection is dropped during an outage, a client that only listens, such as a watcher,
+ * never finds out. Older versions of Node take only the delay, and then send ten probes, one a second.
+ */
+const probes = { delayMs: 30_000, intervalMs: 15_000, count: 9 } as const;
 
 /**
  * The accept backlog. The system caps it at its own maximum, which Go uses too. Node's default of 511 would drop
@@ -39,11 +42,12 @@ export async function bind(
   { reusePort = false, allowHalfOpen = false, isBackground = false, acceptsAtOnce = 16, connections }: BindOptions = {},
 ): Promise<Bound> {
   removeStaleSocket(address);
-  const arrived = (socket: Socket) => accepted(isBackground ? socket.unref() : socket);
-  const server = createServer({ ...socketOptions, allowHalfOpen }, arrived);
-  drainBacklog(server, { acceptsAtOnce, allowHalfOpen, connections }, (socket) =>
-    arrived(socket.setNoDelay(true).setKeepAlive(true, socketOptions.keepAliveInitialDelay)),
-  );
+  const arrived = (socket: Socket) => {
+    Reflect.apply(socket.setKeepAlive, socket, [true, probes.delayMs, probes.intervalMs, probes.count]);
+    accepted(isBackground ? socket.unref() : socket);
+  };
+  const server = createServer({ noDelay: true, allowHalfOpen }, arrived);
+  drainBacklog(server, { acceptsAtOnce, allowHalfOpen, connections }, (socket) => arrived(socket.setNoDelay(true)));
   const host = await listen(server, address, reusePort).catch((error: Error) => {
     throw new ListenError(address, error);
   });

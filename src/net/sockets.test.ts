@@ -55,3 +55,35 @@ for (const isServer of [true, false])
     await new Promise(setImmediate);
     equal(socket.isPaused(), false);
   });
+
+test('a connection that is finished sends all of its last response', () => {
+  for (let parts = 1; parts < 10; parts++) {
+    let sent = 0;
+    const socket = new UnreadSocket();
+    socket._write = (bytes, _, done) => {
+      sent += bytes.length;
+      done();
+    };
+    const output = { pendingBytes: 0, written() {} };
+    const pump = () => {
+      output.pendingBytes++;
+      http2.finished = --http2.sender.queuedBytes === 0;
+    };
+    const http2 = { sender: { queuedBytes: parts, output, pump }, finished: false, failure: '' };
+    const takeOutput = () => {
+      const bytes = new Uint8Array(output.pendingBytes);
+      output.pendingBytes = 0;
+      return [bytes];
+    };
+    const held = new MachineSocket(
+      socket as unknown as Socket,
+      new Turn(),
+      () => 0,
+      () => {},
+    );
+    held.attach({ ...machineOf(true), http2: http2 as unknown as Connection<Stream>, takeOutput });
+    for (let turn = 0; turn < 4; turn++) held.flush();
+    equal(sent, parts);
+    equal(socket.writableEnded, true);
+  }
+});

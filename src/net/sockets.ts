@@ -153,7 +153,8 @@ export class MachineSocket<S extends Stream> implements Flushable {
       else if (sender.queuedBytes > 0) sender.pump();
       if (sender.blocked || sender.output.pendingBytes === 0) break;
     }
-    if (machine.http2.finished) this.#finish();
+    // The last round may have left output for the next turn.
+    if (machine.http2.finished && sender.output.pendingBytes === 0) this.#finish();
     else if (machine.resumeDelayed?.()) this.turn.begin();
   }
 

@@ -8,6 +8,7 @@
 import type { IncomingMessage } from 'node:http';
 import { performance } from 'node:perf_hooks';
 import { type Bytes, noBytes, plainBytes } from '../../base/bytes.js';
+import { parseBoolean } from '../../base/go-text.js';
 import { jsonText } from '../../base/json.js';
 import type { Logger } from '../../base/logger.js';
 import { splitHostPort } from '../../base/urls.js';
@@ -53,7 +54,6 @@ class Forwarding implements Receiver {
   readonly #parts: ForwardingParts;
   readonly #body: Receiver;
   readonly #beganMs = performance.now();
-  #mayHaveLeft = false;
   #attempt: Attempt | undefined;
   #response: IncomingMessage | undefined;
 
@@ -76,15 +76,18 @@ class Forwarding implements Receiver {
     this.#refuse(500, `failed to read request body: ${reason}`);
   }
 
-  /** Cancels a long poll, because the client may have left and the change may never come. */
+  /**
+   * The client has probably left. A late write could replace its newer ones, and a lock or a watch would be held for
+   * nobody. etcd cancels plain reads too, but some health probes end their side and still wait for the response.
+   */
   halfClosed(): void {
-    this.#mayHaveLeft = true;
-    if (/(?:^|&)(?:wait|stream)=true(?:&|$)/.test(this.#exchange.head.query)) this.#exchange.abort();
+    const { head } = this.#exchange;
+    if (isLongPoll(head) || (head.method !== 'GET' && head.method !== 'HEAD')) this.#exchange.abort();
   }
 
   /** Cancels a long poll, which would otherwise block shutdown. */
   stopping(): void {
-    this.halfClosed();
+    if (isLongPoll(this.#exchange.head)) this.#exchange.abort();
   }
 
   drained(): void {
@@ -118,9 +121,7 @@ class Forwarding implements Receiver {
       counts.dropped(head.method, 'failed_sending_request');
       log.warn('failed to direct request', { endpoint: url, error });
       upstreams.failed(url);
-      // A client that has given up may have made newer writes since.
-      const isAbandoned = this.#mayHaveLeft && head.method !== 'GET';
-      if (mayBeSeen && (request.method === 'POST' || isAbandoned)) this.#giveUp(at + 1);
+      if (mayBeSeen && request.method === 'POST') this.#giveUp(at + 1);
       else this.#try(urls, at + 1, body);
     };
     const answered = (response: IncomingMessage) => {
@@ -165,6 +166,9 @@ class Forwarding implements Receiver {
     this.#exchange.answer({ status, headers: { 'Content-Type': 'application/json' }, body });
   }
 }
+
+const isLongPoll = ({ query }: HttpHead): boolean =>
+  parseBoolean(new URLSearchParams(query).get('wait') ?? '') === true;
 
 /** The path was decoded, so it is encoded again. */
 function targetOf({ path, query }: HttpHead): string {

@@ -224,18 +224,35 @@ test('a client that leaves or stops sending ends its request to the member, and 
   }
 });
 
-test('a write whose client has left is not repeated at another member', async () => {
-  let writes = 0;
-  const breaking = () =>
-    start((asked, response) => {
-      if (asked.method !== 'PUT') return void response.end();
-      writes++;
-      asked.socket.destroy();
+/** Sends a request, ends its side of the connection, and returns all that arrives. */
+async function sendAndEnd(port: number, line: string): Promise<string> {
+  const socket = connect({ port, host: '127.0.0.1', allowHalfOpen: true });
+  return (await socket.end(`${line} HTTP/1.1\r\nHost: a\r\n\r\n`).toArray()).join('');
+}
+
+test('a write, a lock or a watch ends with its client, and is not sent to another member', async () => {
+  let arrived: (socket: Socket) => void;
+  const waiting: RequestListener = ({ url, socket }, response) =>
+    url === '/version' ? response.end() : arrived(socket);
+  const { port, log } = await proxyFor([await start(waiting), await start(waiting)], {
+    timeouts: { dialMs: 60_000, writeMs: 60_000, readMs: 30_000 },
+  });
+  for (const line of ['PUT /v2/keys/a', 'POST /v3/lock/lock', 'GET /v2/keys/a?wait=True']) {
+    const client = connect(port, '127.0.0.1');
+    client.write(`${line} HTTP/1.1\r\nHost: a\r\n\r\n`);
+    const upstream = await new Promise<Socket>((resolve) => {
+      arrived = resolve;
     });
-  const { url } = await proxyFor([await breaking(), await breaking()]);
-  const socket = connect({ port: Number(new URL(url).port), host: '127.0.0.1', allowHalfOpen: true });
-  await socket.end('PUT /v2/keys/a HTTP/1.1\r\nHost: a\r\n\r\n').toArray();
-  equal(writes, 1);
+    await Promise.all([client.end().toArray(), once(upstream, 'close')]);
+    equal(log.find('failed to direct request'), undefined, line);
+  }
+});
+
+test('a write whose client leaves during the dial goes no further, but a read is answered', async () => {
+  const deaf = await proxyFor([`https://127.0.0.1:${await listen(createTcpServer())}`]);
+  equal(await sendAndEnd(deaf.port, 'PUT /v2/keys/a'), '');
+  equal(deaf.log.find('failed to direct request'), undefined);
+  match(await sendAndEnd((await proxyFor([await start(mirror)])).port, 'GET /health'), /^HTTP\/1.1 201/);
 });
 
 test('a long response waits for its reader, and one that breaks off is not taken for complete', async () => {

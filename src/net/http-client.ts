@@ -13,6 +13,8 @@ import { dialErrorText } from './tls/tls-errors.js';
 export interface RequestOptions extends RouteOptions, Pick<RequestHead, 'signal'> {
   /** The timeout for the whole request and response. Default: none. */
   readonly timeoutMs?: number | undefined;
+  /** The timeout for connecting, with the TLS handshake. Default: 30 s. */
+  readonly dialTimeoutMs?: number | undefined;
 }
 
 export interface HttpRequest extends RequestHead, RequestOptions {
@@ -31,7 +33,7 @@ export interface HttpReply {
 
 /** Rejects with Go's error text unless the whole response arrives. The original error is the `cause`. */
 export async function request(origin: string, options: HttpRequest): Promise<HttpReply> {
-  const { method, path, headers = {}, body, timeoutMs, replyBytesMax = 4 << 20 } = options;
+  const { method, path, headers = {}, body, timeoutMs, dialTimeoutMs, replyBytesMax = 4 << 20 } = options;
   const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(timerDelayMs(timeoutMs));
   const signal = timeout === undefined ? options.signal : anyOf(timeout, options.signal);
   try {
@@ -39,7 +41,10 @@ export async function request(origin: string, options: HttpRequest): Promise<Htt
     const { RouteAgent } = await import('./route-agent.js');
     const route = new HttpRoute(peerAddress(origin), options);
     const response = await new Promise<IncomingMessage>((resolve, reject) =>
-      new RouteAgent().open(route, { method, path, headers, signal }, resolve).on('error', reject).end(body),
+      new RouteAgent({ dialTimeoutMs })
+        .open(route, { method, path, headers, signal }, resolve)
+        .on('error', reject)
+        .end(body),
     );
     options.onHeaders?.();
     return { status: response.statusCode ?? 0, headers: response.headers, body: await bodyOf(response, replyBytesMax) };

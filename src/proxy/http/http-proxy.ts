@@ -35,6 +35,8 @@ export interface HttpProxyOptions {
   /** TLS settings for dialing peer URLs and client URLs. */
   readonly dialing: { readonly peers: SecureDialing; readonly clients: SecureDialing };
   readonly timeouts: AttemptTimeouts;
+  /** The timeout for connecting to a peer. If it is 0 or absent, only that of the whole request applies. */
+  readonly peerDialMs?: number;
   /** How long to skip a member after it fails. */
   readonly failureWaitMs: number;
   readonly refreshMs: number;
@@ -70,8 +72,9 @@ export class HttpProxy {
 
   /** Fetches the member list now, and periodically from then on. */
   async refresh(): Promise<void> {
-    const { dialing, refreshMs, log } = this.#options;
-    const ask = { timeoutMs: membersTimeoutMs, dialing: dialing.peers };
+    const { dialing, refreshMs, peerDialMs, log } = this.#options;
+    const dialTimeoutMs = peerDialMs ? timerDelayMs(peerDialMs) : undefined;
+    const ask = { timeoutMs: membersTimeoutMs, dialTimeoutMs, dialing: dialing.peers };
     const answer = await askForMembers(this.#peerUrls, ask, log);
     if (this.#isClosed) return;
     if (answer.ok) {

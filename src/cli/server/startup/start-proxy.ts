@@ -13,7 +13,7 @@ import { shareDescriptors } from '../../../net/connections.js';
 import { Http1Server, http1Limits } from '../../../net/http1/server.js';
 import { Listener } from '../../../net/listener.js';
 import { SecureDialing } from '../../../net/tls/secure-dialing.js';
-import { hasCertificate } from '../../../net/tls/tls-settings.js';
+import { hasCertificate, type TlsSettings } from '../../../net/tls/tls-settings.js';
 import { tlsWarnings } from '../../../net/tls/tls-warnings.js';
 import { Turn } from '../../../net/turn.js';
 import { ClusterFile } from '../../../proxy/http/cluster-file.js';
@@ -32,7 +32,6 @@ export async function startProxy(config: Config, log: Logger): Promise<RunningMe
   const tls = tlsOf(config, log);
   const file = new ClusterFile(config.dataDir);
   const peers = new SecureDialing(tls.peer, log);
-  const hasOwn = hasCertificate(tls.client) || tls.client.ca !== undefined;
   const turn = new Turn();
   const { clients: connections } = shareDescriptors({
     limit: fdLimit(),
@@ -48,12 +47,13 @@ export async function startProxy(config: Config, log: Logger): Promise<RunningMe
   const proxy = new HttpProxy({
     peerUrls: await peerUrlsOf(config, file, log),
     file,
-    dialing: { peers, clients: hasOwn ? new SecureDialing(tls.client, log) : peers },
+    dialing: { peers, clients: new SecureDialing(upstreamTls(config, tls), log) },
     timeouts: {
       dialMs: config.proxyDialTimeoutMs,
       writeMs: config.proxyWriteTimeoutMs,
       readMs: config.proxyReadTimeoutMs,
     },
+    peerDialMs: config.proxyDialTimeoutMs,
     failureWaitMs: config.proxyFailureWaitMs,
     refreshMs: config.proxyRefreshIntervalMs,
     isReadonly: config.proxy === 'readonly',
@@ -74,9 +74,23 @@ export async function startProxy(config: Config, log: Logger): Promise<RunningMe
     throw cause;
   }
   await proxy.refresh();
-  listener.serve({ http1: new Http1Server(proxy.serve, http1Limits(config.maxRequestBytes), turn) });
+  // The usual limit allows two bytes for each of a request. In a v2 form, each may take three.
+  const limits = http1Limits(1.5 * config.maxRequestBytes);
+  listener.serve({ http1: new Http1Server(proxy.serve, limits, turn) });
   for (const host of config.listenClientUrls) log.info('v2 proxy started listening on client requests', { host });
   return { ready: Promise.resolve(), stopped: new Promise(() => {}), stop };
+}
+
+/**
+ * The settings for dialing client URLs. As in etcd, the peer certificate stands in for a missing `--cert-file`, and
+ * `--auto-tls` means that the members sign their own certificates too. Unlike in etcd, `--trusted-ca-file` always applies.
+ */
+function upstreamTls({ certFile, autoTls }: Config, { client, peer }: ReturnType<typeof tlsOf>): TlsSettings {
+  if (certFile !== '') return client;
+  if (client.ca === undefined && !autoTls) return peer;
+  const { cert, key } = hasCertificate(peer) ? peer : client;
+  const { clientCert, clientKey } = client.clientCert === undefined ? peer : client;
+  return { ...client, cert, key, clientCert, clientKey, isSelfSigned: client.ca === undefined };
 }
 
 /** Returns the cluster's peer URLs. The saved cluster file takes precedence over the flags, because it is more recent. */

@@ -140,6 +140,12 @@ export class V2Store {
     return isFault(node) || node.children !== undefined ? undefined : node.valueText;
   }
 
+  /** The index of a node's last change; 0 if there is no such node. */
+  modifiedOf(path: string): number {
+    const node = this.#tree.find(path, this.index);
+    return isFault(node) ? 0 : node.modified;
+  }
+
   /** The names that a listing of a directory shows. */
   namesIn(path: string): readonly string[] {
     const node = this.#tree.find(path, this.index);

@@ -10,7 +10,6 @@ import {
   guestRole,
   isEmpty,
   isUserFault,
-  type Role,
   type RoleChange,
   rootName,
   type User,
@@ -23,7 +22,7 @@ import { type Access, passwordCall } from './access.js';
 import type { V2Parts } from './parts.js';
 import { faultResponse, jsonAnswer, messageResponse, wrongMethod } from './responses.js';
 import { readRole, readUser } from './user-json.js';
-import { isMissing, isThere, type UserStore } from './user-store.js';
+import { isMissing, isOutdated, isThere, type UserStore } from './user-store.js';
 import { failure } from './writes.js';
 
 type Respond = (response: HttpResponse) => void;
@@ -56,7 +55,7 @@ export function authRoutes(
       })(exchange);
   };
   const users = served((request, exchange, respond) => auth.users(request, exchange, respond));
-  const roles = served((request, _, respond) => auth.roles(request, respond));
+  const roles = served((request, exchange, respond) => auth.roles(request, exchange, respond));
   return [
     ['/v2/auth/enable', served((request, _, respond) => auth.enable(request, respond), true)],
     ['/v2/auth/users', users],
@@ -156,14 +155,20 @@ class Auth {
       const changed = changedUser(present, change, hash);
       if (isUserFault(changed)) return refuse(respond, changed.status, changed.why);
       const { user, roles } = changed;
-      this.#store.putUser(
-        changed,
-        false,
-        done(respond, () => jsonAnswer({ user, roles })),
-      );
+      const again = () => put(hash);
+      this.#store.putUser(changed, false, this.#updated(exchange, { user, roles }, again));
     };
     if (change.password === undefined) put();
     else this.#hash(exchange, change.password, put, old.password);
+  }
+
+  /** Answers an update, or makes it again if another one came first. etcd would undo the other one. */
+  #updated(exchange: Exchange, result: JsonOut, again: () => void): (answer: Answer) => void {
+    return (answer) => {
+      if (exchange.ended) return;
+      if (isOutdated(answer)) this.#access.whenPermitted(exchange, false, again);
+      else exchange.answer(isFault(answer) ? faultResponse(answer) : jsonAnswer(result));
+    };
   }
 
   /** The request may wait for seconds, so its caller is checked again. */
@@ -181,7 +186,7 @@ class Auth {
     this.#store.deleteUser(name, deleted(respond, `auth: User ${name} does not exist`));
   }
 
-  roles({ method, path, body }: HttpRequest, respond: Respond): void {
+  roles({ method, path, body }: HttpRequest, exchange: Exchange, respond: Respond): void {
     const store = this.#store;
     const name = nameIn(path);
     if (name === undefined)
@@ -201,7 +206,7 @@ class Auth {
     if (name === rootName) return refuse(respond, 403, 'auth: Cannot modify role root: is root role.');
     this.#whenCurrent(respond, () => {
       if (change === undefined) store.deleteRole(name, deleted(respond, `auth: Role ${name} doesn't exist.`));
-      else if (isChange(change)) this.#changeRole(store.role(name), change, respond);
+      else if (isChange(change)) this.#changeRole(change, exchange, respond);
       else this.#createRole(change, respond);
     });
   }
@@ -214,16 +219,13 @@ class Auth {
     });
   }
 
-  #changeRole(old: Role | undefined, change: RoleChange, respond: Respond): void {
+  #changeRole(change: RoleChange, exchange: Exchange, respond: Respond): void {
+    const old = this.#store.role(change.role);
     if (old === undefined) return refuse(respond, 404, `auth: Role ${change.role} does not exist.`);
     const changed = changedRole(old, change);
-    if (isUserFault(changed)) refuse(respond, changed.status, changed.why);
-    else
-      this.#store.putRole(
-        changed,
-        false,
-        done(respond, () => jsonAnswer(changed)),
-      );
+    if (isUserFault(changed)) return refuse(respond, changed.status, changed.why);
+    const again = () => this.#changeRole(change, exchange, respond);
+    this.#store.putRole(changed, false, this.#updated(exchange, changed, again));
   }
 }
 

@@ -48,7 +48,7 @@ export class UserStore {
     return [rootName, ...this.#parts.v2.namesIn(rolesPath)].sort();
   }
 
-  /** `isNew`: it must not exist yet. Otherwise, it must. */
+  /** `isNew`: it must not exist yet. Otherwise, it must still be as it is now, or the answer `isOutdated`. */
   putUser({ user, password, roles }: User, isNew: boolean, done: Done): void {
     this.#put(`${usersPath}/${user}`, jsonText({ user, password, roles }), isNew, done);
   }
@@ -58,7 +58,7 @@ export class UserStore {
   }
 
   enable(isEnabled: boolean, done: Done): void {
-    this.#put(enabledPath, String(isEnabled), false, done);
+    this.#prepared(() => this.#write({ path: enabledPath, value: utf8(String(isEnabled)), prevExist: true }, done));
   }
 
   deleteUser(name: string, done: Done): void {
@@ -70,7 +70,8 @@ export class UserStore {
   }
 
   #put(path: string, value: string, isNew: boolean, done: Done): void {
-    this.#prepared(() => this.#write({ path, value: utf8(value), prevExist: !isNew }, done));
+    const prevIndex = isNew ? 0n : BigInt(this.#parts.v2.modifiedOf(path));
+    this.#prepared(() => this.#write({ path, value: utf8(value), prevExist: !isNew, prevIndex }, done));
   }
 
   /** Creates the directories before the first write. */
@@ -99,3 +100,4 @@ export class UserStore {
 
 export const isMissing = (answer: Answer): boolean => isFault(answer) && answer.error === 'keyNotFound';
 export const isThere = (answer: Answer): boolean => isFault(answer) && answer.error === 'keyExists';
+export const isOutdated = (answer: Answer): boolean => isFault(answer) && answer.error === 'compareFailed';

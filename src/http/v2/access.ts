@@ -106,6 +106,11 @@ export class Access {
     this.#identify(exchange, (user) => decided(typeof user === 'object' && user.roles?.includes(rootName) === true));
   }
 
+  /** A member gets all data of v3. So, as in etcd, being the root of v2 is not enough once v3 has users. */
+  mayChangeMembers(exchange: Exchange): boolean {
+    return this.#openCaller(exchange) !== undefined;
+  }
+
   #openCaller({ head }: Exchange): Caller | undefined {
     // As in etcd, the clients of a v2 proxy are the user that its certificate names.
     const caller = rootCaller(this.#parts.guard, head, true);

@@ -31,6 +31,10 @@ export function membersEndpoint(parts: V2Parts, access: Access): Serve {
       const { method } = request;
       if (!methods.includes(method)) return respond(wrongMethod(...methods));
       access.whenPermitted(exchange, method === 'GET', () => {
+        if (method !== 'GET' && !access.mayChangeMembers(exchange))
+          return respond(
+            messageResponse(401, 'Insufficient credentials: only a root of the v3 API may change members'),
+          );
         exchange.addHeaders({ 'X-Etcd-Cluster-Id': idToHex(parts.member.clusterId) });
         answer({ ...parts, gone: () => exchange.ended }, request, respond);
       });

@@ -78,3 +78,38 @@ test('users of the v3 API alone leave v2 to root', () => {
     [200, 200, 200, 200, 200],
   ]);
 });
+
+test('changes of one user or role at the same time all take effect', () => {
+  const atOnce = (target: string, changes: readonly object[]) => {
+    few.settle();
+    const answers = changes.map((change, i) =>
+      askV2(serveV2(few.member(1 + (i % 2))), 'PUT', target, { body: JSON.stringify(change) }),
+    );
+    few.until(() => answers.every(({ status }) => status > 0), target);
+    for (const answer of answers) equal(answer.status, 200);
+    return send('GET', target);
+  };
+  const names = ['a', 'b', 'c'];
+  send('PUT', '/auth/roles/r', { body: JSON.stringify({ role: 'r', permissions: { kv: { read: names } } }) });
+  const ofRole = names.map((name) => ({ role: 'r', revoke: { kv: { read: [name] } } }));
+  match(atOnce('/auth/roles/r', ofRole), /"read":\[\]/);
+  send('PUT', '/auth/users/u', { body: JSON.stringify({ user: 'u', password: 'u', roles: names }) });
+  const ofUser = names.map((name) => ({ user: 'u', revoke: [name] }));
+  equal(atOnce('/auth/users/u', ofUser), '200 {"user":"u"}\n');
+});
+
+test('the root of v2 changes members only while v3 has no users', () => {
+  const servers = new MemoryServers(1, { servesV2: true });
+  const asRoot = (method: string, target: string, body = '') => {
+    const headers = { authorization: `Basic ${btoa('root:v2')}` };
+    const answer = askV2(serveV2(servers.member(1)), method, target, { headers, body });
+    servers.until(() => answer.status > 0, target);
+    return answer.status;
+  };
+  asRoot('PUT', '/auth/users/root', '{"user":"root","password":"v2"}');
+  equal(asRoot('PUT', '/auth/enable'), 200);
+  equal(asRoot('DELETE', '/members/99'), 404);
+  servers.enableAuth('ada');
+  for (const method of ['POST', 'PUT', 'DELETE']) equal(asRoot(method, '/members/99'), 401);
+  equal(asRoot('GET', '/members'), 200);
+});

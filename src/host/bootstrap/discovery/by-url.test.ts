@@ -102,3 +102,14 @@ test('mistakes in the directory, and answers of something else', async () => {
   await refused(join(twins, 'a', 2), 'discovery: found duplicate name "a"');
   await refused(join(twins, 'b', 1), 'discovery: found duplicate id: another member has the same peer URLs');
 });
+
+test('redirects are followed, also to register', async () => {
+  const { origin, pathname } = new URL(await new Directory().start('1'));
+  const moved = createServer(({ url }, response) => response.writeHead(301, { location: origin + url }).end());
+  equal(await join(`http://127.0.0.1:${await listen(moved)}${pathname}`, 'a', 1), 'a=http://127.0.0.1:1');
+  const circle = createServer(({ url }, response) => response.writeHead(301, { location: url }).end());
+  await refused(
+    join(`http://127.0.0.1:${await listen(circle)}/a`, 'a', 1),
+    'discovery: bad discovery endpoint (status 301)',
+  );
+});

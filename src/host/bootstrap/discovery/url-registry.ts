@@ -31,6 +31,7 @@ interface Node {
 }
 
 const requestTimeoutMsDefault = 5000;
+const redirectsMax = 10;
 const codes = { keyNotFound: 100, exists: 105, outdatedIndex: 401 } as const;
 
 export class UrlRegistry implements JoinableRegistry {
@@ -100,14 +101,19 @@ export class UrlRegistry implements JoinableRegistry {
 
   /** Sends a request. Rejects with a retryable error if the service does not respond or reports a server error. */
   async #ask(path: string, more: Omit<HttpRequest, 'path' | 'dialing'>): Promise<HttpReply> {
-    const url = new URL(this.#url);
+    let url = new URL(this.#url);
     const [below = '', query = ''] = path.split('?');
     url.pathname += below;
     url.search = query;
     const route = { proxy: this.#proxy, dialing: this.#dialing };
-    const answer = await request(url.origin, { ...route, path: url.pathname + url.search, ...more });
-    if (answer.status >= 500) throw new Error(`${withoutPassword(url.href)} returned status ${answer.status}`);
-    return answer;
+    for (let redirects = 0; ; redirects++) {
+      const answer = await request(url.origin, { ...route, path: url.pathname + url.search, ...more });
+      const { status, headers } = answer;
+      if (status >= 500) throw new Error(`${withoutPassword(url.href)} returned status ${status}`);
+      if (status < 300 || status >= 400 || headers.location === undefined || redirects === redirectsMax) return answer;
+      // As in etcd, every kind of redirect keeps the method and the body.
+      url = webUrl(new URL(headers.location, url).href, 'redirect');
+    }
   }
 }
 

@@ -4,6 +4,7 @@ import { Resolver } from 'node:dns/promises';
 import { after, before, test } from 'node:test';
 import { silentLogger } from '../../../base/logger.js';
 import { srvEndpoints } from '../../../client/srv-endpoints.js';
+import { LookupError, timedOut } from '../../../net/dns/queries.js';
 import { type NameRecords, NameServer } from '../../../net/fixtures/name-server.js';
 import { type Lookups, membersBySrv } from './by-srv.js';
 
@@ -52,6 +53,15 @@ test('a member named like a number keeps its name', async () => {
 test('both services count, but not for this member, which has one scheme', async () => {
   const cluster = await members('both.test', 'http://a.test:2380');
   equal(cluster, '0=https://b.test:1,me=http://a.test:2380,1=http://c.test:2');
+});
+
+test('a host whose lookup gets no answer is not left out of the cluster', async () => {
+  const addressOf = (host: string) =>
+    host === 'a.test' ? lookups.addressOf(host) : Promise.reject(new LookupError(host, timedOut));
+  const own = { name: 'me', advertisePeerUrls: ['http://a.test:2380'] };
+  await rejects(membersBySrv({ srv: 'plain.test' }, own, silentLogger, { dns, addressOf }), {
+    message: 'error setting up initial cluster: lookup b.test: i/o timeout',
+  });
 });
 
 test('errors', async () => {

@@ -9,7 +9,7 @@ import { type Parsed, parsed, quote, refused } from '../../../base/go-text.js';
 import { parseIp } from '../../../base/ip.js';
 import type { Logger } from '../../../base/logger.js';
 import { addressOfUrl } from '../../../net/address.js';
-import { LookupError } from '../../../net/dns/queries.js';
+import { LookupError, noSuchHost } from '../../../net/dns/queries.js';
 import { resolver } from '../../../net/dns/resolver.js';
 import { type SrvResolver, type SrvScheme, srvRecords, srvSchemes, srvService } from '../../../net/srv-records.js';
 
@@ -61,6 +61,8 @@ export async function membersBySrv(
   const error = faults.join('\n');
   if (error !== '') log.warn('failed to resolve during SRV discovery', { error });
   if (search.members.length === 0) return refuse(error);
+  // etcd goes on without such hosts, and may found a second cluster beside theirs.
+  if (search.unanswered !== undefined) return refuse(search.unanswered);
   for (const node of search.members) log.info('got bootstrap from DNS for etcd-server', { node });
   if (search.members.some((member) => member.startsWith(`${own.name}=`))) return search.members.join();
   return refuse(`cannot find local etcd member ${quote(own.name)} in SRV records`);
@@ -93,6 +95,8 @@ async function resolvedAddress(host: string, port: number, { addressOf }: Lookup
 class SrvSearch {
   /** `name=url` */
   readonly members: string[] = [];
+  /** The first error that leaves it open whether a listed host exists. */
+  unanswered: string | undefined;
   #numbered = 0;
 
   constructor(
@@ -114,6 +118,7 @@ class SrvSearch {
       }));
       for (const { url, address } of await Promise.all(found)) {
         const ownUrl = address.ok ? this.ownUrls.get(address.value) : undefined;
+        if (!address.ok && !address.why.endsWith(noSuchHost)) this.unanswered ??= address.why;
         if (!address.ok) why = address.why;
         else if (ownUrl === undefined) this.members.push(`${this.#nextNumber()}=${url}`);
         else if (ownUrl.startsWith(`${scheme}:`)) this.members.push(`${this.ownName}=${url}`);

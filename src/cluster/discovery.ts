@@ -70,6 +70,14 @@ export function nextStep(own: Registrant, hasRegistered: boolean, registry: Regi
   return initialMembers(initialCluster, '').ok ? { kind: 'joined', initialCluster } : refuse('invalid peer URL');
 }
 
+/**
+ * Whether this member has already founded a cluster of one. etcd's v2 discovery refuses every member that returns without
+ * data. We refuse only this one, because any other learns from its peers whether the cluster exists.
+ */
+export function hasFoundedAlone(own: Registrant, { size, registrants }: Registry): boolean {
+  return Number(size) === 1 && registrants.find(isSound)?.id === own.id;
+}
+
 /** Other values are ignored, as in etcd. */
 export const isSound = ({ urls }: Registrant): boolean => urls.includes('=');
 

@@ -113,3 +113,9 @@ test('redirects are followed, also to register', async () => {
     'discovery: bad discovery endpoint (status 301)',
   );
 });
+
+test('a single member that has lost its data does not found its cluster again', async () => {
+  const url = await new Directory().start('1');
+  equal(await join(url, 'a', 1), 'a=http://127.0.0.1:1');
+  await rejects(join(url, 'a', 1), /found duplicate id: .* its data is missing/);
+});

@@ -2,7 +2,7 @@
 
 import type { Logger } from '../../../base/logger.js';
 import { withoutPassword } from '../../../base/redact.js';
-import { isSound, registrantOf, sizeOf } from '../../../cluster/discovery.js';
+import { hasFoundedAlone, isSound, registrantOf, sizeOf } from '../../../cluster/discovery.js';
 import type { OwnMember } from './by-srv.js';
 import { DiscoveryFailed, joinCluster, type LogEvent, RegistryJoin, retryUntilAnswered } from './joining.js';
 import { RegistryRefusal } from './registry.js';
@@ -14,7 +14,10 @@ export async function membersByUrl(discovery: UrlDiscovery, own: OwnMember, log:
   const logEvent: LogEvent = (level, msg, more) => log[level](msg, { 'discovery-url': withoutPassword(url), ...more });
   const join = async () => {
     const registry = new UrlRegistry(discovery, log);
-    return new RegistryJoin(registrantOf(own.name, own.advertisePeerUrls, url), registry, logEvent).joined();
+    const registrant = registrantOf(own.name, own.advertisePeerUrls, url);
+    if (hasFoundedAlone(registrant, await retryUntilAnswered(() => registry.read(), logEvent)))
+      throw new Error('discovery: found duplicate id: this member has used the URL before, and its data is missing');
+    return new RegistryJoin(registrant, registry, logEvent).joined();
   };
   return joinCluster(join, logEvent);
 }

@@ -1,5 +1,12 @@
 /** Sends HTTP requests along their routes with `node:http`, which takes 5 ms to load. */
-import { Agent, type ClientRequest, type IncomingMessage, type OutgoingHttpHeaders, request } from 'node:http';
+import {
+  Agent,
+  type ClientRequest,
+  type IncomingMessage,
+  type OutgoingHttpHeaders,
+  type RequestOptions,
+  request,
+} from 'node:http';
 import type { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { HttpRoute } from './http-route.js';
@@ -47,7 +54,7 @@ export class RouteAgent extends Agent {
         return this.#dial(route, dialing);
       },
     };
-    const sent = request(options, answered);
+    const sent = this.#request(options, answered);
     if (dialing === undefined) return sent;
     // A destroyed request emits no event until it has a socket.
     sent.destroy = (error) => {
@@ -55,6 +62,16 @@ export class RouteAgent extends Agent {
       return Object.getPrototypeOf(sent).destroy.call(sent, error);
     };
     return sent;
+  }
+
+  /** Node throws if a header or the path has a character that it cannot send. Such a request fails like a dial instead. */
+  #request(options: RequestOptions, answered: (response: IncomingMessage) => void): ClientRequest {
+    try {
+      return request(options, answered);
+    } catch (cause) {
+      const failing = { agent: this, connect: () => Promise.reject(cause) };
+      return request(failing);
+    }
   }
 
   async #dial(route: HttpRoute, dialing: AbortController): Promise<Socket> {

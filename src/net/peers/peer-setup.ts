@@ -101,6 +101,7 @@ export function requestHeaders(setup: PeerSetup): Record<string, string> {
     'X-Server-Version': apiVersion,
     'X-Min-Cluster-Version': minClusterVersion,
     'X-Etcd-Cluster-ID': idToHex(setup.clusterId),
-    'X-PeerURLs': setup.peerUrls.join(','),
+    // Go also escapes the characters beyond ASCII when it prints a URL.
+    'X-PeerURLs': setup.peerUrls.join(',').replace(/[^ -~\p{Surrogate}]/gu, encodeURIComponent),
   };
 }

@@ -57,3 +57,18 @@ test('a GET is retried, because the kept connection may have been closing', asyn
   equal((await ask('GET')).ok, true);
   deepEqual(taken, ['GET ', 'GET ', 'GET ']);
 });
+
+test('an answer may be as long as the keys of a large lease', async (t) => {
+  const keys = Buffer.alloc(5_000_000);
+  const server = createServer((_, response) => response.end(keys));
+  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
+  const http = new PeerHttp(new SecureDialing({}, silentLogger));
+  t.after(() => {
+    http.close();
+    server.close();
+  });
+  const address = peerAddress(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
+  const asked = { method: 'POST', path: '/', headers: {}, body: undefined, timeoutMs: 0 } as const;
+  const answer = await new Promise<HttpAnswer>((resolve) => http.ask(address, asked, resolve));
+  equal(answer.ok && answer.body.length, keys.length);
+});

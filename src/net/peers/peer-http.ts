@@ -31,8 +31,8 @@ export type HttpAnswer =
     }
   | { readonly ok: false; readonly why: string };
 
-/** Size limit of an answer. Longer ones count as failures. */
-const answerBytesMax = 4 * 1024 * 1024;
+/** Longer answers count as failures. One may list all keys of a lease. Source: etcd `maxLeaseHTTPResponseSize`. */
+const answerBytesMax = 100 * 1024 * 1024;
 export const bodyTooLarge = 'request body too large';
 
 export class PeerHttp {

@@ -20,13 +20,21 @@ const newRevision = async (running) =>
 
 /** @type {(running: Running) => Promise<Figures>} Neither compaction has much to drop. */
 export async function measureCompactions(running) {
-  const compact = async () => {
-    const before = cpuMicrosOf(running.processes);
-    await ctl(running, 'compact', '--physical', `${await newRevision(running)}`);
-    await waitUntilIdle(running);
-    return cpuMicrosOf(running.processes) - before;
+  const { processes } = running;
+  /** @param {() => Promise<unknown>} work */
+  const costOf = async (work) => {
+    const before = cpuMicrosOf(processes);
+    await work();
+    await waitUntilIdle({ processes });
+    return cpuMicrosOf(processes) - before;
   };
-  return { firstCompactionMicros: await compact(), secondCompactionMicros: await compact() };
+  const compact = async () => ctl(running, 'compact', '--physical', `${await newRevision(running)}`);
+  const [first, second, idle] = [
+    await costOf(compact),
+    await costOf(compact),
+    await costOf(() => newRevision(running)),
+  ];
+  return { firstCompactionMicros: first - idle, secondCompactionMicros: second - idle };
 }
 
 /** @type {(running: Running) => Promise<Figures>} */

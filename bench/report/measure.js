@@ -10,7 +10,7 @@ import { defer } from '../../tests/harness/scope.js';
 import { generate } from '../load.js';
 import { runApiServerBenchmark } from './apiserver.js';
 import { afterFilling, measureCompactions } from './large-database.js';
-import { cpuMicrosOf, memoryOf, numberIn, waitUntilIdle } from './processes.js';
+import { bytesIn, cpuMicrosOf, memoryOf, numberIn, waitUntilIdle } from './processes.js';
 import { measureStart } from './starts.js';
 
 /** @import { Command } from '../../tests/harness/programs.js' */
@@ -59,6 +59,9 @@ import { measureStart } from './starts.js';
  */
 
 const busyLoops = 4;
+const fileBytes = 64 * 2 ** 20;
+/** What a value file holds for each put beside its value: the key, the revisions and the headers. */
+const putOverheadBytes = 68;
 
 /**
  * Orders the endpoints, so that each system gets the same share of clients at its leader.
@@ -106,6 +109,7 @@ export async function measure(system, scenario, timing) {
     // ZooKeeper's generator prepares its keys and warms itself up, so the rivals get a single run.
     if (load.work !== 'put' || running.metrics === undefined)
       return await underLoad(system, running, load, { seconds, warmup });
+    if (scenario.files !== undefined) return await forWholeFiles(system, running, load, scenario.files);
     if (load.total === undefined || total !== undefined) {
       await underLoad(system, running, { ...load, ...(total && { total }) }, { seconds: warmup, warmup: 0 });
       await waitUntilIdle(running);
@@ -125,6 +129,25 @@ function startBusyLoops(scope) {
     const loop = new TestProcess(['sh', '-c', 'while :; do :; done']);
     defer(scope, () => loop.stop('SIGKILL'));
   }
+}
+
+/**
+ * Fails unless the members compress as much as the measured puts write.
+ *
+ * @type {(system: System, running: Running, load: Load, files: NonNullable<Scenario['files']>) => Promise<Figures>}
+ */
+async function forWholeFiles(system, running, load, { warmup, measured }) {
+  /** @param {number} files */
+  const fill = async (files) => {
+    const total = Math.round((files * fileBytes) / ((load.valueBytes ?? 256) + putOverheadBytes));
+    const figures = await withBackgroundWork(system, running, { ...load, total }, { seconds: 0, warmup: 0 });
+    const pages = (await running.metrics?.()) ?? [];
+    return { figures, backlogBytes: Math.max(...pages.map((page) => bytesIn(page, 'backlog'))) };
+  };
+  const [before, after] = [await fill(warmup), await fill(measured)];
+  if (Math.abs(after.backlogBytes - before.backlogBytes) > 0.03 * measured * fileBytes)
+    throw new Error(`the backlog went from ${before.backlogBytes} to ${after.backlogBytes} bytes`);
+  return after.figures;
 }
 
 /**

@@ -162,10 +162,11 @@ function headlineTable({ rounds }, summaryOf) {
   const titles = new Map(scenarios.map((each) => [each.id, titleOf(each)]));
   return table(
     ['work', 'Quorate', 'etcd'],
-    headlines.map(({ id, figure, unit, title = titles.get(id) ?? id }) => [
-      title,
-      ...['quorate', 'etcd'].map((system) => `${summaryOf(valuesOf(rounds[id]?.[system], figure))} ${unit}`),
-    ]),
+    headlines.map(({ id, figure, unit, title = titles.get(id) ?? id }) => {
+      const [ours, theirs] = [valuesOf(rounds[id]?.quorate, figure), valuesOf(rounds[id]?.etcd, figure)];
+      const cells = [ours, theirs].map((values) => `${summaryOf(values)} ${unit}`);
+      return [hasWinner(ours, theirs) ? title : `${title} (no clear winner)`, ...cells];
+    }),
   );
 }
 

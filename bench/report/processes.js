@@ -38,13 +38,12 @@ export async function waitUntilIdle({ processes, metrics = async () => [] }) {
   await waitFor('the end of the background work', isIdle, catchUpMsMax);
 }
 
-/** @param {string} page A member's metrics. */
-function hasCompressed(page) {
-  /** @param {string} name */
-  const bytesOf = (name) => Number(new RegExp(`^quorate_db_${name}_bytes (.+)$`, 'm').exec(page)?.[1] ?? 0);
-  // Only release 0.6.0 defers compression.
-  return page !== '' && bytesOf('deferred') === 0 && bytesOf('backlog') <= idleBacklogBytesMax;
-}
+/** @type {(page: string, name: 'backlog' | 'deferred') => number} Reads a member's metrics. It is 0 for etcd. */
+export const bytesIn = (page, name) => Number(new RegExp(`^quorate_db_${name}_bytes (.+)$`, 'm').exec(page)?.[1] ?? 0);
+
+/** @type {(page: string) => boolean} Only release 0.6.0 defers compression. */
+const hasCompressed = (page) =>
+  page !== '' && bytesIn(page, 'deferred') === 0 && bytesIn(page, 'backlog') <= idleBacklogBytesMax;
 
 /** @param {string} pid */
 function scheduledMicrosOf(pid) {

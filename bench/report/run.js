@@ -21,7 +21,7 @@ import { etcdLike } from './etcd.js';
 import { measure } from './measure.js';
 import { writePages } from './page.js';
 import { consul, zooKeeper } from './rivals.js';
-import { mediansOf, rounded, roundsMin } from './rounds.js';
+import { hasWinner, mediansOf, rounded, roundsMin, valuesOf } from './rounds.js';
 import { reported, scenarios, selections } from './scenarios.js';
 
 /** @import { Figures, System } from './measure.js' */
@@ -43,7 +43,7 @@ ${Object.entries(selections)
   .join('\n')}
   --systems NAME,NAME ${systemNames.join(', ')}
   --rounds N          how often each scenario runs (3)
-  --seconds S         the length of a measurement (8)
+  --seconds S         the length of a measurement without a fixed number of requests (8)
   --warmup S          the time under load before it (6)
   --pace N            operations a second, for the scenarios that have a fixed rate
   --before DIR        also measure the build in this clone
@@ -81,9 +81,13 @@ checkOptions();
 const node = options.node === undefined ? shippedNode() : [nodeProgram(Number(options.node))];
 const run = await measureAll(await chosenSystems());
 writeFileSync(options.out, JSON.stringify(run));
-for (const [id, { etcd, quorate }] of Object.entries(run.figures))
-  if (etcd?.rate && quorate?.rate)
-    console.log(`${id}: ${(quorate.rate / etcd.rate).toFixed(2)} times the rate of etcd`);
+for (const [id, { etcd, quorate }] of Object.entries(run.figures)) {
+  if (!etcd?.rate || !quorate?.rate) continue;
+  const isClear = hasWinner(valuesOf(run.rounds[id]?.quorate, 'rate'), valuesOf(run.rounds[id]?.etcd, 'rate'));
+  console.log(
+    `${id}: ${(quorate.rate / etcd.rate).toFixed(2)} times the rate of etcd${isClear ? '' : ', which may be chance'}`,
+  );
+}
 if (options.write) await writePages(run);
 
 /**

@@ -31,6 +31,8 @@
  * @property {number} [secondsMin] So that the measurement includes what happens at intervals.
  * @property {number} [warmupSecondsMin]
  * @property {number} [warmupTotal] The number of operations before those of `load.total`.
+ * @property {{ warmup: number, measured: number }} [files] How many value files the puts fill, instead of a time. Only full
+ *   files are compressed, once the next is a quarter full, so the warm-up should end far from that point.
  * @property {true} [atFollower] The first connection goes to a follower instead of the leader.
  * @property {true} [busy] After the warm-up, four busy loops share the cores.
  * @property {'password' | 'certificate'} [secured] How clients identify themselves over TLS. Peers use mutual TLS.
@@ -77,6 +79,7 @@ export const scenarios = [
     id: '3-put-3k',
     members: 3,
     title: 'put 3 KB, 50 clients',
+    files: { warmup: 1.75, measured: 3 },
     load: put3k,
     rivals: true,
   },
@@ -96,7 +99,13 @@ export const scenarios = [
     ...slow,
     atFollower: true,
   },
-  { id: '3-put-many', members: 3, title: 'put 256 B, 1,000 clients', load: manyPuts },
+  {
+    id: '3-put-many',
+    members: 3,
+    title: 'put 256 B, 1,000 clients',
+    files: { warmup: 0.5, measured: 1 },
+    load: manyPuts,
+  },
   { id: '3-get', members: 3, title: 'linearizable get, 100 clients', load: gets, rivals: true },
   { id: '3-get-writes', members: 3, title: 'linearizable get beside writes', load: { ...gets, ...beside } },
   {
@@ -107,7 +116,14 @@ export const scenarios = [
     ...slow,
     secondsMin: 20,
   },
-  { id: '3-secured', members: 3, title: 'put 3 KB, with TLS and a user', load: put3k, secured: 'password' },
+  {
+    id: '3-secured',
+    members: 3,
+    title: 'put 3 KB, with TLS and a user',
+    files: { warmup: 1.75, measured: 3 },
+    load: put3k,
+    secured: 'password',
+  },
   { id: '3-cloud', members: 3, title: 'put 3 KB, 1 ms disk and network', load: put3k, cloud: true },
   {
     id: '3-cloud-one',
@@ -151,17 +167,31 @@ export const scenarios = [
     tool: [...crowd, 'range', 'key', '--consistency=l', '--total=80000'],
   },
   { id: '3-idle', members: 3, title: 'idle', ...settled },
-  { id: '1-put-3k', members: 1, title: 'put 3 KB, 50 clients', load: put3k, rivals: true },
+  {
+    id: '1-put-3k',
+    members: 1,
+    title: 'put 3 KB, 50 clients',
+    files: { warmup: 1.75, measured: 4 },
+    load: put3k,
+    rivals: true,
+  },
   { id: '1-put-3k-busy', members: 1, title: 'put 3 KB, beside four busy loops', load: put3k, busy: true },
   { id: '1-put-3k-fresh', members: 1, title: '20,000 puts of 3 KB, fresh', load: { ...put3k, total: 20_000 } },
   {
     id: '1-put-100k',
     members: 1,
     title: 'put 100 KB, 50 clients',
+    files: { warmup: 3.75, measured: 15 },
     load: { ...put3k, valueBytes: 102_400 },
   },
   { id: '1-put-one', members: 1, title: 'put 256 B, one client', load: onePut, ...slow, rivals: true },
-  { id: '1-put-many', members: 1, title: 'put 256 B, 1,000 clients', load: manyPuts },
+  {
+    id: '1-put-many',
+    members: 1,
+    title: 'put 256 B, 1,000 clients',
+    files: { warmup: 0.5, measured: 1 },
+    load: manyPuts,
+  },
   { id: '1-get', members: 1, title: 'linearizable get, 100 clients', load: gets, rivals: true },
   {
     id: '1-range-writes',

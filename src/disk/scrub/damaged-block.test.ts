@@ -1,8 +1,10 @@
-// Proves: a block of a compressed file is rebuilt at its old size when the peer no longer has its dropped rows.
+// Proves: a block of a compressed file is rebuilt at its old size when the peer no longer has its dropped rows,
+// and the last block never gets a row that it did not have.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes } from '../../base/bytes.js';
 import { Random } from '../../base/random.js';
+import { endOfRevisions } from '../../member/repair/revisions.js';
 import { Compressor, viewed } from '../../wire/lz.js';
 import { Block, BlockWriter, packBlock } from '../values/block.js';
 import { candidateFor } from './damaged-block.js';
@@ -30,3 +32,25 @@ for (const [name, droppedValue, value, isPlain] of [
     deepEqual([block.position, block.value()], [1, value]);
   });
 }
+
+test('in the last block, a later row does not take the place of one that the peer has compacted', () => {
+  const row = (main: number, sub: number) => ({ main, sub, isTombstone: false, isDropped: false, value: noBytes });
+  const [transaction, puts] = [
+    [row(5, 0), row(5, 1)],
+    [row(5, 0), row(6, 0)],
+  ];
+  const rebuilds = (own: typeof puts, rows: typeof puts, keptBytes = 0) => {
+    const writer = new BlockWriter(100);
+    for (const { main, sub, value } of own) writer.add(main, sub, false, value);
+    const { isDense } = writer;
+    writer.finish();
+    const range = { from: { main: 5, sub: 0 }, to: endOfRevisions };
+    const remains = writer.slab.subarray(0, keptBytes);
+    const shape = { range, sizeBytes: writer.start, isDense, dropped: [false, false], remains };
+    return candidateFor(shape, { rows, isComplete: true, revision: 7, compacted: 7 }) !== undefined;
+  };
+  equal(rebuilds(transaction, puts), false);
+  equal(rebuilds(puts, [row(5, 0), row(7, 0)]), false);
+  equal(rebuilds(puts, puts), true);
+  equal(rebuilds(transaction, transaction, 4), true, 'the checksum proves it');
+});

@@ -38,16 +38,11 @@ export function candidateFor(shape: BlockShape, revisions: Revisions): Candidate
     const matches = (from: number, to?: number) => equalBytes(exact.subarray(from, to), remains.subarray(from, to));
     if (matches(0, checksumBytes) || matches(blockHeaderBytes)) return { bytes: exact, isProven: true };
   }
+  // The last block's range has no end, so a later row could take the place of one that the peer has compacted. Only in a
+  // dense block is the revision of each row known.
+  if (compareRevisions(range.to, endOfRevisions) === 0)
+    return exact && shape.isDense ? { bytes: exact, isProven: false } : undefined;
   const { rows, isComplete } = revisions;
-  if (compareRevisions(range.to, endOfRevisions) === 0) {
-    // The last block's range has no end, so check for gaps. Otherwise a later row could replace one that the peer has
-    // compacted.
-    const follows = (row: Row, at: number) => {
-      const before = rows[at - 1];
-      return !before || compareRevisions(row, successorOf(before)) === 0 || (row.main === before.main + 1 && !row.sub);
-    };
-    return exact && rows.slice(0, dropped.length).every(follows) ? { bytes: exact, isProven: false } : undefined;
-  }
   if (exact !== undefined && rows.length === dropped.length) return { bytes: exact, isProven: false };
   // All members drop the same rows in the same order, so equal counts of live rows imply equal rows.
   const live = rows.filter(({ isDropped }) => !isDropped);

@@ -111,6 +111,12 @@ test('a member that can serve halts for its repair only if the others keep their
   );
 });
 
+test('a member that can serve does not count on a voter that has yet to catch up', () => {
+  equal(isSpared(clusterOf([leader, { ...intact, isStarting: true }])), false);
+  equal(isSpared(clusterOf([{ ...leader, needingSnapshot: ['3'] }, intact])), false);
+  equal(isSpared(clusterOf([leader, intact, intact, { ...intact, isStarting: true }])), true);
+});
+
 test('a learner is a source only if the voters cannot help, and then after the sound ones', () => {
   const learner = { ...intact, isLearner: true };
   equal(planOf(50, [learner, leader, intact]), '4,3');

@@ -6,13 +6,13 @@
  * prove. A silent peer never counts as an answer.
  */
 import { type Bytes, equalBytes } from '../../base/bytes.js';
-import { idToHex, type MemberId } from '../../base/ids.js';
+import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Member } from '../../cluster/member.js';
 import { quorumOf } from '../../cluster/readiness.js';
 import { compareHashes } from '../../diagnosis/hash-verdict.js';
 import type { HistoryVerdict } from '../damage/history.js';
 import type { Candidate } from './examination.js';
-import type { Survey, Surveyed } from './survey.js';
+import { canCommit, type Survey, type Surveyed } from './survey.js';
 
 /**
  * How a peer's revisions compare with those that the member can read. `forked`: the newest one that both have differs.
@@ -63,7 +63,7 @@ const fewBlocks = 1024;
 const idsOf = (peers: readonly Peer[]) => peers.map(({ id }) => id);
 const votersIn = (members: readonly Member[]) => members.filter(({ isLearner }) => !isLearner).length;
 const isRunning = ({ state }: Peer) => state.kind === 'intact' || state.kind === 'etcd';
-const leads = ({ state }: Peer) => state.kind === 'intact' && state.isLeader;
+const leads = ({ state }: Surveyed) => state.kind === 'intact' && state.isLeader;
 const wait = (why: string): Plan => ({ kind: 'wait', why });
 
 /** Learners are left out while a quorum of voters can vouch for the data and send it, because a read replica may be distant or far behind. */
@@ -231,10 +231,9 @@ export function chooseBlock(
 /** Whether a member with latent damage may halt for its repair. Of several such members, the lowest id goes first. */
 export function isSpared({ own, members, survey }: Pick<Situation, 'own' | 'members' | 'survey'>): boolean {
   const others = members.filter(({ id, isLearner }) => id !== own && !isLearner);
-  const staying = others.filter(({ id }) => {
-    const { isHealthy = false, hasLatentDamage = false } = survey.get(id) ?? {};
-    return isHealthy && !(hasLatentDamage && id < own);
-  });
+  const [leader = noMember] = [...survey].find(([, peer]) => leads(peer)) ?? [];
+  const goesFirst = (id: MemberId) => survey.get(id)?.hasLatentDamage === true && id < own;
+  const staying = others.filter(({ id }) => canCommit(survey, id, leader) && !goesFirst(id));
   // With one or two voters, no later moment would be better.
   if (others.length < quorumOf(votersIn(members)))
     return (

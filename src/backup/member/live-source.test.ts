@@ -1,9 +1,12 @@
-// Proves: the clocks of learners cannot outvote those of the voters.
-import { equal } from 'node:assert/strict';
+// Proves: the clocks of learners cannot outvote those of the voters, and a member that has lost the v2 store leaves the
+// backup to those that have it.
+import { equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { Counters } from '../../base/counters.js';
+import type { MemberId } from '../../base/ids.js';
 import type { Peers } from '../../member/ports/peers.js';
+import { memberMarker } from '../../v2/marker-leases.js';
 import type { BackedUpMember } from './backed-up-member.js';
 import { LiveSource } from './live-source.js';
 
@@ -22,4 +25,23 @@ test('only the clocks of voters decide whether the own one is trusted', async (t
     await source.survey();
     equal(source.clock.isTrusted, isLearner);
   }
+});
+
+test('a member without the v2 store makes no snapshot while another member has the store', async () => {
+  const snapshot = (state: string, marked: readonly bigint[]) => {
+    const parts = {
+      member: { memberId: 1n },
+      members: { list: () => ['own', 'other', ''].map((name, at) => ({ id: BigInt(at + 1), name })) },
+      leases: new Set(marked.map((id) => memberMarker(id as MemberId))),
+      v2: { state },
+      mode: { current: 'running' },
+      alarms: { list: () => [] },
+      betweenEntries: { run: (then: () => void) => then() },
+      beginDump: () => ({ index: 7, whenLost() {}, plan: () => true }),
+    };
+    return new LiveSource(parts as unknown as BackedUpMember, () => {}).openSnapshot();
+  };
+  await rejects(snapshot('lost', [2n]), /lacks the v2 store/);
+  equal((await snapshot('open', [1n, 2n])).index, 7);
+  equal((await snapshot('lost', [1n, 3n])).index, 7, 'a member that has never started has no store');
 });

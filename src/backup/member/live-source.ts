@@ -6,6 +6,7 @@ import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import { backupStatusPath } from '../../http/backup-status.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
 import { getRequest } from '../../member/ports/peers.js';
+import { memberMarker } from '../../v2/marker-leases.js';
 import { BackupError } from '../errors.js';
 import { fingerprintOf } from '../fingerprint.js';
 import type { BackedUpMember } from './backed-up-member.js';
@@ -234,8 +235,16 @@ export class LiveSource implements MemberSource {
     const { alarms, member, mode } = this.#parts;
     if (mode.current === 'halted') return hasHalted;
     if (mode.current === 'restoring') return receiving;
+    if (this.#lacksV2) return 'this member lacks the v2 store that others have, so its data is not backed up';
     const isCorrupt = alarms.list(AlarmType.CORRUPT).some(({ memberId }) => memberId === member.memberId);
     return isCorrupt ? 'this member has a CORRUPT alarm, so its data is not backed up' : undefined;
+  }
+
+  /** If no member has the store any more, the rest of the data still needs its backup. */
+  get #lacksV2(): boolean {
+    const { v2, members, member, leases } = this.#parts;
+    const hasStore = ({ id, name }: Member) => id !== member.memberId && name !== '' && leases.has(memberMarker(id));
+    return v2.state === 'lost' && members.list().some(hasStore);
   }
 
   #openDump(): DatabaseDump {

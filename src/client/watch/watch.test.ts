@@ -325,3 +325,15 @@ test('a watch that the server cancels without a reason begins again where it was
   await etcd.put('canceled', '2');
   deepEqual((await take(watch, 2)).map(brief), ['put canceled 1', 'put canceled 2']);
 });
+
+test('the revision of an aborted watch does not cover the changes that it discarded', async () => {
+  const { revision } = await etcd.put('checkpoint', '1');
+  await etcd.put('checkpoint', '2');
+  const stop = new AbortController();
+  const watch = etcd.watch('checkpoint', { revision, signal: stop.signal });
+  await rejects(async () => {
+    for await (const _ of watch) stop.abort(new Error('enough'));
+  }, /enough/);
+  equal(watch.revision, revision);
+  await rejects(watch.reached(revision + 1), /enough/);
+});

@@ -44,6 +44,8 @@ export class Watcher {
   readonly #goals = new RevisionWaiters();
   #heldBytes = 0;
   #isFull = false;
+  /** The first event that `close` discarded. */
+  #discarded: ReportedEvent | undefined;
   /** Resolves to the start revision once the server has created the watch. */
   readonly begun: Promise<number>;
   #begin: (revision: number) => void = () => {};
@@ -102,7 +104,7 @@ export class Watcher {
 
   /** Advances the processed revision. A consumer that requests the next event has finished with all earlier ones. */
   #readerIsHere(): void {
-    const next = this.#events.first?.event.kv?.modRevision ?? this.#position?.next ?? 1;
+    const next = (this.#discarded ?? this.#events.first)?.event.kv?.modRevision ?? this.#position?.next ?? 1;
     this.#revision = next - 1;
     this.#goals.reached(this.#revision);
   }
@@ -168,6 +170,7 @@ export class Watcher {
   close(cause?: unknown): void {
     this.#refuse(cause ?? closed());
     this.#goals.end(cause ?? closed());
+    this.#discarded ??= this.#events.first;
     this.#events.clear();
     this.#events.end(cause);
   }

@@ -5,6 +5,7 @@
  * If the stream is lost, all watches resume from their positions on a new one, in one batch. Watch IDs count from 0 on
  * each stream. etcd uses the IDs that we request, and its gRPC proxy assigns the same ones itself.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { Caller } from '../caller.js';
 import type { Monitor } from '../channel/monitor.js';
 import { clientClosed, type EtcdError, isClientClosed } from '../errors.js';
@@ -34,6 +35,8 @@ export class WatchHub implements WatcherHost {
   #retry: NodeJS.Timeout | undefined;
   /** The watches that have their own stream, because they need progress notifications. */
   readonly #apart = new Map<Watcher, WatchHub>();
+  /** The watches that are about to get their own stream. */
+  readonly #moving = new Set<Watcher>();
   /** In a hub dedicated to one watch, called when that watch ends. */
   readonly #left: (() => void) | undefined;
   #progress: NodeJS.Timeout | undefined;
@@ -98,14 +101,29 @@ export class WatchHub implements WatcherHost {
   async askProgress(watcher: Watcher): Promise<void> {
     // A watch can move to another stream only once its start revision is known.
     await watcher.begun.catch(() => {});
-    if (this.#watchers.has(watcher)) {
-      this.remove(watcher);
-      const hub = new WatchHub(this.#caller, this.monitor, () => this.#apart.delete(watcher));
-      this.#apart.set(watcher, hub);
-      hub.add(watcher);
-    }
+    if (this.#watchers.has(watcher) && !this.#moving.has(watcher)) await this.#move(watcher);
     const own = this.#apart.get(watcher);
     if (own !== undefined) own.#repeatQuestion();
+  }
+
+  /** A quiet watch that a compaction has passed must first advance where it is, unless its owner can read the keys. */
+  async #move(watcher: Watcher): Promise<void> {
+    this.#moving.add(watcher);
+    try {
+      let pauseMs = progressMsMin;
+      while (watcher.waitsForRoom !== false && (await this.#stream?.askIfCompacted(watcher))) {
+        await sleep(pauseMs, undefined, { ref: false });
+        if (!watcher.needsProgress) return;
+        pauseMs = Math.min(pauseMs * 2, progressMsMax);
+      }
+    } finally {
+      this.#moving.delete(watcher);
+    }
+    if (!this.#watchers.has(watcher)) return;
+    this.remove(watcher);
+    const hub = new WatchHub(this.#caller, this.monitor, () => this.#apart.delete(watcher));
+    this.#apart.set(watcher, hub);
+    hub.add(watcher);
   }
 
   #repeatQuestion(pauseMs = progressMsMin): void {
@@ -122,7 +140,10 @@ export class WatchHub implements WatcherHost {
   }
 
   detach(watcher: Watcher): void {
-    this.#stream?.cancel(watcher);
+    if (this.#left === undefined) return this.#stream?.cancel(watcher);
+    // On the same stream, etcd could confirm the resumed watch and then answer an earlier request for progress.
+    this.#stream?.close();
+    this.#stream = undefined;
   }
 
   #open(): void {

@@ -14,6 +14,7 @@ import { backoffMs } from '../channel/backoff.js';
 import { EtcdError, errorOf, isClientClosed } from '../errors.js';
 import { type Backoff, isTransient } from '../retry.js';
 import { WatchCompactedError } from './compacted.js';
+import { probeProgress } from './progress-probe.js';
 
 /** The watch ID in responses to `askProgress`. */
 const allWatches = -1;
@@ -76,6 +77,12 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   #hasServed = false;
   /** Whether the server's progress notifications are reliable. */
   #isExact = true;
+  #memberId: bigint | undefined;
+  /**
+   * The revisions at which watches were created since `askIfCompacted` first asked. etcd may confirm a watch before it
+   * sends the answer to an earlier request, so only progress beyond that revision counts for the watch.
+   */
+  #createdAt: WeakMap<Watcher, number> | undefined;
   #isOver = false;
   /** When `silent` was last called, and when the stream is given up if those calls go on. */
   #stall = { notedMs: Number.NEGATIVE_INFINITY, endMs: 0 };
@@ -111,14 +118,35 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     if (this.#hasServed) this.#stream.send({ progressRequest: {} });
   }
 
+  /** Resolves to true if a compaction keeps the watch from resuming elsewhere, and then requests progress here. */
+  async askIfCompacted(watcher: Watcher): Promise<boolean> {
+    if (!this.#ids.has(watcher) || !(await this.#isCompacted(watcher.resumesAt))) return false;
+    if (this.#createdAt === undefined) {
+      const memberId = await probeProgress(this.#caller, watcher.resumesAt.key);
+      if (memberId === undefined || memberId !== this.#memberId) return true;
+      this.#createdAt ??= new WeakMap();
+    }
+    this.askProgress();
+    return true;
+  }
+
+  #isCompacted(position: StreamWatch['resumesAt']): Promise<boolean> {
+    return this.#caller.call(kvService.range, { ...position, countOnly: true, limit: 1 }).then(
+      () => false,
+      (cause: unknown) => cause instanceof EtcdError && cause.is('compacted'),
+    );
+  }
+
   #progressed(response: WatchResponse): void {
     if (!this.#hasServed) this.#isExact = false;
     if (!this.#isExact) return;
     // The notification says nothing about a watch that the server does not have.
     if (this.#events.progressed !== undefined && this.#overQuota.size > 0) return;
-    if (this.#events.progressed !== undefined) return this.#events.progressed(response.header?.revision ?? 0);
+    const revision = response.header?.revision ?? 0;
+    if (this.#events.progressed !== undefined) return this.#events.progressed(revision);
     // Skip watches that are still being created, because their events may arrive after this notification.
-    for (const [id, watcher] of this.#watchers) if (!this.#asked.has(id)) watcher.receive(response);
+    for (const [id, watcher] of this.#watchers)
+      if (!this.#asked.has(id) && revision > (this.#createdAt?.get(watcher) ?? -1)) watcher.receive(response);
   }
 
   /** Cancels a watch. Any further responses for it are ignored. */
@@ -161,6 +189,8 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     if (response.canceled) this.#canceled(id, watcher, response);
     else if (response.created) {
       this.#hasServed = true;
+      this.#memberId = response.header?.memberId;
+      this.#createdAt?.set(watcher, response.header?.revision ?? 0);
       accepted.add(watcher);
       if (this.#overQuota.delete(watcher)) setTimeout(() => this.#retryOverQuota(2), refusalWaitMs).unref();
       watcher.created(response);
@@ -225,12 +255,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   /** A defragmentation usually follows a compaction, and leaving for that short stall would end the idle watches. */
   async #leaveIfResumable(): Promise<void> {
     const [oldest] = Array.from(this.#ids.keys(), ({ resumesAt }) => resumesAt).sort((a, b) => a.revision - b.revision);
-    try {
-      if (oldest !== undefined) await this.#caller.call(kvService.range, { ...oldest, countOnly: true, limit: 1 });
-    } catch (cause) {
-      if (cause instanceof EtcdError && cause.is('compacted')) return;
-    }
-    this.#leave();
+    if (oldest === undefined || !(await this.#isCompacted(oldest))) this.#leave();
   }
 
   #leave(): void {

@@ -337,3 +337,14 @@ test('the revision of an aborted watch does not cover the changes that it discar
   equal(watch.revision, revision);
   await rejects(watch.reached(revision + 1), /enough/);
 });
+
+test('waiting for a revision does not end a quiet watch that a compaction has passed', async () => {
+  await using client = connect(member.clientUrl);
+  using watch = client.watch('quiet');
+  await watch.ready;
+  await etcd.put('elsewhere', '');
+  const { revision } = await etcd.put('elsewhere', '');
+  await etcd.compact(revision);
+  const [changes] = await Promise.all([take(watch, 1), watch.reached(revision).then(() => etcd.put('quiet', '1'))]);
+  deepEqual(changes.map(brief), ['put quiet 1']);
+});

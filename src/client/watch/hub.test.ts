@@ -92,3 +92,15 @@ test('the shared stream is not asked for progress unless its own member has pass
     deepEqual(shared.sent.flatMap(Object.keys), ['createRequest']);
   }
 });
+
+test('a watch asks for fragments only after large events have filled its buffer', async (t) => {
+  const { watch, last } = await watching(t);
+  const asked = [last().latest?.fragment];
+  for (const events of [Array.from({ length: 22_000 }, () => put(5)), [put(6, 5 << 20)]]) {
+    await last().say({ events });
+    for (const _ of events) await watch.next();
+    await last().say(created);
+    asked.push(last().latest?.fragment);
+  }
+  deepEqual(asked, [false, false, true]);
+});

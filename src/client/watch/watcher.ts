@@ -25,6 +25,8 @@ export interface WatchSpec extends Span, Pick<WatchCreateRequest, 'filters' | 'p
 const heldBytesMax = 4 << 20;
 /** The memory overhead of an event, excluding its keys and values. */
 const eventBytes = 200;
+/** etcd's work for a fragment grows with the square of its events, so only events of this size are worth splitting. */
+const largeEventBytes = 1024;
 
 export class Watcher {
   readonly question: WatchSpec;
@@ -44,6 +46,8 @@ export class Watcher {
   readonly #goals = new RevisionWaiters();
   #heldBytes = 0;
   #isFull = false;
+  /** True if large events filled the buffer. Without fragments, etcd would resend 1,000 revisions in one response. */
+  #wantsFragments = false;
   /** The first event that `close` discarded. */
   #discarded: ReportedEvent | undefined;
   /** Resolves to the start revision once the server has created the watch. */
@@ -113,8 +117,8 @@ export class Watcher {
   request(watchId: number): Init<WatchCreateRequest> {
     this.#position?.begin();
     // Progress reports keep the position of a quiet watch recent, so that a compaction does not overtake it.
-    const always = { fragment: true, progressNotify: true };
-    return { ...this.question, ...always, watchId, startRevision: this.#position?.next };
+    const delivery = { fragment: this.#wantsFragments, progressNotify: true };
+    return { ...this.question, ...delivery, watchId, startRevision: this.#position?.next };
   }
 
   created(): void {
@@ -131,6 +135,7 @@ export class Watcher {
     if (this.#events.isAwaited) this.#readerIsHere();
     if (this.#heldBytes <= heldBytesMax || this.#isFull) return;
     this.#isFull = true;
+    this.#wantsFragments = this.#heldBytes > largeEventBytes * this.#events.size;
     this.host.detach(this);
   }
 

@@ -2,8 +2,10 @@
 import { deepEqual, equal, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
 import { startTestedClient } from '../../host/fixtures/member.js';
+import { Channel } from '../channel/channel.js';
+import { Etcd } from '../index.js';
 
-const { etcd } = await startTestedClient();
+const { member, etcd, access } = await startTestedClient();
 
 test('money moves between accounts, and none is lost or made', async () => {
   const accounts = etcd.collection<number>('accounts/');
@@ -65,4 +67,37 @@ test('a key may be as long as the cluster allows', async () => {
   const key = 'long'.repeat(100_000);
   await etcd.stm((stm) => stm.put(etcd.at(key), 'x'));
   equal(await etcd.stm((stm) => stm.get(etcd.at(key)).then((value) => value?.length)), 1);
+});
+
+test('overlapping reads of one key do not hide a change between them', async () => {
+  const counters = etcd.collection<number>('overlap/');
+  await counters.put('n', 0);
+  let calls = 0;
+  let changed: Promise<unknown> | undefined;
+  const channel = new Channel({ ...access, ...access.auth, endpoints: member.clientUrl });
+  const call: typeof channel.call = async (method, request, options) => {
+    if (++calls > 1) await changed;
+    const response = channel.call(method, request, options);
+    changed ??= response.then(() => counters.put('n', 10));
+    return response;
+  };
+  await using client = new Etcd({ call, open: channel.open.bind(channel), close: () => channel.close() });
+  await client.stm(
+    async (stm) => {
+      const [n = 0] = await Promise.all([stm.get(counters.at('n')), stm.get(counters.at('n'))]);
+      stm.put(counters.at('n'), n + 1);
+    },
+    { isolation: 'repeatableReads' },
+  );
+  equal((await counters.get('n'))?.value, 11);
+});
+
+test('a value that cannot be decoded counts as read', async () => {
+  const numbers = etcd.collection<number>('invalid/');
+  await etcd.put('invalid/n', 'not JSON');
+  await etcd.stm(async (stm) => {
+    const n = await stm.get(numbers.at('n')).catch(() => numbers.put('n', 7).then(() => 0));
+    stm.put(numbers.at('copy'), n ?? 0);
+  });
+  equal((await numbers.get('copy'))?.value, 7);
 });

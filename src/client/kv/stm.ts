@@ -4,6 +4,7 @@ import { EtcdError } from '../errors.js';
 import { sharedLimit } from '../time-limit.js';
 import type { Comparison } from './comparison.js';
 import type { KeyRef, Operation } from './operation.js';
+import type { Pair } from './pair.js';
 import type { Txn } from './txn.js';
 
 /**
@@ -39,7 +40,7 @@ export class Stm {
   /** The options for the next call. */
   readonly #options: () => StmOptions;
   readonly #isSerializable: boolean;
-  readonly #reads = new Map<string, { readonly value: unknown; readonly unchanged: Comparison }>();
+  readonly #reads = new Map<string, { readonly pair: Pair<unknown> | undefined; readonly unchanged: Comparison }>();
   readonly #writes = new Map<string, Write>();
   /** The revision of the first read. With `serializable`, later reads wait for it and use the same revision. */
   #first: Promise<number> | undefined;
@@ -55,8 +56,8 @@ export class Stm {
    */
   async get<Read>(ref: KeyRef<never, Read>): Promise<Read | undefined> {
     const written = this.#writes.get(ref.id);
-    const known = written ?? this.#reads.get(ref.id) ?? (await this.#read(ref));
-    return known.value as Read | undefined;
+    const known = written ?? (this.#reads.get(ref.id) ?? (await this.#read(ref))).pair;
+    return known?.value as Read | undefined;
   }
 
   async #read(ref: AnyRef) {
@@ -68,7 +69,8 @@ export class Stm {
       this.#first.catch(() => {});
     }
     const [pair] = (await reading).results;
-    const read = { value: pair?.value, unchanged: ref.modRevision.equals(pair?.modRevision ?? 0) };
+    // Of overlapping reads of one key, the first counts, because the callback may have used its value.
+    const read = this.#reads.get(ref.id) ?? { pair, unchanged: ref.modRevision.equals(pair?.modRevision ?? 0) };
     this.#reads.set(ref.id, read);
     return read;
   }

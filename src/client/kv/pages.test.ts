@@ -1,7 +1,7 @@
 // Proves: a range is read completely even if a page of large values exceeds the maximum response size.
 import { deepEqual, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
-import type { RangeRequest } from '../../gen/api.js';
+import { type RangeRequest, RangeRequestSortOrder } from '../../gen/api.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import type { Caller } from '../caller.js';
 import { EtcdError } from '../errors.js';
@@ -50,4 +50,9 @@ test('a listing that has begun slows down to a rate, until its limits end it', a
     readAtRate((call) => call > 1, { signal: AbortSignal.timeout(1) }),
     { name: 'TimeoutError' },
   );
+});
+
+test('a sorted range is refused if it takes several pages', async () => {
+  const caller = { call: async () => ({ kvs: [], more: true }) } as unknown as Caller;
+  await rejects(pagesOf(caller, { sortOrder: RangeRequestSortOrder.DESCEND }, {}).next(), /use list/);
 });

@@ -31,6 +31,8 @@ export async function* pagesOf(
       limit = Math.ceil(limit / 64);
       continue;
     }
+    // Each page starts after the last key of the one before, so another order would skip and repeat keys.
+    if (page.more && request.sortOrder) throw new TypeError('range cannot sort: use list');
     revision ||= page.header?.revision ?? 0;
     yield { ...page, revision };
     const last = page.kvs.at(-1);

@@ -286,3 +286,10 @@ test('an election has one leader, and shows who it is', async () => {
   equal((await waiting).done, true);
   await (await bob).resign();
 });
+
+test('a lease tells its locks apart by their full keys', async () => {
+  await using lease = await etcd.lease(60);
+  await using _a = await etcd.namespace('tenant-a/').lock('job', { lease });
+  await using _b = await etcd.namespace('tenant-b/').lock('job', { lease });
+  await rejects(etcd.lock('tenant-a/job', { lease }), /already waiting/);
+});

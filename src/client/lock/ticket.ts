@@ -36,13 +36,16 @@ const latePutMsMax = 15 * 60_000;
 export class Ticket {
   readonly #keys: Namespace;
   readonly #terms: TicketOptions;
+  /** The queue and the key with their namespace, because one lease can serve several namespaces. */
+  readonly #ids: readonly [queue: string, key: string];
   #taking: Promise<Taken> | undefined;
   #leaving: Promise<void> | undefined;
   #hasUnansweredPut = false;
 
   constructor(keys: Namespace, terms: TicketOptions) {
     const { queue, key, lease } = terms;
-    if (lease.queuedKeys.has(key))
+    this.#ids = [keys.at(`${queue}/`).id, keys.at(key).id];
+    if (lease.queuedKeys.has(this.#ids[1]))
       throw new Error(`the lease ${lease.id.toString(16)} is already waiting for '${queue}'`);
     this.#keys = keys;
     this.#terms = terms;
@@ -50,7 +53,7 @@ export class Ticket {
 
   /** Retries `put` until it succeeds. `signal` aborts the wait, but does not cancel a put in flight. */
   take(put: () => Promise<Taken>, signal: AbortSignal): Promise<Taken> {
-    const { queue, key, lease } = this.#terms;
+    const { lease } = this.#terms;
     const attempt = () => {
       signal.throwIfAborted();
       return put().catch((cause: unknown) => {
@@ -58,7 +61,7 @@ export class Ticket {
         throw cause;
       });
     };
-    this.#taking = lease.queuedKeys.take(queue, key).then(() => retry(attempt, signal));
+    this.#taking = lease.queuedKeys.take(...this.#ids).then(() => retry(attempt, signal));
     return abortable(this.#taking, signal);
   }
 
@@ -66,11 +69,11 @@ export class Ticket {
    * Leaves the queue. With a shared lease, `options` limit only the wait, and the deletion continues in the background.
    */
   async leave(options?: CallOptions): Promise<void> {
-    const { queue, key, lease, ownsLease } = this.#terms;
+    const { lease, ownsLease } = this.#terms;
     if (ownsLease) return lease.finishBeforeClose(lease.revoke(options));
     if (this.#leaving === undefined) {
       this.#leaving = lease.finishBeforeClose(this.#deleteOwn());
-      lease.queuedKeys.leave(queue, key, this.#leaving);
+      lease.queuedKeys.leave(...this.#ids, this.#leaving);
       // The next call tries again.
       this.#leaving.catch(() => {
         this.#leaving = undefined;
@@ -96,13 +99,13 @@ export class Ticket {
   /** Deletes the key if a delayed put creates it after the lease has left the queue. */
   async #deleteLate(): Promise<never> {
     const keys = this.#keys;
-    const { queue, key, lease } = this.#terms;
+    const { key, lease } = this.#terms;
     const signal = signalOf({ signal: lease.signal, timeoutMs: latePutMsMax });
     for (;;) {
       const { pairs, revision } = await retry(() => keys.list(key, { signal }), signal);
       const [late] = pairs;
-      if (late !== undefined && !lease.queuedKeys.has(key))
-        lease.queuedKeys.leave(queue, key, this.#delete(new WaitQueueEntry(keys, key, lease, late.createRevision)));
+      if (late !== undefined && !lease.queuedKeys.has(this.#ids[1]))
+        lease.queuedKeys.leave(...this.#ids, this.#delete(new WaitQueueEntry(keys, key, lease, late.createRevision)));
       await untilChanged(keys, key, { revision: revision + 1, only: 'put', signal });
     }
   }

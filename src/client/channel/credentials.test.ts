@@ -7,6 +7,7 @@ import { after, before, describe, test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { authService, kvService, type WatchResponse, watchService } from '../../gen/api.js';
 import { startTestedMember, type TestedMember } from '../../host/fixtures/member.js';
+import { errors } from '../../wire/errors.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import type { CallOptions } from '../caller.js';
 import { EtcdError } from '../errors.js';
@@ -38,6 +39,27 @@ test('a call with a token of its own keeps it when a second member is asked, bec
   using channel = new Channel({ ...longTimeouts, authToken: 'of the channel', endpoints: [one.url, other.url] });
   await channel.call(kvService.txn, { success: [{ requestRange: { key } }] }, { token: 'of the call' });
   deepEqual(tokens, ['of the call', 'of the call']);
+});
+
+test('a stream that is denied with a replaced token tries the current one', async () => {
+  const tokens: (string | undefined)[] = [];
+  await using server = await ScriptedServer.start([watchService.watch.path, kvService.range.path], (path, call) => {
+    const token = call.metadata('token');
+    if (path === kvService.range.path) return token === '1' ? 'invalidAuthToken' : undefined;
+    tokens.push(token);
+    const { code, text } = errors.permissionDenied;
+    void channel.call(kvService.range, { key }).then(() => call.fail(code, text));
+    return 'silence';
+  });
+  let logins = 0;
+  const credentials = () => ({ token: `${++logins}` });
+  using channel: Channel = new Channel({ ...longTimeouts, credentials, endpoints: server.url });
+  const error = await new Promise<EtcdError | undefined>((ended) => {
+    const stream = channel.open(watchService.watch, { message() {}, ended });
+    stream.send({ createRequest: { key } });
+    stream.halfClose();
+  });
+  deepEqual([error?.error, tokens], ['permissionDenied', ['1', '2']]);
 });
 
 /** Opens a watch stream. Returns a function that creates a watch on it and resolves to what the server answers. */

@@ -94,7 +94,9 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
 
   #needsLogin(reason: string): boolean {
     if (this.terms.token !== undefined || !this.dispatcher.credentials.canLogIn) return false;
-    return isTokenRefused(reason) || (this.token === '' && isTokenMissing(reason));
+    // To a watch, etcd 3.4 reports an expired token as it does a missing one.
+    const isOutdated = this.token === '' || this.token !== this.dispatcher.credentials.token;
+    return isTokenRefused(reason) || (isOutdated && isTokenMissing(reason));
   }
 
   /** Ends the stream and returns true if its token was rejected, because an open stream cannot switch tokens. */

@@ -1,11 +1,13 @@
 // Proves: items come out once and in the order of Go's queues.
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { test } from 'node:test';
+import { ReorderingChannel } from '../client/fixtures/reordering-channel.js';
+import { Etcd } from '../client/index.js';
 import { startTestedClient } from '../host/fixtures/member.js';
 import { untilThere } from './fixtures/until-there.js';
 import { type GoPriorityQueue, type GoQueue, goPriorityQueue, goQueue } from './index.js';
 
-const { etcd } = await startTestedClient({ heartbeatMs: 20 });
+const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });
 
 async function take(jobs: GoQueue | GoPriorityQueue, count: number): Promise<string[]> {
   const taken = [];
@@ -44,4 +46,28 @@ test('those who add at the same time get different numbers, also after Go has ad
   const { pairs } = await etcd.list({ prefix: 'numbered/' });
   equal(pairs.length, 21);
   match(pairs.at(-1)?.key ?? '', /^numbered\/00001\/0000000000000026$/);
+});
+
+test('a worker that loses a race does not skip to a less urgent item', async () => {
+  const jobs = goPriorityQueue(etcd, 'raced');
+  await jobs.add('later', 9);
+  for (let round = 0; round < 20; round++) {
+    for (const name of ['a', 'b']) await jobs.add(name, 0);
+    deepEqual((await Promise.all([take(jobs, 1), take(jobs, 1)])).flat().toSorted(), ['a', 'b']);
+  }
+});
+
+test('an aborted worker keeps its item if Go has given the key to another', async () => {
+  const channel = new ReorderingChannel({ ...access, ...access.auth, endpoints: member.clientUrl });
+  await using client = new Etcd(channel);
+  const key = 'reused/00000/0000000000000000';
+  await etcd.put(key, 'first');
+  const stop = new AbortController();
+  const taking = goPriorityQueue(client, 'reused').take({ signal: stop.signal });
+  const remove = await channel.holdNextWrite();
+  stop.abort();
+  const [putBack] = await Promise.all([channel.holdNextWrite(), remove()]);
+  await etcd.put(key, 'second');
+  const [taken] = await Promise.all([taking, putBack()]);
+  equal(taken.text(), 'first');
 });

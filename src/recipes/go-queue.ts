@@ -117,6 +117,9 @@ async function takeInTurn(etcd: Namespace, name: string, options: LockOptions): 
  */
 const itemShape = /^(?:[^/]*|\d{5}\/\d{16})$/;
 
+/** Returns the part of a key that all items of one priority share. */
+const priorityOf = (key: string) => key.slice(0, key.lastIndexOf('/'));
+
 /** Takes an item without waiting. If the queue is empty, resolves to the revision of that read. */
 async function takeNow(etcd: Namespace, name: string, signal: AbortSignal | undefined): Promise<Pair | number> {
   // `0` follows `/` in ASCII, so this range covers the prefix.
@@ -124,7 +127,8 @@ async function takeNow(etcd: Namespace, name: string, signal: AbortSignal | unde
   const isOwn = (key: string) => itemShape.test(key.slice(all.from.length));
   for (let limit = 1; ; limit = Math.min(limit * 2, choiceMax)) {
     const { pairs, revision } = await firstOwn(etcd, all, { isOwn, limit, signal });
-    const pair = pairs[randomInt(Math.max(pairs.length, 1))];
+    const urgent = pairs.filter(({ key }) => priorityOf(key) === priorityOf(pairs[0]?.key ?? ''));
+    const pair = urgent[randomInt(Math.max(urgent.length, 1))];
     if (pair === undefined) return revision;
     if (await writing(remove(etcd, pair, signal))) return pair;
   }
@@ -133,6 +137,7 @@ async function takeNow(etcd: Namespace, name: string, signal: AbortSignal | unde
 /**
  * Deletes an item, or resolves to false if another worker took it first. If the caller aborts meanwhile, the item is
  * put back. If there is no room for that, the caller gets it after all, because its process may be about to end.
+ * So it does if the key is in use again: Go numbers the items of an emptied priority from 0.
  */
 async function remove(etcd: Namespace, pair: Pair, signal: AbortSignal | undefined): Promise<boolean> {
   const item = etcd.at(pair.keyBytes);
@@ -148,7 +153,7 @@ async function remove(etcd: Namespace, pair: Pair, signal: AbortSignal | undefin
           .then(async ({ succeeded }) => succeeded && retryUntilRoom(putBack, undefined))
           .catch(() => {});
       });
-      if (late?.succeeded && (await putBack().then(() => false, lacksRoom))) return true;
+      if (late?.succeeded && (await putBack().then(({ succeeded }) => !succeeded, lacksRoom))) return true;
       throw cause;
     },
   );

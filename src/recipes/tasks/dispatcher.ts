@@ -100,7 +100,7 @@ export class Dispatcher {
     const inbox = this.#keys.at(inboxKey(worker, id));
     const txn = this.#keys
       .txn()
-      .if(task.version.greaterThan(0), claim.version.equals(0), offer.lease.equals(lease))
+      .if(task.version.greaterThan(0), claim.version.equals(0), offer.lease.equals(lease), offer.value.notEquals('0'))
       .then(claim.put(worker, { lease }), inbox.put('', { lease }), tries.put(''));
     const { succeeded, revision } = await txn.commit({ signal: this.#signal, timeoutMs });
     return succeeded ? revision : undefined;

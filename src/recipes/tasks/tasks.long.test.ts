@@ -2,13 +2,20 @@
 import { deepEqual, equal, ok, rejects } from 'node:assert/strict';
 import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
-import { connect, type Etcd } from '../../client/index.js';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { Channel } from '../../client/channel/channel.js';
+import { ObservedChannel } from '../../client/fixtures/observed-channel.js';
+import { ReorderingChannel } from '../../client/fixtures/reordering-channel.js';
+import { connect, Etcd } from '../../client/index.js';
+import type { Event, TxnResponse, WatchResponse } from '../../gen/api.js';
 import { briefSeconds, startTestedClient } from '../../host/fixtures/member.js';
 import { Relay } from '../../testing/relay.js';
 import { untilThere } from '../fixtures/until-there.js';
 import { TaskFailedError, tasks } from '../index.js';
 
 const { member, etcd, access } = await startTestedClient({ heartbeatMs: 20 });
+
+const isInboxEvent = ({ kv }: Event) => Buffer.from(kv?.key ?? []).includes('/inboxes/');
 
 const upTo = (end: number) => Array.from({ length: end }, (_, i) => i);
 
@@ -203,4 +210,39 @@ test('a task needs no input, but a worker needs a valid concurrency', async () =
   await rejects(tasks<unknown>(etcd, 'cleanups').submit(equal), /must be a JSON value, not a function/);
   for (const concurrency of [0, -1, 1.5, Number.NaN])
     await rejects(cleanups.work(String, { concurrency }), /concurrency must be a whole/);
+});
+
+test('a worker that leaves finishes a task of which it has yet to hear', async () => {
+  using relay = await Relay.to(member.clientUrl);
+  const calls = new Channel({ ...access, ...access.auth, endpoints: member.clientUrl });
+  const streams = new Channel({ ...access, ...access.auth, endpoints: relay.url });
+  let isDeaf = true;
+  const observed = new ObservedChannel(
+    streams,
+    () => {},
+    (response) => !(isDeaf && (response as Partial<WatchResponse>).events?.some(isInboxEvent)),
+  );
+  const close = () => [calls, streams].map((channel) => channel.close());
+  await using client = new Etcd({ call: calls.call.bind(calls), open: observed.open.bind(observed), close });
+  const worker = await tasks<number, string>(client, 'parting').work(() => 'done');
+  await untilThere(etcd, 'parting/dispatcher/', 1);
+  await tasks(etcd, 'parting').submit(1);
+  await untilThere(etcd, 'parting/inboxes/', 1);
+  isDeaf = false;
+  const left = worker.leave();
+  // The event arrives when the watch resumes.
+  await Promise.race([left, sleep(500)]);
+  relay.cut();
+  await left;
+  equal(await etcd.count({ prefix: 'parting/board/tasks/' }), 0);
+});
+
+test('a late claim does not reach a worker that takes no more tasks', async () => {
+  const channel = new ReorderingChannel({ ...access, ...access.auth, endpoints: member.clientUrl });
+  await using client = new Etcd(channel);
+  await using worker = await tasks(client, 'closing').work(() => {});
+  await untilThere(etcd, 'closing/dispatcher/', 1);
+  const [claim] = await Promise.all([channel.holdNextWrite(), tasks(etcd, 'closing').submit(1)]);
+  await etcd.put(`closing/board/workers/${worker.name}`, '0', { ignoreLease: true });
+  equal(((await claim()) as TxnResponse).succeeded, false);
 });

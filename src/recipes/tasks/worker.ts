@@ -64,6 +64,9 @@ interface HandlerResult {
 
 const failed = (error: string): HandlerResult => ({ outcome: failure(error), hasFailed: true });
 
+/** How long a worker that leaves waits to hear of its last tasks. */
+const lastTasksMsMax = 10_000;
+
 interface Running {
   readonly stop: AbortController;
   readonly over: Promise<void>;
@@ -113,12 +116,22 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
   }
 
   async #leave(): Promise<void> {
-    // If this write fails, tasks assigned in the meantime are reassigned after this worker leaves.
-    await this.#parts.presence.set(0).catch(() => {});
+    // If this fails, tasks assigned in the meantime are reassigned after this worker leaves.
+    await this.#stopAccepting().catch(() => {});
     while (this.#running.size > 0) await Promise.all([...this.#running.values()].map(({ over }) => over));
     this.#gone.abort();
     this.#inbox.close();
     await this.#parts.presence.leave();
+  }
+
+  /** Resolves when all tasks that were assigned have started. One that is left behind would lose an attempt. */
+  async #stopAccepting(): Promise<void> {
+    const { keys, name, presence } = this.#parts;
+    await presence.set(0);
+    if (!presence.isPresent) return;
+    const newest = { sortBy: 'createRevision', order: 'descending', limit: 1 } as const;
+    const [last] = (await keys.list({ prefix: `inboxes/${name}/` }, newest)).pairs;
+    await this.#inbox.reached(last?.createRevision ?? 0, { timeoutMs: lastTasksMsMax });
   }
 
   #fail(cause: unknown): void {

@@ -1,5 +1,6 @@
 // Proves: of many processes, one does what is due, another one takes over, and missed times are run once or skipped.
 import { deepEqual, equal, ok, throws } from 'node:assert/strict';
+import { spawn } from 'node:child_process';
 import { EventEmitter, once } from 'node:events';
 import { test } from 'node:test';
 import { Channel } from '../../client/channel/channel.js';
@@ -112,4 +113,18 @@ test('the end of a schedule is reported without a run', async () => {
 test('a schedule that makes no sense is refused at once', () => {
   throws(() => schedule(etcd, 'wrong', 'daily', () => {}), /'daily' must have five fields/);
   throws(() => schedule(etcd, 'wrong', { everySeconds: 0 }, () => {}), /everySeconds/);
+});
+
+test('a process that was paused for longer than its lease does not start the run that it waited for', async () => {
+  const program = `
+    import { connect } from '${new URL('../../client/index.js', import.meta.url)}';
+    import { schedule } from '${new URL('../index.js', import.meta.url)}';
+    let hasPaused = false;
+    const pause = () => (hasPaused ||= Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3500));
+    const work = ({ due, signal }) =>
+      hasPaused ? process.exit(signal.aborted ? 1 : 0) : setTimeout(setImmediate, due.getTime() + 980 - Date.now(), pause);
+    const etcd = connect('${member.clientUrl}', ${JSON.stringify(access)});
+    schedule(etcd, 'paused', { everySeconds: 1 }, work, { ttlSeconds: 3 });`;
+  const child = spawn(process.execPath, ['--input-type=module', '-e', program], { stdio: 'inherit', timeout: 60_000 });
+  deepEqual(await once(child, 'exit'), [0, null]);
 });

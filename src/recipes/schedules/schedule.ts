@@ -103,6 +103,8 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
     for (;;) {
       const dueMs = this.#next(this.#skips ? Math.max(lastMs, Date.now()) : lastMs);
       await waitUntil(dueMs, over);
+      // After a pause of the process, this timer can fire before the one that ends the lease.
+      leadership.signal.throwIfAborted();
       // One run covers all missed times.
       const doneMs = Math.max(dueMs, Date.now());
       if (this.#skips) await this.#remember(doneMs, leadership);

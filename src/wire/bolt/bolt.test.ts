@@ -7,6 +7,7 @@ import { forSeeds } from '../../base/fixtures/seeds.js';
 import type { Random } from '../../base/random.js';
 import type { DatabaseSource } from '../database-source.js';
 import { BoltFile } from './bolt-file.js';
+import { BoltPage } from './bolt-page.js';
 import { BoltPlan, BoltWriter } from './bolt-writer.js';
 import { BoltFault } from './format.js';
 
@@ -88,6 +89,23 @@ test('entries are read as they were written, in order', () => {
     const file = write(content, random.pick([4096, 65536, undefined]));
     deepEqual(read(file), content);
   });
+});
+
+test('every branch has at least two children, which bbolt asserts when it deletes', () => {
+  // Long keys make deep trees. Those of 17 bytes are revisions, whose first branch is full at 222 entries.
+  for (const keyBytes of [17, 900, 5000]) {
+    for (let count = 1; count <= (keyBytes === 17 ? 230 : 70); count++) {
+      const keys = Array.from({ length: count }, (_, i) => utf8(String(i).padStart(keyBytes, '0')));
+      const content: Content = [['key', keys.map((key) => [key, new Uint8Array(1500)])]];
+      const bytes = write(content);
+      const [file, page] = [new BoltFile(sourceOf(bytes)), new BoltPage()];
+      for (let id = 2; id < file.meta.highWater; id += page.bytes.length / 4096) {
+        file.readPage(id, page);
+        ok(page.isLeaf || page.count >= 2, `page ${id}, with ${count} keys of ${keyBytes} bytes`);
+      }
+      deepEqual(read(bytes), content);
+    }
+  }
 });
 
 test('the last entry before a key is found', () => {

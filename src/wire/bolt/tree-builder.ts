@@ -2,13 +2,15 @@
  * Builds one tree of a bbolt file from entries in key order. A node is written to its pages as soon as it is full, so
  * only one open node per level is held in memory.
  *
- *     level 2                [ a  m ]         the root, written last
- *     level 1        [ a  e ]   ...   [ m ]   filled as the leaves below are finished
- *     leaves      [a b c] [e f]  ...  [m n]
+ *     level 2                [ a  m ]           the root, written last
+ *     level 1        [ a  e ]   ...   [ m  p ]  filled as the leaves below are finished
+ *     leaves      [a b c] [e f]  ...  [m n] [p]
  *
  * The same code plans and writes. Without an output it only tracks sizes, and arrives at the same pages. Source of the
- * rules: bbolt's `node.splitIndex` with a fill of 0.9, as in etcd's own `key` bucket. Every node except the last holds
- * at least two entries.
+ * rules: bbolt's `node.splitIndex` with a fill of 0.9, as in etcd's own `key` bucket.
+ *
+ * Invariant: every node except the last leaf holds at least two entries. bbolt reads a branch with one child, but panics
+ * when it deletes below it. So the last node of a level joins the open branch above it, even if that is full.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
@@ -39,7 +41,14 @@ class OpenNode {
   data: Bytes = noBytes;
   dataBytes = 0;
 
-  roomForElement(): void {
+  reserve(keyBytes: number, sizeBytes: number): void {
+    if (this.count === 0) this.firstKeyBytes = keyBytes;
+    this.#roomForElement();
+    this.count++;
+    this.sizeBytes += sizeBytes;
+  }
+
+  #roomForElement(): void {
     if (this.count < this.keySizes.length) return;
     const wider = <T extends Uint32Array | Float64Array>(array: T, into: T): T => {
       into.set(array);
@@ -88,7 +97,9 @@ export class TreeBuilder {
   /** Adds an entry by its sizes only. */
   count(keyBytes: number, valueBytes: number): void {
     check(keyBytes > 0 && keyBytes <= keyBytesMax, 'a key of a bucket has 1 to 32768 bytes');
-    this.#reserve(0, keyBytes, elementBytes + keyBytes + valueBytes);
+    const sizeBytes = elementBytes + keyBytes + valueBytes;
+    this.#makeRoom(0, this.#leaf, sizeBytes);
+    this.#leaf.reserve(keyBytes, sizeBytes);
   }
 
   /** Adds an entry with its content. `flags` is `bucketFlag` for a bucket. */
@@ -128,7 +139,7 @@ export class TreeBuilder {
         for (const each of this.#levels) each.finished = 0;
         return root;
       }
-      this.#fill(level, node);
+      this.#fill(level, node, true);
     }
   }
 
@@ -141,23 +152,19 @@ export class TreeBuilder {
   }
 
   /** Makes room for an entry in the open node of a level. If that node is full, starts a new one. */
-  #reserve(level: number, keyBytes: number, sizeBytes: number): void {
-    const node = level === 0 ? this.#leaf : this.#level(level);
-    if (node.count >= entriesMin && node.sizeBytes + sizeBytes > this.#threshold) this.#fill(level, node);
-    if (node.count === 0) node.firstKeyBytes = keyBytes;
-    node.roomForElement();
-    node.count++;
-    node.sizeBytes += sizeBytes;
+  #makeRoom(level: number, node: OpenNode, sizeBytes: number): void {
+    if (node.count >= entriesMin && node.sizeBytes + sizeBytes > this.#threshold) this.#fill(level, node, false);
   }
 
   /** Finishes a node that is not the root, and adds it to the level above. */
-  #fill(level: number, node: OpenNode): void {
+  #fill(level: number, node: OpenNode, isLast: boolean): void {
     const keyBytes = node.firstKeyBytes;
     const firstKey = this.#output === undefined ? noBytes : node.data.slice(0, keyBytes);
     const page = this.#finishNode(level, node);
-    this.#reserve(level + 1, keyBytes, elementBytes + keyBytes);
-    if (this.#output === undefined) return;
     const above = this.#level(level + 1);
+    if (!isLast) this.#makeRoom(level + 1, above, elementBytes + keyBytes);
+    above.reserve(keyBytes, elementBytes + keyBytes);
+    if (this.#output === undefined) return;
     const at = above.count - 1;
     above.keySizes[at] = keyBytes;
     above.valueSizes[at] = 0;

@@ -389,3 +389,26 @@ test('a disk without room is refused', async (t) => {
   await isWholeUnder('quorate');
   ok(existsSync(join(dir, 'data', 'member', 'etcd-original')));
 });
+
+test('entries that were overwritten in the log do not come back after an export', async (t) => {
+  const cluster = await startCluster(t, { programs: ['quorate', 'quorate'], flags: ['--election-timeout=3000'] });
+  const member = await cluster.leader();
+  const client = member.connect();
+  await client.put('key', 'first');
+  await cluster.members.find((other) => other !== member).stop('SIGKILL');
+  const value = 'never committed'.padEnd(1000);
+  const written = () => member.metric('etcd_disk_wal_write_bytes_total');
+  const before = await written();
+  for (let i = 0; i < 50; i++) client.put('key', value).catch(() => {});
+  await waitFor('the entries to be in the log', async () => (await written()) > before + 50 * value.length);
+  await member.stop('SIGKILL');
+  await client.close();
+  member.flags = ['--force-new-cluster'];
+  await member.start().ready();
+  await outputOf(commandOf('etcdctl', '--endpoints', member.url, 'put', 'key', 'acknowledged'));
+  await member.stop();
+  await outputOf(commandOf('quorateutl', 'revert', '--data-dir', member.dataDir, '--etcd-version=3.7'));
+  Object.assign(member, { program: 'etcd', flags: [] });
+  await member.start().ready();
+  match(await outputOf(commandOf('etcdctl', '--endpoints', member.url, 'get', 'key')), /acknowledged/);
+});

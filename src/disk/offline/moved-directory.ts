@@ -1,9 +1,9 @@
 /**
- * Converts a data directory from Go etcd to Quorate, or back. The member keeps its identity. Its state is converted,
- * and its log is copied unchanged, because both programs use the same log format.
+ * Converts a data directory from Go etcd to Quorate, or back. The member keeps its identity. Both programs use the
+ * same log format, so only the state is converted.
  *
- *     adopt    member/snap/db      ->  member/snap/values
- *     export   member/snap/values  ->  member/snap/db
+ *     adopt    member/snap/db      ->  member/snap/values    the log is copied
+ *     export   member/snap/values  ->  member/snap/db        a new log holds the unapplied entries
  *
  * The original is not changed. No member starts on the result before it is complete and durable.
  */
@@ -18,7 +18,7 @@ import type { ValueStore } from '../../mvcc/value-store.js';
 import type { Snapshot } from '../../wire/raftpb/types.js';
 import { type DataDirectory, makeDataDirectory } from '../../wire/wal/data-directory.js';
 import { parseSegmentName } from '../../wire/wal/format.js';
-import { type OpenWal, openWalAt } from '../../wire/wal/open.js';
+import { createWal, type OpenWal } from '../../wire/wal/open.js';
 import type { WalMetadata } from '../../wire/wal/records.js';
 import { withoutPayloads } from '../../wire/wal/replay.js';
 import { SnapDirectory } from '../../wire/wal/snap-directory.js';
@@ -91,7 +91,8 @@ export async function exportDirectory(options: MoveOptions): Promise<MovedDirect
       const dump = state.dump();
       await writeDump(dump, join(folders.snap, 'db'), { progress: options.progress });
       dump.close();
-      const { index, term, confState } = dump;
+      const { index, confState } = dump;
+      const { term } = log.entries.find((entry) => entry.index === index) ?? log.snapshot;
       return { ...stateOf(values), snapshot: { data: state.image(), metadata: { index, term, confState } } };
     } finally {
       await values.close();
@@ -134,9 +135,9 @@ async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promis
       throw new Error(
         `the database is at entry ${done}, which is outside the log's range of ${log.snapshot.index} to ${last}`,
       );
-    copyFiles(directory, folders.wal, (name) => parseSegmentName(name) !== undefined);
     copyFiles(snapFolderOf(from), folders.snap, (name) => name.endsWith('.snap'));
-    if (state.snapshot !== undefined && done > log.snapshot.index) await beginLogAt(state.snapshot, folders);
+    if (state.snapshot !== undefined && done > 0) await writeLogFrom(state.snapshot, log, folders);
+    else copyFiles(directory, folders.wal, (name) => parseSegmentName(name) !== undefined);
     syncFolderNow(dirname(folders.wal));
     return state;
   };
@@ -146,22 +147,25 @@ async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promis
 }
 
 /**
- * Makes the log start at `snapshot`, because an older etcd replays its log from the last snapshot. It would panic at an
- * entry that has set a later version, even if the cluster was downgraded since.
+ * Writes a log that starts at `snapshot`, because an older etcd replays its log from the last snapshot. It would panic at
+ * an entry that has set a later version, even if the cluster was downgraded since.
+ *
+ * The old segments cannot be reused. etcd skips the entries up to a snapshot, so it would not notice that they have
+ * overwritten a longer, uncommitted tail, and would take the rest of that tail for its log.
  */
-async function beginLogAt(snapshot: Snapshot, folders: DataDirectory): Promise<void> {
+async function writeLogFrom(snapshot: Snapshot, log: OpenWal, folders: DataDirectory): Promise<void> {
   const disk = new NodeDisk();
-  const opening = openWalAt({ disk, directory: folders.wal, checksum }, newestSnapshot(folders.snap));
-  if (!opening.ok) throw new Error(opening.refusal.text);
-  const { tail, hardState } = opening.wal;
+  const { tail } = createWal({ disk, directory: folders.wal, checksum }, log.tail.metadata);
+  const { index } = snapshot.metadata;
+  const entries = log.entries.filter((entry) => entry.index > index);
+  const hardState = { ...log.hardState, commit: Math.max(log.hardState.commit, index) };
   const snaps = new SnapDirectory(disk, folders.snap, checksum, silentLogger);
   await new Promise<void>((resolve, reject) =>
     snaps.save(snapshot, (failure) => (failure ? reject(failure) : resolve())),
   );
   await new Promise<void>((resolve, reject) => {
     const writer = new WalWriter(tail, { disk, checksum, persisted() {}, failed: reject });
-    const commit = Math.max(hardState.commit, snapshot.metadata.index);
-    writer.append({ entries: [], hardState: { ...hardState, commit }, snapshot, mustSync: true });
+    writer.append({ entries, hardState, snapshot, mustSync: true });
     writer.close(resolve);
   });
 }

@@ -52,6 +52,8 @@ before(async () => {
   await values.close();
   ok(hasCompressedFile(ours));
   await exportDirectory({ ...common, from: ours, to: ofEtcd });
+  // An exported log is too short to fill several segments.
+  cpSync(join(ours, 'member', 'wal'), join(ofEtcd, 'member', 'wal'), { recursive: true });
   for (const dir of [ours, ofEtcd]) await shortenSegments(dir, segmentBytes);
 });
 after(() => rmSync(home, { recursive: true }));
@@ -236,7 +238,7 @@ const scenarios: Readonly<Record<string, [Scenario, RegExp]>> = {
   "the adoption of etcd's directory": [adoption, /^sync .*\.wal$/],
   'a rollback to format 2': [rollback(2), /^sync .*\.values$/],
   'a rollback to format 3': [rollback(3), /^sync .*\/values$/],
-  'the way back to etcd in place': [revert, /^sync .*\.wal$/],
+  'the way back to etcd in place': [revert, /^sync .*\/db\.part$/],
   'a salvage': [salvage, /^sync .*\.part$/],
 };
 

@@ -4,7 +4,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { type Bytes, noBytes } from '../../base/bytes.js';
+import { type Bytes, concatBytes, noBytes, utf8 } from '../../base/bytes.js';
 import { startMember } from '../../host/embed.js';
 import { decodeEntry } from '../../wire/raftpb/codec.js';
 import { entryType } from '../../wire/raftpb/types.js';
@@ -61,4 +61,11 @@ test('the log keeps the vote and the unapplied entries, and nothing that etcd co
   deepEqual(exported.hardState, original.hardState);
   deepEqual(exported.entries, unapplied);
   equal([...writtenEntries(exported.tail.directory)].length, unapplied.length);
+});
+
+test('the cluster version is the highest one that etcd will meet', async () => {
+  // Field 1300 of a request sets the version.
+  const setting = (version: string) => concatBytes([Uint8Array.of(0xa2, 0x51, 7, 0x0a, 5), utf8(version)]);
+  equal((await exportWith(setting('3.8.0'))).clusterVersion, '3.8.0');
+  equal((await exportWith(setting('3.6.0'))).clusterVersion, '3.7.0');
 });

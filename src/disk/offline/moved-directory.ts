@@ -12,6 +12,9 @@ import { mkdirSync, readdirSync, rmSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { text, utf8 } from '../../base/bytes.js';
 import { silentLogger } from '../../base/logger.js';
+import { MembershipStore } from '../../cluster/store.js';
+import { compareVersions, parseVersion, versionText } from '../../cluster/version.js';
+import { replayMembers } from '../../member/records/trusted-members.js';
 import { Replay } from '../../member/replay.js';
 import { appliedKey, buckets, clusterVersionKey, readRecordedNumber, v2OpenKey } from '../../mvcc/buckets.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
@@ -143,7 +146,19 @@ async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promis
   };
   // Take the ownership from `member/`, because its parent may belong to another user.
   const state = await makeDirectory(to, fill, join(from, 'member'));
-  return { identity: identityOf(log), ...state, last: lastOf(log) };
+  return { identity: identityOf(log), ...state, clusterVersion: highestVersion(state, log), last: lastOf(log) };
+}
+
+/** An entry that is still to be applied may raise the cluster version. */
+function highestVersion({ applied, clusterVersion }: State, { entries }: OpenWal): string | undefined {
+  const later = new MembershipStore(Number.POSITIVE_INFINITY);
+  let highest = parseVersion(clusterVersion ?? '');
+  for (const entry of entries.filter(({ index }) => index > applied)) {
+    replayMembers(later, [entry]);
+    const version = parseVersion(later.version ?? '');
+    if (version !== undefined && (highest === undefined || compareVersions(version, highest) > 0)) highest = version;
+  }
+  return highest && versionText(highest);
 }
 
 /**

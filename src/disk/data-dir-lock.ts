@@ -6,7 +6,7 @@
  *
  * - Builds of formats 1 and 2 bind an abstract socket on Linux, and `flock` the file `member/lock`. The socket is also
  *   the fallback if the file lock library cannot be loaded. It is only visible within a network namespace.
- * - A Go etcd locks the segments of its log.
+ * - A Go etcd locks the segments of its log, which may be elsewhere, and takes a `flock` on its database.
  */
 import { spawnSync } from 'node:child_process';
 import { closeSync, constants, ftruncateSync, openSync, readdirSync, readFileSync, statSync, writeSync } from 'node:fs';
@@ -97,11 +97,15 @@ export async function lockHolder(dataDir: string): Promise<string | undefined> {
 
 function holderOfFiles(dataDir: string): string | undefined {
   const isLocked = (file: number) => !tryLock(file, 'shared');
-  const hasOldLock = process.platform === 'linux' ? isFlocked : isLocked;
-  if (probe(pidFileOf(dataDir), isLocked) || probe(oldLockOf(dataDir), hasOldLock)) return ownerOf(dataDir);
+  const hasFlock = process.platform === 'linux' ? isFlocked : isLocked;
+  if (probe(pidFileOf(dataDir), isLocked) || probe(oldLockOf(dataDir), hasFlock)) return ownerOf(dataDir);
   const wal = join(dataDir, 'member', 'wal');
   const segment = namesIn(wal).findLast((name) => name.endsWith('.wal'));
-  const isOfGo = (segment !== undefined && probe(join(wal, segment), isLocked)) || isDatabaseFlocked(dataDir);
+  const database = join(dataDir, 'member', 'snap', 'db');
+  const isOfGo =
+    (segment !== undefined && probe(join(wal, segment), isLocked)) ||
+    isListedAsFlocked(database) ||
+    probe(database, hasFlock);
   return isOfGo ? 'a Go etcd' : undefined;
 }
 
@@ -119,18 +123,15 @@ function probe(path: string, isLocked: (file: number) => boolean): boolean {
   }
 }
 
-/**
- * Tests for an older release's `flock`, which is independent of our locks on Linux. Those releases took it only if the
- * `flock` program was installed.
- */
+/** Tests for a `flock`, which is independent of our locks on Linux. Returns false if the `flock` program is missing. */
 function isFlocked(file: number): boolean {
   return spawnSync('flock', ['-n', '-s', '3'], { stdio: ['ignore', 'ignore', 'ignore', file] }).status === 1;
 }
 
-/** Detects a Go etcd with a separate WAL directory. Linux lists a `flock` only if its process is visible. */
-function isDatabaseFlocked(dataDir: string): boolean {
+/** Needs no `flock` program, but Linux lists a `flock` only if its process is visible. */
+function isListedAsFlocked(path: string): boolean {
   try {
-    const { dev, ino } = statSync(join(dataDir, 'member', 'snap', 'db'));
+    const { dev, ino } = statSync(path);
     const major = ((dev >>> 8) & 0xfff).toString(16).padStart(2, '0');
     const minor = ((dev & 0xff) | ((dev >>> 12) & 0xfff00)).toString(16).padStart(2, '0');
     // Example: `1: FLOCK  ADVISORY  WRITE 4711 fd:01:131 0 EOF`. Waiting processes have an arrow after the number.

@@ -2,7 +2,7 @@
 // after a restore and with promoted learners. It keeps the original, keeps etcd out, and survives a kill at each step.
 // Until the move is finalized, members go back to the old version by export, by a backup and by live replacement.
 // What it cannot convert, it refuses before anything changes.
-import { deepEqual, equal, match, ok } from 'node:assert/strict';
+import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import { cpSync, existsSync, renameSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -411,4 +411,11 @@ test('entries that were overwritten in the log do not come back after an export'
   Object.assign(member, { program: 'etcd', flags: [] });
   await member.start().ready();
   match(await outputOf(commandOf('etcdctl', '--endpoints', member.url, 'get', 'key')), /acknowledged/);
+});
+
+test('a running etcd with a separate log is noticed from another container', async (t) => {
+  requireRoot('to make a process namespace');
+  const { dataDir } = await startMember(t, { program: 'etcd', flags: [`--wal-dir=${tempDir(t)}/wal`] });
+  const defrag = commandOf('quorateutl', 'defrag', '--data-dir', dataDir, '--timeout=1ms');
+  await rejects(outputOf(['unshare', '--pid', '--kill-child', '--mount-proc', ...defrag]), /in use by a Go etcd/);
 });

@@ -147,6 +147,8 @@ test('three members are restored from one snapshot file', async () => {
       '--initial-advertise-peer-urls',
       `http://127.0.0.1:${i + 1}`,
     ];
+    const tooFar = ['--bump-revision', `${Number.MAX_SAFE_INTEGER}`, '--mark-compacted'];
+    match((await run('snapshot', 'restore', path, '--data-dir', dir, ...args, ...tooFar)).err, /is out of range/);
     const bump = ['--bump-revision', '1000', '--mark-compacted'];
     const restored = await run('snapshot', 'restore', path, '--data-dir', dir, ...args, ...bump);
     equal(restored.code, 0, restored.err);

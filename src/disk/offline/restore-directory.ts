@@ -231,6 +231,9 @@ function addMembers(
   }
 }
 
+/** Revisions must stay below 2^53. This leaves room for trillions of writes. */
+const bumpedRevisionMax = 9e15;
+
 /** Raises the revision, so that clients of the old cluster never see one of its revisions with a new meaning. */
 function bump(values: ValueStore, amount: number, log: Logger): void {
   let latest = 0;
@@ -239,6 +242,8 @@ function bump(values: ValueStore, amount: number, log: Logger): void {
     return true;
   });
   const revision = latest + amount;
+  if (revision > bumpedRevisionMax)
+    throw new Error(`--bump-revision is out of range: the new revision must not exceed ${bumpedRevisionMax}`);
   log.info('bumping latest revision', {
     'latest-revision': latest,
     'bump-amount': amount,

@@ -1,87 +1,44 @@
 /**
- * Sends lease renewals and delivers their answers, for the library, the gRPC proxy and `quoratectl`.
- *
- * No timeout cancels a renewal, so a late answer counts. If answers are overdue, a second stream tries one renewal. It takes
- * over if it answers that one first and proves much faster, and only then are the other renewals sent again. A pause
- * therefore adds one request for each attempt, however many leases wait. A backlog at every member can double them.
- *
- * Invariant: a waiter's answer belongs to a request that was sent after it had asked.
+ * Sends lease renewals and delivers their answers, for the library, the gRPC proxy and `quoratectl`. `Renewals` makes the
+ * decisions. This module gives it streams, timers and the clock `performance.now()`.
  */
-import { type LeaseKeepAliveRequest, type LeaseKeepAliveResponse, leaseService } from '../../gen/api.js';
+import { type LeaseKeepAliveRequest, leaseService } from '../../gen/api.js';
 import type { Caller, Stream } from '../caller.js';
+import { backoffMs } from '../channel/backoff.js';
 import { type EtcdError, isClientClosed } from '../errors.js';
-import { Backoff, isTransient } from '../retry.js';
+import { Renewals, type RenewalWaiter } from './renewals.js';
+
+export type { RenewalWaiter };
 
 const tickMs = 100;
-/** No stream is given longer than this before another member is tried. */
-const overdueMsMax = 2_000;
-/** Without a TTL, a silent stream is left in time for the shortest lease, which has two seconds. */
-const unknownTtl = { promptMs: 400, backlogMs: overdueMsMax };
 
 /** Three renewals per TTL leave time for a failover. Long leases are renewed daily, because timers are limited to 24 days. */
 export const intervalMsOf = (ttlSeconds: number): number => Math.min((ttlSeconds * 1000) / 3, 86_400_000);
 
-export interface RenewalWaiter {
-  /** True once it no longer wants the lease to be renewed. */
-  readonly hasLeft: boolean;
-  /** `sentMs` is when the request was sent, by `performance.now()`. */
-  renewed(response: LeaseKeepAliveResponse, sentMs: number): void;
-  /** Called with an error that another attempt would not change. */
-  failed(error: EtcdError): void;
-}
-
 /** Called when the stream has ended. No renewal is sent for `delayMs`. */
 export type StreamLost = (error: EtcdError | undefined, delayMs: number) => void;
 
-interface Renewal {
-  readonly id: bigint;
-  waiters: RenewalWaiter[];
-  /** Those that asked after the request was sent. They share the next one. */
-  later: RenewalWaiter[];
-}
-
-interface RenewalStream {
-  readonly stream: Stream<LeaseKeepAliveRequest>;
-  /** The unanswered requests for each lease, oldest first. A proxy answers those for different leases in any order. */
-  readonly sent: Map<bigint, { readonly renewal: Renewal; readonly sentMs: number }[]>;
-  /** When it last answered, or began to wait for an answer. */
-  heardMs: number;
-}
-
 export class Renewer {
-  readonly #caller: Caller;
-  readonly #lost: StreamLost | undefined;
-  /** One renewal for each lease, oldest first. */
-  readonly #pending = new Map<bigint, Renewal>();
-  #main: RenewalStream | undefined;
-  /** The second stream, while it competes with the main one. */
-  #trial: RenewalStream | undefined;
-  /** The stream that has lost, while it may still answer a pending renewal. */
-  #former: RenewalStream | undefined;
-  /** When the main stream was last found silent. The renewals that pile up in a pause get time to drain. */
-  #stalledMs = Number.NEGATIVE_INFINITY;
-  /** An answer within this time is prompt. A stream that keeps answering is overdue when a renewal has waited for `#backlogMs`. */
-  #promptMs = overdueMsMax;
-  #backlogMs = overdueMsMax;
-  /** How long the last answer took. */
-  #tookMs = 0;
-  /** When the last trial began, and how many have begun since the last prompt answer. */
-  #triedMs = Number.NEGATIVE_INFINITY;
-  #trials = 0;
-  /** The trial began before a better endpoint was known, so it gives way once there is one. */
-  #isGuess = false;
-  readonly #backoff = new Backoff();
+  readonly #renewals: Renewals;
   #retry: NodeJS.Timeout | undefined;
   #timer: NodeJS.Timeout | undefined;
 
   constructor(caller: Caller, lost?: StreamLost) {
-    this.#caller = caller;
-    this.#lost = lost;
-  }
-
-  /** A stream is overdue after this long a silence. */
-  get #overdueMs(): number {
-    return Math.min(this.#backlogMs, Math.max(this.#promptMs, 1.5 * this.#tookMs));
+    this.#renewals = new Renewals({
+      open: () => this.#open(caller),
+      requestTick: () => {
+        this.#timer ??= setTimeout(this.#tick, tickMs).unref();
+      },
+      backOff: (failures) => {
+        const delayMs = failures === 0 ? 0 : backoffMs(failures - 1);
+        this.#retry = setTimeout(() => this.#renewals.reopen(performance.now()), delayMs);
+        return delayMs;
+      },
+      lost: (error, delayMs) => {
+        if (isClientClosed(error)) this.close();
+        lost?.(error, delayMs);
+      },
+    });
   }
 
   /**
@@ -89,172 +46,26 @@ export class Renewer {
    * request still counts, but only the later one is retried.
    */
   renew(id: bigint, waiter: RenewalWaiter, ttlSeconds?: number): void {
-    if (this.#pending.size === 0) this.#promptMs = this.#backlogMs = overdueMsMax;
-    const sixthMs = ttlSeconds === undefined ? undefined : (ttlSeconds * 1000) / 6;
-    this.#promptMs = Math.min(this.#promptMs, sixthMs ?? unknownTtl.promptMs);
-    this.#backlogMs = Math.min(this.#backlogMs, sixthMs ?? unknownTtl.backlogMs);
-    const known = this.#pending.get(id);
-    if (known?.waiters.some((each) => each !== waiter && isPresent(each))) return void known.later.push(waiter);
-    this.#pending.delete(id);
-    this.#begin({ id, waiters: [...(known?.later ?? []), waiter], later: [] });
+    this.#renewals.renew(id, waiter, ttlSeconds, performance.now());
   }
 
-  #begin(renewal: Renewal): void {
-    this.#pending.set(renewal.id, renewal);
-    if (this.#retry !== undefined) return;
-    this.#main ??= this.#open();
-    this.#timer ??= setTimeout(this.#tick, tickMs).unref();
-    send(this.#main, renewal);
-  }
-
-  #open(): RenewalStream {
-    const stream = this.#caller.open(leaseService.leaseKeepAlive, {
-      message: (response) => this.#answered(opened, response),
-      silent: () => this.#left(opened),
-      ended: (error) => this.#ended(opened, error),
+  #open(caller: Caller): Stream<LeaseKeepAliveRequest> {
+    const stream: Stream<LeaseKeepAliveRequest> = caller.open(leaseService.leaseKeepAlive, {
+      message: (response) => this.#renewals.answered(stream, response, performance.now()),
+      silent: () => this.#renewals.left(stream, performance.now()),
+      ended: (error) => this.#renewals.ended(stream, error),
     });
-    const opened: RenewalStream = { stream, sent: new Map(), heardMs: 0 };
-    return opened;
-  }
-
-  #answered(from: RenewalStream, response: LeaseKeepAliveResponse): void {
-    const { ID } = response;
-    const request = from.sent.get(ID)?.shift();
-    if (request === undefined) return;
-    if (from.sent.get(ID)?.length === 0) from.sent.delete(ID);
-    from.heardMs = performance.now();
-    this.#tookMs = from.heardMs - request.sentMs;
-    if (this.#tookMs < this.#promptMs) this.#trials = 0;
-    this.#backoff.succeeded();
-    const { renewal, sentMs } = request;
-    const hasWon = from === this.#trial && 2 * this.#tookMs < from.heardMs - this.#waitingSinceMs();
-    const isLatest = this.#pending.get(ID) === renewal && this.#pending.delete(ID);
-    if (hasWon) this.#takeOver(from);
-    else if (from === this.#trial || this.#trial?.sent.get(ID)?.[0]?.renewal === renewal) this.#cancel(this.#trial);
-    if (from.sent.size === 0) from.stream.overdue?.(false);
-    const later = isLatest ? renewal.later.filter(isPresent) : [];
-    if (later.length > 0) this.#begin({ id: ID, waiters: later, later: [] });
-    for (const waiter of renewal.waiters.splice(0)) if (isPresent(waiter)) waiter.renewed(response, sentMs);
-  }
-
-  /** When the oldest request on the main stream was sent. */
-  #waitingSinceMs(): number {
-    const [oldest] = this.#main?.sent.values() ?? [];
-    return oldest?.[0]?.sentMs ?? Number.POSITIVE_INFINITY;
-  }
-
-  #takeOver(trial: RenewalStream): void {
-    this.#cancel(this.#former);
-    [this.#former, this.#main, this.#trial] = [this.#main, trial, undefined];
-    this.#former?.stream.overdue?.(false);
-    this.#dropUnwanted();
-    for (const renewal of this.#pending.values()) send(trial, renewal);
-  }
-
-  #dropUnwanted(): void {
-    for (const renewal of this.#pending.values()) {
-      [renewal.waiters, renewal.later] = [renewal.waiters.filter(isPresent), renewal.later.filter(isPresent)];
-      if (renewal.waiters.length + renewal.later.length === 0) this.#pending.delete(renewal.id);
-    }
+    return stream;
   }
 
   readonly #tick = (): void => {
-    const [oldest] = this.#pending.values();
-    const isIdle = oldest === undefined;
-    if (isIdle || this.#former?.sent.get(oldest.id)?.at(-1)?.renewal !== oldest) this.#cancel(this.#former);
-    this.#timer = isIdle ? undefined : setTimeout(this.#tick, tickMs).unref();
-    const [main, nowMs] = [this.#main, performance.now()];
-    if (main === undefined) return;
-    const silentMs = isIdle ? 0 : nowMs - main.heardMs;
-    if (silentMs >= this.#overdueMs) this.#stalledMs = nowMs;
-    const hasBacklog = !isIdle && nowMs - Math.max(this.#waitingSinceMs(), this.#stalledMs) >= this.#backlogMs;
-    main.stream.overdue?.(silentMs >= this.#overdueMs || hasBacklog);
-    this.#trial?.stream.overdue?.(nowMs - this.#triedMs >= this.#overdueMs);
-    // The channel knows no better endpoint, but behind a load balancer a new stream may reach another member.
-    // In etcd, a stream also stays stuck on a former leader. So the trials slow down only after the length of an election.
-    const pauseMs = this.#overdueMs * (this.#trials < 3 ? 1.5 : 16);
-    if (silentMs >= 2 * this.#overdueMs && Math.min(silentMs, nowMs - this.#triedMs) >= pauseMs) this.#try(true);
+    this.#timer = undefined;
+    this.#renewals.tick(performance.now());
   };
-
-  /** Called while the stream's member has failed, and a new stream would reach one that serves. */
-  #left(from: RenewalStream): void {
-    if (this.#pending.size === 0) this.#cancel(from);
-    else if (from === this.#main && this.#trial !== undefined && this.#isGuess) this.#try();
-    else if (from === (this.#trial ?? this.#main) && performance.now() - this.#triedMs >= this.#overdueMs) this.#try();
-  }
-
-  #try(isGuess = false): void {
-    this.#isGuess = isGuess;
-    this.#cancel(this.#trial);
-    this.#dropUnwanted();
-    // A stream that has only paused will answer the oldest renewal at once. One with a backlog will be late for the newest.
-    const isSilent = performance.now() - (this.#main?.heardMs ?? 0) >= this.#overdueMs;
-    const tried = [...this.#pending.values()].at(isSilent ? 0 : -1);
-    if (tried === undefined) return this.#cancel(this.#main);
-    this.#triedMs = performance.now();
-    this.#trials++;
-    this.#trial = this.#open();
-    send(this.#trial, tried);
-  }
-
-  #ended(from: RenewalStream, error: EtcdError | undefined): void {
-    const isRefusal = error !== undefined && !isTransient(error) && !error.is('contextCanceled');
-    // The member that serves may need another token, which only the waiters can get.
-    if (from !== this.#main && !(from === this.#trial && isRefusal)) return this.#cancel(from);
-    const [oldest] = [...from.sent.values()].flat().sort((a, b) => a.sentMs - b.sentMs);
-    this.#cancelAll();
-    const delayMs = this.#backoff.delayMs();
-    this.#retry = setTimeout(() => this.#reopen(), delayMs);
-    if (isRefusal) this.#refuse(error, oldest?.renewal.id);
-    if (isClientClosed(error)) this.close();
-    this.#lost?.(error, delayMs);
-  }
-
-  /** A member answers in order, so an error concerns the oldest renewal, unless it is about the token that all share. */
-  #refuse(error: EtcdError, oldestId: bigint | undefined): void {
-    const concernsAll = error.is('invalidAuthToken', 'authOldRevision', 'userEmpty', 'clientClosed');
-    for (const { id, waiters, later } of [...this.#pending.values()]) {
-      if (!concernsAll && id !== oldestId) continue;
-      this.#pending.delete(id);
-      for (const waiter of [...waiters, ...later]) if (isPresent(waiter)) waiter.failed(error);
-    }
-  }
-
-  #reopen(): void {
-    this.#retry = undefined;
-    this.#dropUnwanted();
-    for (const { id, waiters, later } of this.#pending.values())
-      this.#begin({ id, waiters: [...waiters, ...later], later: [] });
-  }
-
-  #cancel(which: RenewalStream | undefined): void {
-    if (which === undefined) return;
-    if (which === this.#main) this.#main = undefined;
-    else if (which === this.#trial) this.#trial = undefined;
-    else if (which === this.#former) this.#former = undefined;
-    else return;
-    which.sent.clear();
-    which.stream.cancel();
-  }
-
-  #cancelAll(): void {
-    for (const each of [this.#main, this.#trial, this.#former]) this.#cancel(each);
-  }
 
   /** Drops all renewals and streams. The next renewal starts afresh. */
   close(): void {
-    this.#pending.clear();
-    this.#cancelAll();
+    this.#renewals.close();
     clearTimeout(this.#retry);
-    this.#retry = undefined;
   }
-}
-
-const isPresent = ({ hasLeft }: RenewalWaiter): boolean => !hasLeft;
-
-function send(on: RenewalStream, renewal: Renewal): void {
-  const sentMs = performance.now();
-  if (on.sent.size === 0) on.heardMs = sentMs;
-  on.sent.set(renewal.id, [...(on.sent.get(renewal.id) ?? []), { renewal, sentMs }]);
-  on.stream.send({ ID: renewal.id });
 }

@@ -105,3 +105,35 @@ test("short leases survive etcd's proxy, which answers only when its own renewal
     [true, true, true],
   );
 });
+
+for (const TTL of [4, 5, 7, 10, 20])
+  test(`a lease of ${TTL} s behind etcd's proxy survives an outage of 45 % of that, in any round`, (t) => {
+    const pass = clock(t);
+    const periodMs = Math.ceil((TTL * 1000) / 3 / 500) * 500;
+    const leases = Array.from({ length: 25 }, (_, outageRound) => {
+      const answersMs = Array.from(
+        { length: 40 },
+        (_, round) => round * periodMs + (round > outageRound ? TTL * 450 : 0),
+      );
+      const waitMs = () => (answersMs.find((ms) => ms > Date.now()) ?? 0) - Date.now();
+      const open = (_method: unknown, events: StreamEvents<object>) => ({
+        send: (request: object) => setTimeout(() => events.message({ ...request, TTL }), waitMs()),
+        cancel() {},
+      });
+      const lease = new Lease({} as LeaseHost, 1n, TTL, 0);
+      new LeaseKeeper({ open } as unknown as Caller, { on() {} } as unknown as Monitor).keep(lease, 0);
+      return lease;
+    });
+    pass(30 * periodMs);
+    equal(leases.filter(({ isAlive }) => !isAlive).length, 0);
+  });
+
+test('leases survive a member that needs almost half of their TTL to renew them all', (t) => {
+  const pass = clock(t);
+  const leases = [1, 2, 10, 29].flatMap((count) => {
+    const keep = keeping(6, 2900 / count);
+    return Array.from({ length: count }, (_, id) => keep(id));
+  });
+  pass(120_000);
+  equal(leases.filter(({ isAlive }) => !isAlive).length, 0);
+});

@@ -38,6 +38,18 @@ const refusedMs = 500;
  */
 const shortTtlSeconds = 3;
 
+/**
+ * A late answer postpones the next renewal. etcd's gRPC proxy renews a lease by itself, a little over one interval after its
+ * last answer, and holds our request until then. The TTL counts from our request, so that should arrive just before.
+ *
+ * Half of the TTL always remains for the answer, in case it is the member that is slow.
+ */
+function nextRenewalMs(ttlSeconds: number, sentMs: number, answeredMs: number): number {
+  const intervalMs = intervalMsOf(ttlSeconds);
+  if (ttlSeconds <= shortTtlSeconds) return sentMs + intervalMs;
+  return Math.min(Math.max(sentMs + intervalMs, answeredMs + 0.9 * intervalMs), sentMs + 1.5 * intervalMs);
+}
+
 interface KeptLease extends RenewalWaiter {
   readonly lease: Lease;
   hasLeft: boolean;
@@ -113,7 +125,7 @@ export class LeaseKeeper {
     lease.renewed(sentMs, ttlSeconds);
     // If this process was paused, the lease may have been declared expired before this response was read.
     if (!lease.isAlive) return this.release(lease, notRenewed());
-    this.#enter(kept, 'waiting', Math.max(sentMs, kept.askedMs) + intervalMsOf(lease.ttlSeconds));
+    this.#enter(kept, 'waiting', nextRenewalMs(lease.ttlSeconds, Math.max(sentMs, kept.askedMs), performance.now()));
   }
 
   #lost(error: EtcdError | undefined, delayMs: number): void {

@@ -165,3 +165,37 @@ for (const size of [3, 1])
     }
     ok(lost[0] <= lost[1]);
   });
+
+/** Gives our client and the release's their leases. Resolves to a function that counts how many each has lost. */
+async function keepLeases(t, url, count, ttlSeconds) {
+  const keep = async (folder) => {
+    const etcd = (await import(join(folder, 'dist/client/index.js'))).connect(url);
+    defer(t, () => etcd.close());
+    const grant = (_, at) => sleep((at * 2000) / count).then(() => etcd.lease(ttlSeconds));
+    return Promise.all(Array.from({ length: count }, grant));
+  };
+  const kept = await Promise.all([root, releaseFolder(release)].map(keep));
+  return () => kept.map((leases) => leases.filter(({ isAlive }) => !isAlive).length);
+}
+
+for (const fault of ['killed', 'paused for 2 s'])
+  test(`leases of 5 s behind etcd's proxy, while the leader is ${fault}`, async (t) => {
+    const cluster = await startCluster(t, { programs: Array(3).fill('quorate') });
+    defer(t, () => cluster.stop('SIGKILL'));
+    const address = `127.0.0.1:${await freePort()}`;
+    const flags = [`--listen-addr=${address}`, `--advertise-client-url=${address}`, `--endpoints=${cluster.urls}`];
+    const proxy = startProcess(t, commandOf('etcd', 'grpc-proxy', 'start', `--data-dir=${tempDir(t)}`, ...flags));
+    await proxy.logged('started gRPC proxy');
+    const [lost, leader] = [await keepLeases(t, address, 20, 5), await cluster.leader()];
+    await sleep(14_000);
+    if (fault === 'killed') await leader.stop('SIGKILL');
+    else {
+      leader.pause();
+      await sleep(2000).then(() => leader.resume());
+    }
+    await sleep(8000);
+    const [own, released] = lost();
+    t.diagnostic(`of 20 leases, own lost ${own}, and released lost ${released}`);
+    // An election can take longer than any client has to spare.
+    if (fault !== 'killed') equal(own, 0);
+  });

@@ -155,6 +155,19 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
+    holds: "leases of 5 s have time to spare behind a proxy that answers only every 2 s, as etcd's does",
+    size: 1,
+    async play(script) {
+      const lost = await script.keep(script.connect(), 6, 5, 1665);
+      const { responses } = script.pathTo(script.leader);
+      for (const ms of [2000, 2000, 2000, 2000, 3200, 2000, 2000]) {
+        responses.blockedUntilMs = script.nowMs + ms;
+        await sleep(ms + 0.5);
+      }
+      script.atMost('lost', lost(), 0);
+    },
+  },
+  {
     holds: 'leases of 6 s outlast a member that needs more than a third of that to renew them all',
     size: 1,
     async play(script) {

@@ -564,7 +564,7 @@ export const suites = [
   })),
   {
     name: 'memory',
-    args: nodeTest('tests/e2e/limits/memory.test.js'),
+    args: oneByOne('tests/e2e/limits/memory.test.js', 'tests/e2e/limits/connections.test.js'),
     needs: ['go'],
     alone: 'time',
     proves: 'under a real limit of 256 MiB, members convert, start again, and serve or refuse each request',

@@ -125,7 +125,7 @@ test('open files reduce the share of clients, and the log reports closed connect
 test('memory limits connections too, other hosts still get in, and the greediest host gives back what is needed', () => {
   const told: string[] = [];
   const log = { ...silentLogger, warn: (line: string) => told.push(line) };
-  let bytes = 64 * 65_536;
+  let bytes = 64 * 96 * 1024;
   const shares = { limit: 10_000, files: () => 0, counters: new ClientCounters(), log, nowMs: () => 0 };
   const { clients, others, followMemory } = shareDescriptors({ ...shares, memoryBytes: () => bytes, isSecure: true });
   const connectFrom = (remoteAddress: string) => {

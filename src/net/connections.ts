@@ -15,6 +15,7 @@
  */
 import type { ClientCounters } from '../base/counters.js';
 import type { Logger } from '../base/logger.js';
+import { KeptBuffers } from './tls/kept-buffers.js';
 
 const filesReserved = 100;
 const othersReserved = 34;
@@ -22,8 +23,10 @@ const visitorsMax = 16;
 const reserved = filesReserved + othersReserved + visitorsMax;
 /** The part of the unreserved descriptors that is for peers and metrics. */
 const othersPart = 1 / 8;
-/** The memory that an idle connection takes, as measured on Linux. */
-const connectionBytes = { plain: 16 * 1024, secure: 64 * 1024 };
+/** The memory that an idle connection takes after messages of a few kilobytes, as measured on Linux. */
+const connectionBytes = { plain: 16 * 1024, secure: 96 * 1024 };
+/** The buffers of large messages get the memory that clients leave, and at least this part of it. */
+const buffersPartMin = 1 / 4;
 /** Minimum interval between two log lines about closed connections. */
 const logEveryMs = 60_000;
 
@@ -46,7 +49,12 @@ export class Connections {
   /** Connections that had not sent anything when last checked, oldest first. */
   readonly #silent = new Set<Peer>();
 
-  constructor(max: () => number, visitors: number, closed: () => void) {
+  constructor(
+    max: () => number,
+    visitors: number,
+    closed: () => void,
+    readonly buffers?: KeptBuffers,
+  ) {
     this.#max = max;
     this.#visitorsMax = visitors;
     this.#closed = closed;
@@ -153,17 +161,18 @@ export function shareDescriptors({ limit, files, memoryBytes, isSecure, counters
     throw new Error(`file descriptor limit ${limit} is too low: ${reserved} are reserved`);
   }
   const descriptors = () => (limit === 0 ? Number.POSITIVE_INFINITY : Math.max(0, limit - reserved - files()));
-  const fitting = () =>
-    Math.floor((memoryBytes?.() ?? Number.POSITIVE_INFINITY) / connectionBytes[isSecure ? 'secure' : 'plain']);
+  const budgetBytes = memoryBytes ?? (() => Number.POSITIVE_INFINITY);
+  const eachBytes = connectionBytes[isSecure ? 'secure' : 'plain'];
+  const fitting = () => Math.floor(budgetBytes() / eachBytes);
   const left = () => Math.min(descriptors(), fitting());
   const clientsMax = () => Math.ceil(left() * (1 - othersPart));
   let loggedMs = Number.NEGATIVE_INFINITY;
   let unlogged = 0;
-  const closed = () => {
+  const closed = (isForMemory = fitting() < descriptors()) => {
     counters.connectionsRefused++;
     unlogged++;
     if (nowMs() - loggedMs < logEveryMs) return;
-    if (fitting() < descriptors())
+    if (isForMemory)
       log.warn('closed connections because the memory limit leaves no room for more', {
         closed: unlogged,
         'client-connections-max': clientsMax(),
@@ -177,7 +186,9 @@ export function shareDescriptors({ limit, files, memoryBytes, isSecure, counters
     loggedMs = nowMs();
     unlogged = 0;
   };
-  const clients = new Connections(clientsMax, visitorsMax, closed);
+  const roomBytes = (): number => Math.max(budgetBytes() - clients.count * eachBytes, budgetBytes() * buffersPartMin);
+  const buffers = new KeptBuffers(roomBytes, () => closed(true));
+  const clients = new Connections(clientsMax, visitorsMax, closed, buffers);
   const others = new Connections(() => othersReserved + Math.floor(left() * othersPart), 0, closed);
   let fitted = fitting();
   /** Closes the connections whose memory is needed for something else by now. Call it regularly if `memoryBytes` changes. */
@@ -185,6 +196,7 @@ export function shareDescriptors({ limit, files, memoryBytes, isSecure, counters
     const before = fitted;
     fitted = fitting();
     if (fitted < before) for (const port of [clients, others]) port.shed(before - fitted);
+    buffers.shed();
   };
   return { clients, others, followMemory };
 }

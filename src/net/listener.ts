@@ -198,7 +198,10 @@ export class Listener {
       { timeoutMs: this.#handshakeTimeoutMs, checksAddresses },
       {
         protocols: () => protocolsOf(this.#serving),
-        secured: this.#accept,
+        secured: (socket) => {
+          this.#options.connections?.buffers?.observe(socket, socketBeneath(socket));
+          this.#accept(socket);
+        },
         failed: (handshake) => warnings?.rejected(handshake),
         unreadable: (files) => warnings?.unreadable(files),
       },

@@ -94,7 +94,7 @@ export const rules = [
     'connections and TLS',
     'src/net/',
     `h2spec grpc* gateway v2 proxy network tls certificates* guards peers bad-peers mixed failures matrix* failover catch-up discovery
-     floods limits neighbors overload watch-framing client* ctl etcd-e2e etcd-common documents tracing`,
+     floods limits memory neighbors overload watch-framing client* ctl etcd-e2e etcd-common documents tracing`,
   ),
   rule(
     'the client',
@@ -105,7 +105,7 @@ export const rules = [
   rule(
     'the proxies',
     'src/proxy/ src/cli/grpc-proxy/ src/cli/tcp-gateway/',
-    'simulator-applications client-gaps proxy grpc-proxy failover watch-framing limits guards certificates-in-programs etcd-e2e',
+    'simulator-applications client-gaps proxy grpc-proxy failover watch-framing limits memory guards certificates-in-programs etcd-e2e',
   ),
   rule('quotas', 'src/quotas/', 'quotas* alerts simulator*'),
   rule('the cost of a request', 'bench/cost/ src/raft/ src/mvcc/ src/lease/ src/rpc/ src/disk/ src/net/', 'cost'),

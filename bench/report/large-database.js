@@ -29,11 +29,10 @@ export async function measureCompactions(running) {
     return cpuMicrosOf(processes) - before;
   };
   const compact = async () => ctl(running, 'compact', '--physical', `${await newRevision(running)}`);
-  const [first, second, idle] = [
-    await costOf(compact),
-    await costOf(compact),
-    await costOf(() => newRevision(running)),
-  ];
+  const rest = () => costOf(() => newRevision(running));
+  const [before, first, second] = [await rest(), await costOf(compact), await costOf(compact)];
+  // The first scrub may fall into one of the rests.
+  const idle = Math.min(before, await rest());
   return { firstCompactionMicros: first - idle, secondCompactionMicros: second - idle };
 }
 

@@ -28,7 +28,9 @@ const names = { quorate: 'Quorate', etcd: 'etcd', zookeeper: 'ZooKeeper', consul
 /** @param {Run} run */
 export async function writePages(run) {
   const short = scenarios.filter(({ id }) =>
-    ['quorate', 'etcd'].some((system) => (run.rounds[id]?.[system]?.length ?? 0) < roundsMin),
+    ['quorate', 'etcd', ...Object.keys(run.rounds[id] ?? {})].some(
+      (system) => (run.rounds[id]?.[system]?.length ?? 0) < roundsMin,
+    ),
   );
   if (short.length > 0) throw new Error(`the run lacks rounds of ${short.map(({ id }) => id).join(', ')}`);
   const sections = sectionsOf(run);
@@ -50,7 +52,7 @@ export async function writePages(run) {
       title: titleOf(scenario),
       bars: rivalsOf(run, scenario).map(([name, { rate = 0 }]) => ({ name, value: rate })),
     }));
-  writeFileSync(chartPath, chartOf('Requests per second', groups));
+  writeFileSync(chartPath, chartOf('Requests per second (medians; the tables give their ranges)', groups));
   await outputOf(['npx', '--no-install', 'biome', 'format', '--write', recordPath, ...documents], { cwd: root });
 }
 

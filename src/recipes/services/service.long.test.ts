@@ -25,8 +25,8 @@ class LateGrant extends Channel {
     options?: CallOptions,
   ): Promise<Response> {
     const isLate = method.path === leaseService.leaseGrant.path && this.grants++ === 0;
-    const endMs = performance.now() + 1000;
     const response = await super.call(method, request, options);
+    const endMs = performance.now() + 1000;
     while (isLate && performance.now() < endMs) await sleep(endMs - performance.now());
     return response;
   }

@@ -93,14 +93,10 @@ test('the shared stream is not asked for progress unless its own member has pass
   }
 });
 
-test('a watch asks for fragments only after large events have filled its buffer', async (t) => {
-  const { watch, last } = await watching(t);
-  const asked = [last().latest?.fragment];
-  for (const events of [Array.from({ length: 22_000 }, () => put(5)), [put(6, 5 << 20)]]) {
-    await last().say({ events });
-    for (const _ of events) await watch.next();
-    await last().say(created);
-    asked.push(last().latest?.fragment);
-  }
-  deepEqual(asked, [false, false, true]);
+test('a watch asks for fragments only if it may have history to fetch', async (t) => {
+  const { etcd, last } = await watching(t);
+  equal(last().latest?.fragment, true);
+  etcd.watch('b');
+  await turn();
+  equal(last().latest?.fragment, false);
 });

@@ -179,7 +179,7 @@ test('a connection that breaks within a large transaction costs none of it', asy
   let losses = 0;
   const channel = new ObservedChannel(
     new Channel({ endpoints: relay.url }),
-    // A watch asks for fragments by itself only after its reader has fallen behind.
+    // A watch asks for fragments by itself only if it starts or resumes at a revision.
     (request) => Object.assign((request as { createRequest?: object }).createRequest ?? {}, { fragment: true }),
     (response) => {
       const { created, fragment } = response as { created: boolean; fragment: boolean };

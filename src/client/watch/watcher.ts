@@ -25,8 +25,6 @@ export interface WatchSpec extends Span, Pick<WatchCreateRequest, 'filters' | 'p
 const heldBytesMax = 4 << 20;
 /** The memory overhead of an event, excluding its keys and values. */
 const eventBytes = 200;
-/** etcd's work for a fragment grows with the square of its events, so only events of this size are worth splitting. */
-const largeEventBytes = 1024;
 
 export class Watcher {
   readonly question: WatchSpec;
@@ -46,8 +44,8 @@ export class Watcher {
   readonly #goals = new RevisionWaiters();
   #heldBytes = 0;
   #isFull = false;
-  /** True if large events filled the buffer. Without fragments, etcd would resend 1,000 revisions in one response. */
-  #wantsFragments = false;
+  /** True if it was given a revision, or resumes. */
+  #mayHaveHistory: boolean;
   /** The first event that `close` discarded. */
   #discarded: ReportedEvent | undefined;
   /** Resolves to the start revision once the server has created the watch. */
@@ -59,6 +57,7 @@ export class Watcher {
     this.host = host;
     this.question = question;
     this.isPlaced = revision !== undefined;
+    this.#mayHaveHistory = revision !== undefined;
     if (revision !== undefined) this.#position = new Position(revision);
     this.begun = new Promise((resolve, reject) => {
       this.#begin = resolve;
@@ -116,8 +115,12 @@ export class Watcher {
   /** Builds the request that starts or resumes the watch at its current position. */
   request(watchId: number): Init<WatchCreateRequest> {
     this.#position?.begin();
+    // etcd would send 1,000 revisions of history in one response. But its work for a fragment grows with the square of
+    // the events, so a watch that starts now does without.
+    const fragment = this.#mayHaveHistory;
+    this.#mayHaveHistory = true;
     // Progress reports keep the position of a quiet watch recent, so that a compaction does not overtake it.
-    const delivery = { fragment: this.#wantsFragments, progressNotify: true };
+    const delivery = { fragment, progressNotify: true };
     return { ...this.question, ...delivery, watchId, startRevision: this.#position?.next };
   }
 
@@ -135,7 +138,6 @@ export class Watcher {
     if (this.#events.isAwaited) this.#readerIsHere();
     if (this.#heldBytes <= heldBytesMax || this.#isFull) return;
     this.#isFull = true;
-    this.#wantsFragments = this.#heldBytes > largeEventBytes * this.#events.size;
     this.host.detach(this);
   }
 

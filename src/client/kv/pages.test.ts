@@ -52,7 +52,9 @@ test('a listing that has begun slows down to a rate, until its limits end it', a
   );
 });
 
-test('a sorted range is refused if it takes several pages', async () => {
-  const caller = { call: async () => ({ kvs: [], more: true }) } as unknown as Caller;
-  await rejects(pagesOf(caller, { sortOrder: RangeRequestSortOrder.DESCEND }, {}).next(), /use list/);
+test('a sorted range is refused when it needs a second page', async () => {
+  const caller = { call: async () => ({ kvs: [{ key: Uint8Array.of(1) }], more: true }) } as unknown as Caller;
+  const pages = pagesOf(caller, { sortOrder: RangeRequestSortOrder.DESCEND }, {});
+  await pages.next();
+  await rejects(pages.next(), /use list/);
 });

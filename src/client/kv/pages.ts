@@ -31,10 +31,10 @@ export async function* pagesOf(
       limit = Math.ceil(limit / 64);
       continue;
     }
-    // Each page starts after the last key of the one before, so another order would skip and repeat keys.
-    if (page.more && request.sortOrder) throw new TypeError('range cannot sort: use list');
     revision ||= page.header?.revision ?? 0;
     yield { ...page, revision };
+    // Each page starts after the last key of the one before, so another order would skip and repeat keys.
+    if (page.more && request.sortOrder) throw new TypeError('range cannot sort: use list');
     const last = page.kvs.at(-1);
     if (!page.more || last === undefined) return;
     reader = paced(caller);

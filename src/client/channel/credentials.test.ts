@@ -5,10 +5,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
-import { authService, kvService, type WatchResponse, watchService } from '../../gen/api.js';
+import { authService, kvService, WatchResponse, watchService } from '../../gen/api.js';
 import { startTestedMember, type TestedMember } from '../../host/fixtures/member.js';
 import { errors } from '../../wire/errors.js';
 import { grpcCode } from '../../wire/grpc/service.js';
+import { encode } from '../../wire/proto/table-codec.js';
 import type { CallOptions } from '../caller.js';
 import { EtcdError } from '../errors.js';
 import { failure } from '../fixtures/failure.js';
@@ -60,6 +61,26 @@ test('a stream that is denied with a replaced token tries the current one', asyn
     stream.halfClose();
   });
   deepEqual([error?.error, tokens], ['permissionDenied', ['1', '2']]);
+});
+
+test('with a replaced token, a denied watch ends its stream only if it is a new one', async () => {
+  for (const created of [true, false]) {
+    await using server = await ScriptedServer.start([watchService.watch.path, kvService.range.path], (path, call) => {
+      if (path === kvService.range.path) return call.metadata('token') === '1' ? 'invalidAuthToken' : undefined;
+      const denial = encode(WatchResponse, { created, canceled: true, cancelReason: errors.permissionDenied.text });
+      void channel.call(kvService.range, { key }).then(() => call.reply(denial));
+      return 'silence';
+    });
+    let logins = 0;
+    const credentials = () => ({ token: `${++logins}` });
+    using channel: Channel = new Channel({ ...longTimeouts, credentials, endpoints: server.url });
+    const hasEnded = await new Promise<boolean>((resolve) => {
+      const stream = channel.open(watchService.watch, { message: () => resolve(false), ended: () => resolve(true) });
+      stream.send({ createRequest: { key } });
+      stream.halfClose();
+    });
+    equal(hasEnded, created);
+  }
 });
 
 /** Opens a watch stream. Returns a function that creates a watch on it and resolves to what the server answers. */

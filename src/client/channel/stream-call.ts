@@ -59,7 +59,7 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
     } catch (cause) {
       return this.#end(this.errorOf(grpcCode.internal, String(cause)));
     }
-    if (isCanceledWatch(response) && this.#losesToken(response.cancelReason)) return;
+    if (isCanceledWatch(response) && this.#losesToken(response.cancelReason, response.created)) return;
     this.#sent = undefined;
     // A member whose disk hangs still renews leases, creates watches and reports their progress.
     const hasData = !this.terms.traits.isRenewal && (response as Partial<WatchResponse>).events?.length !== 0;
@@ -78,11 +78,11 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
   override ended(_call: ClientCall, code: GrpcCode, text: string): void {
     if (this.isDone) return;
     const isLearner = text === errors.notSupportedForLearner.text;
-    if (this.#sent !== undefined && (isLearner || this.#needsLogin(text))) {
+    if (this.#sent !== undefined && (isLearner || this.#needsLogin(text, true))) {
       this.current = undefined;
       return this.dispatcher.failed(this, isLearner ? 'elsewhere' : 'loggedIn', this.errorOf(code, text));
     }
-    if (this.#losesToken(text)) return;
+    if (this.#losesToken(text, false)) return;
     if (code !== grpcCode.ok) {
       const error = this.errorOf(code, text);
       if (isLeaderless(error) || error.is('timeout')) this.dispatcher.refused(this);
@@ -92,16 +92,17 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
     this.events.ended(undefined);
   }
 
-  #needsLogin(reason: string): boolean {
+  /** `isNew` means that a stream or a watch was refused at its start. */
+  #needsLogin(reason: string, isNew: boolean): boolean {
     if (this.terms.token !== undefined || !this.dispatcher.credentials.canLogIn) return false;
-    // To a watch, etcd 3.4 reports an expired token as it does a missing one.
-    const isOutdated = this.token === '' || this.token !== this.dispatcher.credentials.token;
+    // To a new watch, etcd 3.4 reports an expired token as it does a missing one.
+    const isOutdated = this.token === '' || (isNew && this.token !== this.dispatcher.credentials.token);
     return isTokenRefused(reason) || (isOutdated && isTokenMissing(reason));
   }
 
   /** Ends the stream and returns true if its token was rejected, because an open stream cannot switch tokens. */
-  #losesToken(reason: string): boolean {
-    if (!this.#needsLogin(reason)) return false;
+  #losesToken(reason: string, isNew: boolean): boolean {
+    if (!this.#needsLogin(reason, isNew)) return false;
     this.dispatcher.credentials.refused(this.token);
     this.#end(this.errorOf(grpcCode.unavailable, `the stream's auth token was rejected: ${reason}`));
     return true;
@@ -161,5 +162,5 @@ export class StreamCall<Request, Response> extends Call implements Stream<Reques
   }
 }
 
-const isCanceledWatch = (response: unknown): response is { readonly cancelReason: string } =>
+const isCanceledWatch = (response: unknown): response is WatchResponse =>
   typeof response === 'object' && response !== null && 'canceled' in response && response.canceled === true;

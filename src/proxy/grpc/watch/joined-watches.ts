@@ -150,6 +150,8 @@ export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
     const { stream } = watcher;
     watcher.isBehind = false;
     if (!this.#queue.admit(watcher)) return;
+    // A replay that runs alone gets its events in the same responses as at a member.
+    this.wantsFragments &&= [...this.#replays.values()].some(({ isBusy }) => isBusy);
     const replays = this.#replays.get(stream) ?? new Replays(this.#replayCaller, this, stream);
     this.#replays.set(stream, replays);
     replays.add(watcher);

@@ -148,6 +148,11 @@ export class Replays {
     return this.#replays.size;
   }
 
+  /** Whether history has yet to be fetched, or to be read by the client. */
+  get isBusy(): boolean {
+    return !this.#client.writable || [...this.#replays.values()].some(({ hasCaughtUp }) => !hasCaughtUp);
+  }
+
   get wantsFragments(): boolean {
     return this.#host.wantsFragments;
   }
@@ -236,7 +241,7 @@ export class Replays {
 
   isStarved(nowMs: number): boolean {
     if (!this.#client.writable || this.#awaitsTurn || nowMs - this.#heardMs < starvedMs) return false;
-    return [...this.#replays.values()].some(({ hasCaughtUp }) => !hasCaughtUp);
+    return this.isBusy;
   }
 
   releaseIfStalled(nowMs: number, isAnyStarved: boolean): void {

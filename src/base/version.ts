@@ -11,4 +11,4 @@ export const minClusterVersion = '3.0.0';
  * ones write to the log.
  */
 export const joinedVersionMin = '3.5.0';
-export const productVersion = '0.6.0';
+export const productVersion = '0.7.0';

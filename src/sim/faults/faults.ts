@@ -103,7 +103,7 @@ export const repairFaults = [
 ] as const;
 
 /**
- * `voteForgotten`: a start does not recover the vote. `replacedEntriesReturn`: see `past-faults.ts`. A member without
- * peers notices neither.
+ * `voteForgotten`: a start recovers the vote neither from the log nor from its second copy. `replacedEntriesReturn`: see
+ * `past-faults.ts`. A member without peers notices neither.
  */
 export type Fault = MemberFault | (typeof repairFaults)[number] | 'voteForgotten' | 'replacedEntriesReturn' | 'none';

@@ -30,7 +30,7 @@ export function repairDirectoryOf(world: SimWorld, log: Logger, nowMs: () => num
   const clocks = { nowMs, wallMs: () => Math.floor(world.nowMs) };
   const directory = new RepairDirectory({ ...files, ...clocks, isEnabled: true, log, keepEtcdOut() {} });
   const { replace } = directory;
-  if (options.fault === 'voteNotCopied') directory.recordVote = () => {};
+  if (options.fault === 'voteNotCopied' || options.fault === 'voteForgotten') directory.recordVote = () => {};
   if (options.fault === 'copyIsWitness') directory.recordCopy = () => {};
   if (options.fault === 'lastCopyDeleted')
     directory.replace = (replacement) => replace.call(directory, { ...replacement, isRedundant: true });

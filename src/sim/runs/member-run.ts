@@ -212,10 +212,13 @@ export async function seedThatShows(fault: MemberFault, seeds: Iterable<number>)
   return firstSeedThatShows(memberViolations[fault], seeds, (seed) => simulate(seed, noTotals(), fault));
 }
 
-/** Few of all calls are long writes to the log, so a random call would seldom tear one. */
+/**
+ * Few of all calls are long writes to the log, so a random call would seldom tear one. The zeroes that fill the next
+ * segment are no such write.
+ */
 function failDuringLogWrite({ world: { disk }, random }: Run): void {
   disk.fails = ({ kind, path, bytes = 0 }) => {
-    if (kind === 'write' && path.includes('/wal/') && bytes > 300 && random.oneIn(2)) disk.isOff = true;
+    if (kind === 'write' && path.endsWith('.wal') && bytes > 300 && random.oneIn(2)) disk.isOff = true;
     return undefined;
   };
 }

@@ -1,9 +1,9 @@
 /** Mistakes to plant in the client and the recipes. A property that no mistake can break proves nothing. */
 import { Router } from '../../client/channel/router.js';
-import { StreamCall } from '../../client/channel/stream-call.js';
 import { UnaryCall } from '../../client/channel/unary-call.js';
 import { Lease, retry } from '../../client/index.js';
 import { Txn } from '../../client/kv/txn.js';
+import { Renewals, type RenewalWaiter } from '../../client/lease/renewals.js';
 import { Position } from '../../client/watch/position.js';
 import { Feed } from '../../proxy/grpc/watch/feed.js';
 import { ResumingStream } from '../../proxy/grpc/watch/resuming-stream.js';
@@ -17,7 +17,7 @@ interface Mistake extends Required<Pick<RunOptions, 'workload' | 'plant'>> {
 }
 
 const { renewed } = Lease.prototype;
-const { send } = StreamCall.prototype;
+const { renew } = Renewals.prototype;
 const { take } = Position.prototype;
 const { request } = Feed.prototype;
 const { commit } = Txn.prototype;
@@ -52,9 +52,11 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
     breaks: 'renewalLoad',
     workload: 'leases',
     plant: (runtime) =>
-      runtime.replace(StreamCall.prototype, {
-        send(request: object) {
-          for (const copy of [request, request]) send.call(this, copy);
+      runtime.replace(Renewals.prototype, {
+        // A copy made in the stream would get an answer that the client takes for that of its next request.
+        renew(id: bigint, waiter: RenewalWaiter, ttlSeconds: number | undefined, nowMs: number) {
+          const copy = { hasLeft: false, renewed() {}, failed() {} };
+          for (const each of [waiter, copy]) renew.call(this, id, each, ttlSeconds, nowMs);
         },
       }),
   },
@@ -81,25 +83,29 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
   "the proxy's feeds replay their history": {
     breaks: 'watchesApart',
     workload: 'sharedWatches',
-    plant: (runtime) =>
+    plant: (runtime) => {
+      // The property holds only until the first fault. Feeds that were compacted for ever would break others too.
+      const endMs = runtime.schedule.nowMs + 5000;
       runtime.replace(Feed.prototype, {
         request(watchId: number) {
-          return { ...request.call(this, watchId), startRevision: 1 };
+          return { ...request.call(this, watchId), ...(runtime.schedule.nowMs < endMs && { startRevision: 1 }) };
         },
-      }),
+      });
+    },
   },
   'the proxy applies a progress answer to a replay that began after the request': {
     breaks: 'progressTrue',
     workload: 'sharedWatches',
     plant: (runtime) => runtime.replace(ResumingStream.prototype, { hasAskedProgress: false }),
   },
-  'a barrier repeats its write': {
+  'a barrier repeats its write instead of reading first': {
     breaks: 'barrier',
     workload: 'barriers',
     plant: (runtime) =>
       runtime.replace(Txn.prototype, {
-        commit(options: { signal?: AbortSignal }) {
-          return retry(() => commit.call(this, options), options.signal);
+        async commit(options: { signal?: AbortSignal }) {
+          const isRead = this.request.requestTxn?.compare?.length === 0;
+          return isRead ? undefined : retry(() => commit.call(this, options), options.signal);
         },
       }),
   },

@@ -14,7 +14,7 @@ import { MemoryStorage } from '../../../dist/raft/memory-storage.js';
 import { entryType } from '../../../dist/wire/raftpb/types.js';
 import { WalWriter } from '../../../dist/wire/wal/writer.js';
 import { Failpoint } from './failpoint.js';
-import { around, during, surround } from './wrap.js';
+import { around, surround } from './wrap.js';
 
 // The log. A sleep is a slow disk: the member goes on.
 
@@ -94,6 +94,22 @@ around(LogWriter.prototype, 'write', (proceed, [message]) => {
   proceed();
 });
 
+const beforeApplySnap = new Failpoint('raftBeforeApplySnap');
+const afterApplySnap = new Failpoint('raftAfterApplySnap');
+/** @type {WeakSet<MemoryStorage>} */
+const started = new WeakSet();
+around(MemoryStorage.prototype, 'applySnapshot', (proceed, _, storage) => {
+  // The first snapshot that raft gets is the member's own, at its start.
+  if (!started.has(storage)) {
+    started.add(storage);
+    return proceed();
+  }
+  beforeApplySnap.hit();
+  const result = proceed();
+  afterApplySnap.hit();
+  return result;
+});
+
 surround(Restoring.prototype, 'begin', { before: new Failpoint('raftAfterSaveSnap') });
 
 const beforeOpenSnapshot = new Failpoint('applyBeforeOpenSnapshot');
@@ -105,15 +121,3 @@ around(MemberValues.prototype, 'restore', async (proceed) => {
 });
 
 surround(StateCommitter.prototype, 'resume', { after: new Failpoint('raftAfterWALRelease') });
-
-const beforeApplySnap = new Failpoint('raftBeforeApplySnap');
-const afterApplySnap = new Failpoint('raftAfterApplySnap');
-const isRestoring = during(Restoring.prototype, 'step');
-around(MemoryStorage.prototype, 'applySnapshot', (proceed) => {
-  // A start also gives raft a snapshot, which is its own.
-  if (!isRestoring()) return proceed();
-  beforeApplySnap.hit();
-  const result = proceed();
-  afterApplySnap.hit();
-  return result;
-});

@@ -240,11 +240,11 @@ export class Rebuild {
   }
 
   #install(snapshot: Snapshot, isRedundant: boolean): void {
-    this.#arrived = undefined;
     const wal = this.#examination.readLogAfter(snapshot.metadata.index);
     const log = 'cause' in wal ? undefined : logAfter(wal, snapshot);
-    if (log === undefined) this.#parts.report({ kind: 'unhelped' });
-    else this.#replace({ log, losesEntries: false, isRedundant });
+    if (log !== undefined) return this.#replace({ log, losesEntries: false, isRedundant });
+    this.#arrived = undefined;
+    this.#parts.report({ kind: 'unhelped' });
   }
 
   #replace(replacement: Replacement): void {
@@ -269,6 +269,8 @@ export class Rebuild {
       directory.progress.blocked(noSpaceFailure, freeBytes);
       return report({ kind: 'unhelped' });
     }
+    // Until here, a database that has arrived is kept for the next attempt, because another may not fit beside it.
+    this.#arrived = undefined;
     directory.progress.unblocked();
     directory.recordMembers(contacts.members);
     directory.replace(replacement);

@@ -165,7 +165,7 @@ export async function simulateSnapshots(seed: number, totals: SnapshotTotals, fa
 }
 
 /** The follower then receives its snapshots while it is halted. */
-function damage(machine: Machine, random: Random): void {
+export function damage(machine: Machine, random: Random): void {
   machine.powerFails('keep');
   machine.world.isDamaged = machine.world.files.damageCatalog(random);
   machine.start();

@@ -114,7 +114,10 @@ export class Inspection {
     const serializable = this.#random.oneIn(4);
     const asked = serializable ? 0 : checker.seenRevision;
     const request = { ...everyKey, revision: BigInt(revision), serializable };
-    const compactedBefore = checker.model.store.compacted;
+    const { member, store } = this.#host.assembled;
+    // A serializable read does not wait for an automatic compaction that this member has yet to apply.
+    const lags = serializable && member.applied < checker.model.applied;
+    const compactedBefore = lags ? store.compactedRevision : checker.model.store.compacted;
     const answer = await this.#ask('KV/Range', RangeRequestSchema, request, RangeResponseSchema);
     // An automatic compaction may come during the call, before or after the read.
     if (revision > 0 && revision < (typeof answer === 'string' ? checker.model.store.compacted : compactedBefore)) {

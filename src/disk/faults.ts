@@ -15,6 +15,7 @@ import { diskFailedExitCode } from './wal.js';
 
 /** The same exit code as for damage found at startup. */
 const damagedExitCode = 1;
+export const damagedMessage = 'a file in the data directory is damaged; stopping';
 const failedAdvice = 'check the disk, then start this member again; see docs/how-to/recovery.md';
 const deletedAdvice =
   'the data directory was deleted or moved; put it back, or replace this member: see docs/how-to/recovery.md';
@@ -75,7 +76,7 @@ export class StorageFaults {
     }
     const advice = this.#isDeleted ? deletedAdvice : (this.handler?.advice() ?? damageAdvice);
     const fields = { path: damage.path, error: damage.what, 'what-to-do': advice };
-    this.#log.error(canClose ? 'a file in the data directory is damaged; stopping' : message, fields);
+    this.#log.error(canClose ? damagedMessage : message, fields);
     this.#io.exit(canClose ? damagedExitCode : diskFailedExitCode);
   }
 

@@ -29,10 +29,13 @@ export function ownershipOf(member: string, paths: readonly (readonly [path: str
 }
 
 export class DirectoryLost extends Unservable {
-  constructor(readonly path: string) {
+  constructor(
+    readonly path: string,
+    whatToDo = 'put the files that the member should use in place, and start it again; if its data is lost, see docs/how-to/recovery.md',
+  ) {
     super(
       `${path} was moved, replaced or deleted while the member was running; what is there now was not changed`,
-      'put the files that the member should use in place, and start it again; if its data is lost, see docs/how-to/recovery.md',
+      whatToDo,
     );
   }
 }
@@ -74,8 +77,8 @@ export class OwnDirectory {
   }
 
   /** Refuses all changes from now on, because of what has happened at `path`. */
-  giveUp(path: string): void {
-    this.#lost = new DirectoryLost(path);
+  giveUp(path: string, whatToDo?: string): void {
+    this.#lost = new DirectoryLost(path, whatToDo);
     this.#onLost(this.#lost);
   }
 

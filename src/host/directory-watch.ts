@@ -4,6 +4,7 @@
  */
 import type { Logger } from '../base/logger.js';
 import { DamagedFile } from '../disk/damage.js';
+import { damagedMessage } from '../disk/faults.js';
 import { every } from '../disk/io.js';
 import { type DirectoryLost, OwnDirectory } from '../disk/own-directory.js';
 import type { MemberFolders } from '../disk/quarantine-member.js';
@@ -12,23 +13,26 @@ const checkEveryMs = 100;
 /** Acknowledged writes rest on the log alone, so the other folders are examined only at every tenth check. */
 const checksPerRound = 10;
 const lostExitCode = 1;
+const lostMessage = 'the data directory was moved, replaced or deleted; stopping';
 
 export interface WatchedMember {
   /** Halts the member, and stops it with this error. */
   failed(cause: DirectoryLost): void;
-  /** Called at each check while a part of the data is missing. Returns false if no repair can bring it back. */
-  missing(damage: DamagedFile): boolean;
+  /** Called at each check while a part of the data is missing. Returns advice if no repair can bring it back. */
+  missing(damage: DamagedFile): string | undefined;
 }
 
 export class DirectoryWatch {
   readonly own: OwnDirectory;
   member: WatchedMember | undefined;
   readonly #stopChecking: () => void;
+  /** The missing part that stops the member. It is logged as damage, as it would be if a write had found it. */
+  #damage: DamagedFile | undefined;
 
   constructor(folders: MemberFolders, { log, isEmbedded }: { readonly log: Logger; readonly isEmbedded: boolean }) {
     this.own = new OwnDirectory(folders, (cause) => {
-      const fields = { path: cause.path, error: cause.message, 'what-to-do': cause.whatToDo };
-      log.error('the data directory was moved, replaced or deleted; stopping', fields);
+      const fields = { path: cause.path, error: this.#damage?.what ?? cause.message, 'what-to-do': cause.whatToDo };
+      log.error(this.#damage === undefined ? lostMessage : damagedMessage, fields);
       if (this.member !== undefined) this.member.failed(cause);
       else if (!isEmbedded) this.own.io.exit(lostExitCode);
     });
@@ -37,7 +41,11 @@ export class DirectoryWatch {
       if (++checks % checksPerRound !== 0 && this.own.isLogInPlace) return;
       const found = this.own.check();
       if (found.state !== 'incomplete') return;
-      if (this.member?.missing(new DamagedFile(found.path, 'it is missing')) === false) this.own.giveUp(found.path);
+      const damage = new DamagedFile(found.path, 'it is missing');
+      const advice = this.member?.missing(damage);
+      if (advice === undefined) return;
+      this.#damage = damage;
+      this.own.giveUp(found.path, advice);
     });
   }
 

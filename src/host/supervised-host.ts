@@ -23,10 +23,11 @@ import { type Stored, type SupervisedMachine, type SupervisedMember, Supervisor 
 import type { PeerTransport } from '../net/peers/transport.js';
 import { Ticker } from '../net/wake-ups.js';
 import type { Server } from '../server/server.js';
+import { damageAdvice } from '../wire/wal/open.js';
 import { doesAnotherVoterServe, holdOrSendAway } from './bootstrap/waiting-clients.js';
 import type { HostOptions } from './host-options.js';
 import type { HostParts } from './host-parts.js';
-import { failureOf } from './repair/damage-advice.js';
+import { adviceFor, failureOf } from './repair/damage-advice.js';
 import { haltedSnapshotStore } from './repair/repair-intake.js';
 import type { RunningServer } from './running-server.js';
 
@@ -96,12 +97,13 @@ export class SupervisedHost implements Host, SupervisedMachine {
   }
 
   /** Without a running server, the files are being opened, repaired or closed. */
-  #missing(damage: DamagedFile): boolean {
+  #missing(damage: DamagedFile): string | undefined {
     const { member } = this;
-    if (member === undefined || member.mode.current === 'halted' || this.#stopping.signal.aborted) return true;
-    const canRepair = this.#supervisor.directory?.canRepair === true;
-    if (canRepair) member.boundary.caught(damage);
-    return canRepair;
+    if (member === undefined || member.mode.current === 'halted' || this.#stopping.signal.aborted) return undefined;
+    const { directory } = this.#supervisor;
+    if (directory?.canRepair !== true) return directory ? adviceFor(directory, this.#autoRepair) : damageAdvice;
+    member.boundary.caught(damage);
+    return undefined;
   }
 
   #holdOrSendAway({ identity }: RepairDirectory, electionMs: number): void {

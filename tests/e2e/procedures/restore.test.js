@@ -146,6 +146,7 @@ describe('restores beside the page', { concurrency: 2 }, () => {
     const [at] = (await withSnapshot(t, { size: 1 })).members;
     rmSync(join(at.dataDir, 'member', 'wal'), { recursive: true });
     await waitFor('the warning', () => /exiting in 30 s/.test(at.process.tail));
+    match(at.process.tail, /is damaged; stopping.*wal.*missing.*--despite-damage/);
     await at.stop();
   });
 

@@ -107,10 +107,10 @@ export class Channel implements Caller, Disposable {
     return this.#dispatcher.currentLink?.endpoint.url;
   }
 
-  /** Returns a channel with the same options, and with a connection of its own to this endpoint alone. */
+  /** Returns a channel with the same options, and with connections of its own. It uses `endpoint` while that serves. */
   fork(endpoint: string, limits: Partial<ClientLimits>): Channel {
-    const { srv, prefer, syncIntervalMs, ...options } = this.#options;
-    return new Channel({ ...options, endpoints: endpoint }, limits);
+    const { srv, syncIntervalMs, ...options } = this.#options;
+    return new Channel({ ...options, endpoints: this.endpoints, prefer: [endpoint] }, limits);
   }
 
   /** Uses other endpoints from now on. Open streams are not disturbed. */

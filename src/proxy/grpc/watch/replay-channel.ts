@@ -1,5 +1,6 @@
 /**
  * A second connection for replays, to the member that the main channel uses. Another one may not know a client's token.
+ * If that member fails, replays move on by themselves, because an idle main channel would not notice.
  *
  * A member limits the streams and the unread responses of each connection. Replays run at their clients' pace, so on the
  * main connection they would use up those limits, and block all other calls.
@@ -14,7 +15,7 @@ const limits = { streamWindowBytes: 65_535, loanBytesMax: 8 << 20 };
 export class ReplayChannel implements Caller {
   readonly #main: Channel;
   readonly #restored: () => void;
-  /** By endpoint. Replays stay where they began, until their streams end. */
+  /** By the endpoint that they prefer. */
   readonly #forks = new Map<string, Channel>();
 
   /** `restored` is called when a replay shows that the cluster has been restored from a backup. */

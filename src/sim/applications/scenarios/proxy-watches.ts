@@ -104,13 +104,12 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
       async play(script) {
         const { follower, other, leader } = script;
         const { watch, writer } = setUp(script, [follower, other, leader]);
-        for (let at = 0; at < 60; at++) await writer.put('log/old', large);
+        // A member sends at most 1,000 revisions at once.
+        for (let at = 0; at < 3500; at++) await writer.put('log/old', 'x'.repeat(400));
         const replay = watch({ key: 'log/', startRevision: 1 });
-        replay.stream.pause();
-        await sleep(300);
+        while (replay.next === 1) await sleep(1);
         const during = script.fault(fault, follower, 25_000);
-        replay.stream.resume();
-        await sleep(15_000);
+        await sleep(fault === 'killed' ? 1000 : 5000);
         script.atMost('failed watches', failures([replay]), 0);
         await during;
       },

@@ -129,8 +129,8 @@ export class Listener {
     if (!holds) this.#held.close();
   }
 
-  #drain(): void {
-    for (const { machine } of this.#sockets) {
+  #drain(sockets: Iterable<MachineSocket<ServerCall>> = this.#sockets): void {
+    for (const { machine } of sockets) {
       // The time that a quiet connection last saw is too old to count its grace period from.
       machine?.http2.resumeClock(this.nowMs());
       machine?.drain();
@@ -198,10 +198,7 @@ export class Listener {
       { timeoutMs: this.#handshakeTimeoutMs, checksAddresses },
       {
         protocols: () => protocolsOf(this.#serving),
-        secured: (socket) => {
-          this.#options.connections?.buffers?.observe(socket, socketBeneath(socket));
-          this.#accept(socket);
-        },
+        secured: this.#accept,
         failed: (handshake) => warnings?.rejected(handshake),
         unreadable: (files) => warnings?.unreadable(files),
       },
@@ -248,7 +245,12 @@ export class Listener {
   #serveHttp1(socket: Socket, http1: Http1Server): void {
     this.#http1Sockets.add(socket);
     socket.on('close', () => this.#http1Sockets.delete(socket));
-    http1.connect(socket);
+    const connection = http1.connect(socket);
+    this.#countBuffers(socket, () => connection.leave());
+  }
+
+  #countBuffers(socket: Socket, leave: () => void): void {
+    if (isEncrypted(socket)) this.#options.connections?.buffers?.observe(socket, socketBeneath(socket), leave);
   }
 
   /** `acceptedMs` is when the connection was accepted. The timeout for the client's preface runs from then. */
@@ -264,6 +266,7 @@ export class Listener {
     held.onUrgent = () => this.#ticker.wake();
     this.#sockets.add(held);
     held.attach(machine);
+    this.#countBuffers(socket, () => this.#drain([held]));
   }
 
   /** Returns whether the next tick is needed soon. */

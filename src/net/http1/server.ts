@@ -73,12 +73,13 @@ export class Http1Server implements Http1Parts {
     readonly turn = new Turn(),
   ) {}
 
-  connect(socket: Duplex): void {
+  connect(socket: Duplex): Pick<Http1Connection, 'leave'> {
     this.#timer ??= new Ticker(Math.min(tickMs, this.limits.requestTimeoutMs), () => this.#tick()).unref();
     if (this.#connections.size === 0) this.#tick();
     const connection = new Http1Connection(this, socket, factsOf(socket));
     this.#connections.add(connection);
     if (this.#isClosing) connection.leave();
+    return connection;
   }
 
   closed(connection: Http1Connection): void {

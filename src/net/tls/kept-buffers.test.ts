@@ -18,7 +18,7 @@ function port(roomBytes: number) {
       writev: (_chunks, done) => done(),
     });
     const beneath = { bytesRead: 0 };
-    buffers.observe(socket, beneath);
+    buffers.observe(socket, beneath, () => socket.destroy());
     sockets.push(socket);
     return {
       socket,
@@ -29,28 +29,32 @@ function port(roomBytes: number) {
       },
     };
   };
-  return { connect, open: () => sockets.map(({ destroyed }) => (destroyed ? '-' : 'o')).join('') };
+  const open = async () => {
+    await new Promise(setImmediate);
+    return sockets.map(({ destroyed }) => (destroyed ? '-' : 'o')).join('');
+  };
+  return { connect, open };
 }
 
-test('small messages cost nothing, and a message of any size can be sent', () => {
+test('small messages cost nothing, and a message of any size can be sent', async () => {
   const { connect, open } = port(0);
   const { send, receive } = connect();
   for (let i = 0; i < 100; i++) for (const carry of [send, receive]) carry(4000);
   connect().send(1e6);
-  equal(open(), 'oo');
+  equal(await open(), 'oo');
 });
 
-test('the connection that has not needed its buffers for longest is closed', () => {
+test('the connection that has not needed its buffers for longest is closed', async () => {
   const { connect, open } = port(200_000);
   const [first, second, third] = [connect(), connect(), connect()];
   for (const { send } of [first, second, first]) send(50_000);
-  equal(open(), 'ooo');
+  equal(await open(), 'ooo');
   third.receive(50_000);
-  equal(open(), 'o-o');
+  equal(await open(), 'o-o');
   third.socket.cork();
   for (let i = 0; i < 10; i++) third.send(1000);
   third.socket.uncork();
-  equal(open(), '--o');
+  equal(await open(), '--o');
 });
 
 test('a closed connection gives back its room', async () => {
@@ -59,5 +63,5 @@ test('a closed connection gives back its room', async () => {
   for (const { send } of [first, second]) send(50_000);
   await once(second.socket.destroy(), 'close');
   connect().send(50_000);
-  equal(open(), 'o-o');
+  equal(await open(), 'o-o');
 });

@@ -5,7 +5,8 @@
  * read or write, and keeps two of each ring until the connection closes. Smaller writes would slow large responses.
  *
  * So the buffers are counted. If they exceed their room, the connections that have not needed theirs for longest are
- * closed. A client that is still in use connects again, with small buffers.
+ * closed as at a shutdown: their requests in flight are answered first. A client that is still in use connects again,
+ * with small buffers.
  */
 import type { Duplex } from 'node:stream';
 
@@ -13,11 +14,17 @@ import type { Duplex } from 'node:stream';
 const smallBytesMax = 8192;
 const buffersPerRing = 2;
 
+interface Holder {
+  /** Closes the connection gracefully. */
+  readonly leave: () => void;
+  isLeaving: boolean;
+}
+
 export class KeptBuffers {
   readonly #roomBytes: () => number;
   readonly #closed: () => void;
   /** What each connection keeps, in the order of their last large read or write. */
-  readonly #kept = new Map<Duplex, number>();
+  readonly #kept = new Map<Holder, number>();
   #totalBytes = 0;
 
   constructor(roomBytes: () => number, closed: () => void) {
@@ -26,12 +33,13 @@ export class KeptBuffers {
   }
 
   /** Observes a TLS socket below its stream, which joins the writes that have had to wait. */
-  observe(socket: Duplex, beneath: { readonly bytesRead: number }): void {
+  observe(socket: Duplex, beneath: { readonly bytesRead: number }, leave: () => void): void {
+    const holder: Holder = { leave, isLeaving: false };
     const largest = { read: 0, write: 0 };
     const carried = (way: keyof typeof largest, bytes: number) => {
-      if (bytes <= smallBytesMax || socket.destroyed) return;
+      if (bytes <= smallBytesMax || socket.destroyed || holder.isLeaving) return;
       largest[way] = Math.max(largest[way], bytes);
-      this.#count(socket, buffersPerRing * (largest.read + largest.write));
+      this.#count(holder, buffersPerRing * (largest.read + largest.write));
     };
     const { push, _write: write, _writev: writev } = socket;
     let readBytes = beneath.bytesRead;
@@ -50,7 +58,7 @@ export class KeptBuffers {
         carried('write', socket.writableLength);
         writev.call(socket, chunks, done);
       };
-    socket.once('close', () => this.#forget(socket));
+    socket.once('close', () => this.#forget(holder));
     this.shed();
   }
 
@@ -58,24 +66,26 @@ export class KeptBuffers {
   shed(): void {
     const roomBytes = this.#roomBytes();
     if (this.#totalBytes <= roomBytes) return;
-    for (const socket of this.#kept.keys()) {
+    for (const holder of this.#kept.keys()) {
       if (this.#totalBytes <= roomBytes || this.#kept.size === 1) return;
-      this.#forget(socket);
-      socket.destroy();
+      this.#forget(holder);
+      holder.isLeaving = true;
+      // This may run within a read or a write of a connection.
+      queueMicrotask(holder.leave);
       this.#closed();
     }
   }
 
-  #count(socket: Duplex, bytes: number): void {
+  #count(holder: Holder, bytes: number): void {
     const before = this.#totalBytes;
-    this.#forget(socket);
-    this.#kept.set(socket, bytes);
+    this.#forget(holder);
+    this.#kept.set(holder, bytes);
     this.#totalBytes += bytes;
     if (this.#totalBytes > before) this.shed();
   }
 
-  #forget(socket: Duplex): void {
-    this.#totalBytes -= this.#kept.get(socket) ?? 0;
-    this.#kept.delete(socket);
+  #forget(holder: Holder): void {
+    this.#totalBytes -= this.#kept.get(holder) ?? 0;
+    this.#kept.delete(holder);
   }
 }

@@ -272,11 +272,17 @@ function starved({ scope, member }) {
 function outOfMemory({ scope, member, disk }) {
   const group = new ControlGroup(scope, 'memory', member);
   const file = `${disk.path}.ballast`;
+  const fill = () =>
+    run(group.wrap(['dd', 'if=/dev/zero', `of=${file}`, 'bs=64k', 'count=4096', 'oflag=append', 'conv=notrunc']));
   group.limitMemory(256 << 20);
   return () => {
     const first = member.process;
     writeFileSync(`/proc/${first?.pid}/oom_score_adj`, '1000');
-    const filling = run(group.wrap(['dd', 'if=/dev/zero', `of=${file}`, 'bs=64k', 'count=4096']));
+    // The kernel may kill `dd` before it has freed the member's memory. Without a second fill, that room would be left
+    // to the restarted member in some runs only.
+    const filling = fill()
+      .then(() => Promise.race([first?.exited, sleep(500)]))
+      .then(fill);
     return async () => {
       await filling;
       equal(first?.isRunning, false, 'the member had enough memory');

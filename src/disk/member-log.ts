@@ -34,11 +34,18 @@ export function identityOf({ tail }: OpenWal): WalMetadata {
   return identity;
 }
 
-export const recoveredOf = ({ snapshot, hardState, entries, omittedTo = 0 }: OpenWal): RecoveredLog => ({
+export const recoveredOf = ({
+  snapshot,
+  hardState,
+  entries,
+  omittedTo = 0,
+  ambiguousTo = 0,
+}: OpenWal): RecoveredLog => ({
   snapshot,
   hardState: hardState.term === 0 ? undefined : hardState,
   entries,
   omittedTo,
+  ambiguousTo,
 });
 
 const damageOf = (directory: string, { text }: WalRefusal): DamagedFile =>

@@ -50,6 +50,15 @@ test('replaced entries are not returned, also across segments', () => {
   deepEqual(read(new LogReader(folder, 4), 6, 3), '5:3 6:3');
 });
 
+test('entries that --force-new-cluster replaced within their term are not returned', () => {
+  const folder = logOf({ 0: '1:1 c1 2:1:dropped 3:1:dropped 4:1:dropped', 5: 'c1 2:1 3:1 4:2 5:2' });
+  const entries = new LogReader(folder, 0).read({ index: 5, term: 2 }, 5, 1000);
+  deepEqual(
+    entries.map(({ data }) => Buffer.from(data).toString()),
+    ['1:1', '2:1', '3:1', '4:2', '5:2'],
+  );
+});
+
 test('a reader follows a log that grows', () => {
   const folder = logOf({ 0: '1:1 2:1' });
   const reader = new LogReader(folder, 0);

@@ -6,6 +6,9 @@
  *
  * - a hard state after it says so, or
  * - it leads up to an entry with the term of the applied one, because two logs that agree in an entry agree before it.
+ *
+ * etcd's `--force-new-cluster` replaces entries within their term. The second rule still holds, because backups start
+ * only after the member has published itself, which it does in a later term.
  */
 import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { decodeEntry, decodeHardState } from '../../wire/raftpb/codec.js';

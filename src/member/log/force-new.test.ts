@@ -69,18 +69,24 @@ test('three members, one of them a learner, and uncommitted entries', () => {
   ];
   const forced = force(log(entries, 4), 0);
   deepEqual(said(forced.batch.entries), [
-    [5, 3, removeNode, 2n],
-    [6, 3, removeNode, 3n],
+    [5, 4, removeNode, 2n],
+    [6, 4, removeNode, 3n],
   ]);
-  deepEqual(forced.batch.hardState, { term: 3, vote: 2n, commit: 6 });
+  deepEqual(forced.batch.hardState, { term: 4, vote: 1n, commit: 6 });
   deepEqual(forced.recovered.entries, [...entries.slice(0, 4), ...forced.batch.entries]);
   equal(forced.discarded, 2);
+});
+
+test('the removals have a later term than a dropped entry whose hard state was torn off', () => {
+  const forced = force(log([put(8), { ...put(9), term: 5 }], 8, [1n, 2n]), 8);
+  deepEqual(said(forced.batch.entries), [[9, 6, removeNode, 2n]]);
+  deepEqual(forced.batch.hardState, { term: 6, vote: 1n, commit: 9 });
 });
 
 test('applied entries count as committed, even if the log does not say so', () => {
   const forced = force(log([put(8), put(9)], 8, [1n]), 9);
   deepEqual(forced.batch.entries, []);
-  equal(forced.recovered.hardState?.commit, 9);
+  deepEqual(forced.recovered.hardState, { term: 3, vote: 2n, commit: 9 });
   equal(forced.discarded, 0);
 });
 
@@ -91,8 +97,8 @@ test('a member that was removed is refused, because its id can never return', ()
 test('a learner is promoted first', () => {
   const forced = force(log([change(8, addLearnerNode, 1n), change(9, addNode, 1n, true)], 8, [2n]), 7);
   deepEqual(said(forced.batch.entries), [
-    [9, 3, addNode, 1n],
-    [10, 3, removeNode, 2n],
+    [9, 4, addNode, 1n],
+    [10, 4, removeNode, 2n],
   ]);
 });
 
@@ -104,8 +110,8 @@ test('a change that was refused does not count', () => {
 test('a member that its log does not know yet adds itself, with a URL that no other has', () => {
   const forced = force(log([put(8)], 8, [2n]), 8);
   deepEqual(said(forced.batch.entries), [
-    [9, 3, addNode, 1n],
-    [10, 3, removeNode, 2n],
+    [9, 4, addNode, 1n],
+    [10, 4, removeNode, 2n],
   ]);
 });
 
@@ -114,9 +120,9 @@ test('a member that is already alone keeps its log, up to the first entry that n
   deepEqual([alone.discarded, alone.recovered.hardState?.commit, alone.batch.entries], [0, 10, []]);
 
   const withLearner = log([put(8), change(9, addLearnerNode, 2n), put(10)], 8, [1n]);
-  deepEqual(said(force(withLearner, 8).batch.entries), [[11, 3, removeNode, 2n]]);
+  deepEqual(said(force(withLearner, 8).batch.entries), [[11, 4, removeNode, 2n]]);
 
   const joined = force(log([put(8), put(9), change(10, addNode, 2n), put(11)], 8, [1n]), 8);
   equal(joined.discarded, 1);
-  deepEqual(said(joined.batch.entries), [[11, 3, removeNode, 2n]]);
+  deepEqual(said(joined.batch.entries), [[11, 4, removeNode, 2n]]);
 });

@@ -23,6 +23,8 @@ export interface RecoveredLog {
   readonly entries: readonly Entry[];
   /** Applied entries up to this index may lack their data, so raft must not get them. */
   readonly omittedTo?: number;
+  /** Up to this index, the log's files may hold different entries with the same index and term. */
+  readonly ambiguousTo?: number;
 }
 
 /** The position of the state in the log. It is read from the records at the start. */

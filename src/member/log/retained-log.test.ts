@@ -45,3 +45,16 @@ test('entries on disk are given up by index, by bytes, and for a snapshot from t
   memory.applySnapshot({ data, metadata: { index: 20, term: 6, confState: emptyConfState } });
   deepEqual([log.firstIndex(), log.term(7)], [21, 'compacted']);
 });
+
+test('entries that their terms do not identify in the files are served only while they are in memory', () => {
+  const memory = new MemoryStorage();
+  memory.append(
+    [1, 1, 1, 1, 2, 2, 2, 2].map((term, at) => ({ type: 0, term, index: at + 1, data: new Uint8Array(10) })),
+  );
+  const files = { checksum: crc32c, segments: () => [], read() {} };
+  const log = new RetainedLog({ memory, files, ambiguousTo: 4, log: silentLogger });
+  log.moveToDisk(2);
+  deepEqual([log.firstIndex(), log.entries(2, 5, 1000), log.entries(3, 5, 1000).length], [3, 'compacted', 2]);
+  log.moveToDisk(7);
+  deepEqual([log.firstIndex(), log.term(4), log.entries(4, 9, 1000)], [5, 1, 'compacted']);
+});

@@ -40,6 +40,8 @@ export interface RetainedLogParts {
   readonly memory: MemoryStorage;
   /** Undefined for a member without a data directory, which retains only the entries in memory. */
   readonly files: LogFiles | undefined;
+  /** Up to this index, terms do not identify the entries in the files. Those entries are served only from memory. */
+  readonly ambiguousTo?: number | undefined;
   readonly log: Logger;
 }
 
@@ -120,6 +122,8 @@ export class RetainedLog implements Storage {
       const merged = before?.term === term && before.bytes < workSizes.logChunkBytes ? this.#runs.pop() : undefined;
       this.#runs.push({ last, term, bytes: (merged?.bytes ?? 0) + dataBytes - memory.dataBytes });
     }
+    const { ambiguousTo = 0 } = this.#parts;
+    if (this.#compacted < ambiguousTo) this.compact(Math.min(index, ambiguousTo), Number.POSITIVE_INFINITY);
   }
 
   /** The entries on disk after this index hold at most `bytesMax`. */

@@ -50,6 +50,8 @@ export interface OpenWal {
   readonly entries: Entry[];
   /** Entries up to this index may lack their data: see `PayloadLimits`. */
   readonly omittedTo?: number;
+  /** Up to this index, the files may hold different entries with the same index and term: see `WalReplay`. */
+  readonly ambiguousTo?: number;
   readonly repaired: WalRepair | undefined;
   /** Names in the directory that do not belong there. */
   readonly ignored: readonly string[];
@@ -166,10 +168,10 @@ export function openWal(options: OpenOptions): WalOpening {
     hardState: replay.hardState,
     metadata: replay.metadata,
   };
-  const { hardState, snapshots, entries, omittedTo } = replay;
+  const { hardState, snapshots, entries, omittedTo, ambiguousTo } = replay;
   return {
     ok: true,
-    wal: { tail, hardState, snapshot, snapshots, entries, omittedTo, repaired, ignored: listed.ignored },
+    wal: { tail, hardState, snapshot, snapshots, entries, omittedTo, ambiguousTo, repaired, ignored: listed.ignored },
   };
 }
 

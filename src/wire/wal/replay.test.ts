@@ -1,13 +1,13 @@
 // Proves: the log that is read back is the one that raft had. Entries that a leader has replaced never return, whether
-// reading starts at a chosen snapshot or not.
-import { deepEqual, ok } from 'node:assert/strict';
+// reading starts at a chosen snapshot or not. The reader reports how far terms fail to identify the entries in the files.
+import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { crc32c } from '../../base/crc32c.js';
 import { type ClusterId, type MemberId, noMember } from '../../base/ids.js';
 import { Random } from '../../base/random.js';
 import { SimDisk } from '../../sim/machine/disk.js';
 import type { WalBatch } from './batch.js';
-import { createWal, openWal } from './open.js';
+import { createWal, type OpenWal, openWal } from './open.js';
 import { metadataBytes } from './records.js';
 import type { StartPosition } from './replay.js';
 import { WalWriter } from './writer.js';
@@ -25,8 +25,7 @@ const snapshot = (term: number, index: number): WalBatch => ({
 });
 const commit = (index: number): WalBatch => ({ ...nothing, hardState: { term: 5, vote: noMember, commit: index } });
 
-/** Returns the entries as `term.index`. */
-function readBack(batches: readonly WalBatch[], from: StartPosition | undefined): string[] {
+function reopened(batches: readonly WalBatch[], from?: StartPosition): OpenWal {
   const disk = new SimDisk(new Random(1));
   const options = { disk, directory: '/wal', checksum: crc32c, segmentBytes: 1 << 16 };
   const { tail } = createWal(options, metadataBytes({ memberId: 1n as MemberId, clusterId: 1n as ClusterId }));
@@ -36,8 +35,12 @@ function readBack(batches: readonly WalBatch[], from: StartPosition | undefined)
   while (disk.turn());
   const opening = openWal({ ...options, ...(from && { from }) });
   ok(opening.ok);
-  return opening.wal.entries.map(({ term, index }) => `${term}.${index}`);
+  return opening.wal;
 }
+
+/** Returns the entries as `term.index`. */
+const readBack = (batches: readonly WalBatch[], from: StartPosition | undefined): string[] =>
+  reopened(batches, from).entries.map(({ term, index }) => `${term}.${index}`);
 
 const old = [entries(1, 1, 2), commit(2), entries(4, 3, 6)];
 const logs: Record<string, [batches: WalBatch[], start: StartPosition, left: string[]]> = {
@@ -61,3 +64,29 @@ for (const [name, [batches, start, left]] of Object.entries(logs))
   test(`a log with an uncommitted tail is read back after ${name}`, () => {
     for (const from of [start, undefined]) deepEqual(readBack([...old, ...batches], from), left);
   });
+
+test("a new leader's entries leave a log unambiguous, and those that etcd forces in the same term do not", () => {
+  equal(reopened([...old, entries(5, 3, 4), commit(4)]).ambiguousTo, 0);
+  equal(reopened([...old, entries(4, 3, 4), entries(5, 5, 9), commit(9)]).ambiguousTo, 6);
+});
+
+test('no index and term occur twice beyond `ambiguousTo`, however entries were replaced', () => {
+  let repeats = 0;
+  for (let seed = 1; seed <= 200; seed++) {
+    const random = new Random(seed);
+    const batches = [entries(1, 1, 2), commit(2)];
+    for (let count = 0, last = 2; count < 5; count++) {
+      const first = 3 + random.below(last - 1);
+      last = first + random.below(6);
+      batches.push(entries(2 + random.below(4), first, last));
+    }
+    const written = batches.flatMap((batch) => batch.entries);
+    const { ambiguousTo = 0 } = reopened(batches);
+    for (const [at, { index, term }] of written.entries()) {
+      if (written.findIndex((other) => other.index === index && other.term === term) === at) continue;
+      repeats++;
+      ok(index <= ambiguousTo, `seed ${seed}: entry ${term}.${index} is repeated after ${ambiguousTo}`);
+    }
+  }
+  ok(repeats > 100);
+});

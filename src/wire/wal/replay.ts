@@ -61,6 +61,14 @@ export class WalReplay {
   lastIndex = 0;
   /** The last entry that was read without its data, or 0. */
   omittedTo = 0;
+  /**
+   * Up to this index, a replaced entry may have the same term as its replacement, so only their order in the files tells
+   * them apart. `--force-new-cluster` of etcd, and of Quorate up to 0.7.0, writes such logs.
+   */
+  ambiguousTo = 0;
+  /** The highest index and the highest term among all entries that were read, including replaced ones. */
+  #indexMax = 0;
+  #termMax = 0;
   #appliedBytes = 0;
   #unappliedBytes = 0;
 
@@ -175,6 +183,9 @@ export class WalReplay {
   }
 
   #takeEntry(entry: Entry): string | undefined {
+    if (entry.index <= this.lastIndex && entry.term <= this.#termMax) this.ambiguousTo = this.#indexMax;
+    this.#indexMax = Math.max(this.#indexMax, entry.index);
+    this.#termMax = Math.max(this.#termMax, entry.term);
     this.lastIndex = entry.index;
     this.#replacedAt = undefined;
     if (entry.index === this.from?.index) this.#startTerm = entry.term;

@@ -129,11 +129,13 @@ export function withPoint<T>(
     line.end();
     warn(`${message}; trying another snapshot`);
   };
+  const restored = (state: RestoredState, inexact: string | undefined) => {
+    line.end();
+    if (inexact !== undefined) warn(inexact);
+    return use(state);
+  };
   return withTempDirectory(scratchIn, (folder) =>
-    withRestored(repository, point, { scratch: join(folder, 'state'), progress: line.report, avoided }, (state) => {
-      line.end();
-      return use(state);
-    }),
+    withRestored(repository, point, { scratch: join(folder, 'state'), progress: line.report, avoided }, restored),
   ).finally(() => line.end());
 }
 

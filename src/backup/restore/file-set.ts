@@ -3,7 +3,7 @@ import type { Entry } from '../../wire/raftpb/types.js';
 import { type Chain, Run } from '../chain.js';
 import { Damage, onlyDamage } from '../errors.js';
 import type { Changes } from '../format/change-file.js';
-import type { Mark, StoredChanges, StoredFile } from '../format/names.js';
+import { type Mark, type StoredChanges, type StoredFile, timeText } from '../format/names.js';
 import type { Repository } from '../repository.js';
 import { type AgreedFiles, ForkDamage, findFork } from './forks.js';
 
@@ -23,11 +23,21 @@ const filesBeyond = 64;
 export const distanceTo = (target: LogTarget, { index, revision }: Pick<Mark, 'index' | 'revision'>): number =>
   target.kind === 'index' ? target.index - index : target.revision - revision;
 
+/**
+ * Whether the files give exactly the state at the target. A revision needs a replay of its write, because changes to
+ * users, leases and v2 keys leave the revision as it is, so a snapshot at that revision may include later ones.
+ */
+export const isExact = (target: LogTarget, { snapshot }: FileSet): boolean =>
+  target.kind === 'index' || snapshot.revision < target.revision;
+
+const inexactText = ({ timeMs, revision }: StoredFile): string =>
+  `this is the snapshot of ${timeText(timeMs)}: its keys are exact, but users, leases and v2 keys may have changed after revision ${revision}`;
+
 /** The snapshots from which the target may be reachable, in order of preference. */
 function snapshotsFor({ snapshots }: Chain, target: LogTarget): StoredFile[] {
   const before = snapshots.filter((snapshot) => distanceTo(target, snapshot) > 0).reverse();
   const at = snapshots.filter((snapshot) => distanceTo(target, snapshot) === 0);
-  // Prefer an earlier snapshot. One at exactly this revision may include later changes to users, leases and v2 keys.
+  // For a revision, only an earlier snapshot is exact.
   return target.kind === 'index' ? [...at, ...before] : [...before, ...at];
 }
 
@@ -90,16 +100,17 @@ async function fileSetFrom(repository: Repository, chain: Chain, { snapshot, tar
 }
 
 /**
- * Calls `attempt` with `files`. If a file is damaged and `avoided` is set, retries with other files that restore the
- * same state.
+ * Calls `attempt` with `files`. If a file is damaged and `avoided` is set, retries with other files that reach the
+ * target. Each attempt whose files are not exact gets a warning, which the user must see if that attempt succeeds.
  */
 export async function withFileSets<T>(
   repository: Repository,
   { chain, target, files }: { readonly chain: Chain; readonly target: LogTarget; readonly files: FileSet },
   avoided: ((damage: Damage) => void) | undefined,
-  attempt: (files: FileSet) => Promise<Damage | { readonly result: T }>,
+  attempt: (files: FileSet, warning: string | undefined) => Promise<Damage | { readonly result: T }>,
 ): Promise<T> {
-  let outcome = await attempt(files);
+  const tryFiles = (set: FileSet) => attempt(set, isExact(target, set) ? undefined : inexactText(set.snapshot));
+  let outcome = await tryFiles(files);
   let hasChanges = true;
   for (const snapshot of snapshotsFor(chain, target).filter((each) => each !== files.snapshot)) {
     if (!(outcome instanceof Damage) || avoided === undefined) break;
@@ -113,7 +124,7 @@ export async function withFileSets<T>(
     if (others === undefined) hasChanges = false;
     else {
       avoided(outcome);
-      outcome = await attempt(others);
+      outcome = await tryFiles(others);
     }
   }
   if (outcome instanceof Damage) throw outcome;

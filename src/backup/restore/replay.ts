@@ -39,18 +39,18 @@ const slicesPerTurn = 32;
 /** How many files to prefetch. Change files are small, so round trips dominate a restore from S3. */
 const filesAhead = 8;
 
-/** Passes the state at `point` to `use`. */
+/** Passes the state at `point` to `use`, with a warning if it may differ from the state that was asked for. */
 export async function withRestored<T>(
   repository: Repository,
   point: RestorePoint,
   options: ReplayOptions,
-  use: (state: RestoredState) => Promise<T>,
+  use: (state: RestoredState, warning: string | undefined) => Promise<T>,
 ): Promise<T> {
   requireReadable(repository, point);
-  return withFileSets(repository, point, options.avoided, (files) =>
+  return withFileSets(repository, point, options.avoided, (files, warning) =>
     inScratch(options.scratch, databaseBytesOf(files.snapshot), async (values) => {
       const state = await new Replay(repository, values, point.target, options).run(files).catch(onlyDamage);
-      return state instanceof Damage ? state : { result: await use(state) };
+      return state instanceof Damage ? state : { result: await use(state, warning) };
     }),
   );
 }

@@ -7,7 +7,7 @@ import { MemoryStore, putChain } from '../fixtures/memory-store.js';
 import { EncryptionKey } from '../format/encryption.js';
 import { inventoryOf } from '../inventory.js';
 import { Repository } from '../repository.js';
-import { withFileSets } from './file-set.js';
+import { type FileSet, withFileSets } from './file-set.js';
 import { type Choice, choosePoint, type Target } from './restore-point.js';
 
 const revision = (at: number): Target => ({ kind: 'revision', revision: at });
@@ -51,6 +51,32 @@ test('a revision is replayed in an older chain rather than taken from a later sn
   const { repository, bases } = place();
   await putChain(repository, 'S20 21-30', { follows: await putChain(repository, 'S10 11-20') });
   deepEqual([await bases(revision(20)), await bases(revision(21))], [[10], [20]]);
+});
+
+test('a restore to a revision warns whenever it ends up with a snapshot of that revision', async () => {
+  /** The snapshot that is used if the file `damaged` is unreadable, and whether that gives a warning. */
+  const outcome = async (chains: readonly string[], target: Target, damaged = /^$/) => {
+    const { repository } = place();
+    let follows = '';
+    for (const files of chains) follows = await putChain(repository, files, { follows });
+    const point = await choosePoint(repository, await readChains(repository), { target });
+    const attempt = async ({ snapshot, changes }: FileSet, warning: string | undefined) => {
+      const file = [snapshot, ...changes].find(({ path }) => damaged.test(path));
+      return file ? new Damage(file.path, 'is damaged') : { result: [snapshot.index, /users/.test(warning ?? '')] };
+    };
+    return withFileSets(repository, point, () => {}, attempt);
+  };
+  const whole = ['S5 6-10 S10 11-20 S20 21-30'];
+  deepEqual(await outcome(whole, revision(20)), [10, false]);
+  deepEqual(await outcome(whole, revision(20), /snapshots.*-r10-/), [5, false]);
+  deepEqual(await outcome(whole, revision(20), /changes.*-r20-/), [20, true]);
+  deepEqual(await outcome(whole, revision(20), /snapshots.*-r(5|10)-/), [20, true]);
+  deepEqual(await outcome(['S10 11-15 S20 21-30'], revision(20)), [20, true]);
+  deepEqual(await outcome(['S10 11-15', 'S20 21-30'], revision(20)), [20, true]);
+  // Retention has removed everything before the snapshot, or the backup began there.
+  deepEqual(await outcome(['S20 21-30'], revision(20)), [20, true]);
+  deepEqual(await outcome(['S20 21-30'], time(20)), [20, false]);
+  deepEqual(await outcome(['S20'], latest), [20, false]);
 });
 
 test('a time that two chains cover is restored with the key of either', async () => {

@@ -15,7 +15,7 @@ import {
   hasUniqueRevisions,
   severalClusters,
 } from './cluster-choice.js';
-import { bestFileSet, type FileSet, type LogTarget } from './file-set.js';
+import { bestFileSet, type FileSet, isExact, type LogTarget } from './file-set.js';
 import { format1IndexAt, indexAt } from './time-lookup.js';
 
 export type Target =
@@ -112,25 +112,21 @@ function latestTimeText(chains: History): string {
 /** Whether we have the chain's key. This is assumed if `chain.json` is missing. */
 const hasKey = ({ key }: Repository, { info }: Chain): boolean => info === undefined || info.keyId === (key?.id ?? '');
 
-/**
- * Prefers a point reached by replay, even from an older chain. A snapshot at exactly this revision may include later
- * changes to users, leases and v2 keys.
- */
+/** Prefers exact files, even from an older chain. */
 async function replayedIfPossible(
   repository: Repository,
   history: History,
   point: RestorePoint,
 ): Promise<RestorePoint> {
   const { target, files } = point;
-  if (target.kind !== 'revision' || files.changes.length > 0) return point;
+  if (target.kind !== 'revision' || isExact(target, files)) return point;
   const earlier = history.filter(({ snapshots }) => snapshots.some(({ revision }) => revision < target.revision));
   for (const chain of earlier.toReversed()) {
     const other = await pointAt(repository, chain, target);
-    const isUsable = hasKey(repository, chain) && other !== undefined && other.files.changes.length > 0;
+    const isUsable = hasKey(repository, chain) && other !== undefined && isExact(target, other.files);
     if (isUsable && withVerdict(other, history) === other && !isNearDamage(other, history)) return other;
   }
-  const warning = `this is the snapshot of ${timeText(files.snapshot.timeMs)}: its keys are exact, but users, leases and v2 keys may have changed after revision ${target.revision}`;
-  return earlier.length > 0 ? { ...point, warning } : point;
+  return point;
 }
 
 /** Whether a later chain was begun because of a snapshot of the point's chain, or one of its change files. */

@@ -24,6 +24,9 @@ export interface Credentials {
   client: unknown;
 }
 
+/** Where a caller's name comes from. A certificate that was read while auth was disabled only suggests a user. */
+export type NameSource = 'token' | 'certificate' | 'presumed';
+
 export class Caller implements Identity {
   /** What its client uses of this member. Undefined for the member itself. */
   usage: Usage | undefined = undefined;
@@ -33,8 +36,12 @@ export class Caller implements Identity {
     readonly from: string,
     readonly username = '',
     readonly authRevision = 0,
-    readonly isPresumed = false,
+    readonly source: NameSource = 'token',
   ) {}
+
+  get isPresumed(): boolean {
+    return this.source === 'presumed';
+  }
 }
 
 /**
@@ -43,11 +50,16 @@ export class Caller implements Identity {
 export const thisMember = new Caller('this member');
 
 /** The caller of a connection. The same one is returned until the user or its permissions change. */
-export function callerOf(credentials: Credentials, username: string, authRevision: number, isPresumed = false): Caller {
+export function callerOf(
+  credentials: Credentials,
+  username: string,
+  authRevision: number,
+  source: NameSource = 'token',
+): Caller {
   const { client } = credentials;
   const isSame = client instanceof Caller && client.username === username && client.authRevision === authRevision;
-  if (isSame && client.isPresumed === isPresumed) return client;
-  const caller = new Caller(credentials.peer, username, authRevision, isPresumed);
+  if (isSame && client.source === source) return client;
+  const caller = new Caller(credentials.peer, username, authRevision, source);
   credentials.client = caller;
   return caller;
 }

@@ -127,6 +127,18 @@ test('a call that goes on keeps its user through other changes, and ends with th
   equal(guard.present(stranger), stranger);
 });
 
+test('a call that was identified by certificate outlasts the password, but not the permission', () => {
+  const connection = credentials({}, 'ada');
+  const byToken = guard.identify(Object.assign(connection, credentials({ token: login('ada') }, 'ada'))) as Caller;
+  const caller = guard.identify(Object.assign(connection, { metadata: () => undefined })) as Caller;
+  const readRefusal = () => guard.read(guard.present(caller) as Caller, utf8('a'), noBytes);
+  store.changePassword('ada', utf8('another hash'));
+  equal(guard.present(byToken), 'invalidAuthToken');
+  equal(readRefusal(), undefined);
+  store.deleteUser('ada');
+  equal(readRefusal(), 'permissionDenied');
+});
+
 test('a signed token ends with the password, and with a restart after any change', () => {
   const signed = (authRevision: number) => ({ ...noTokens, identify: () => ({ username: 'ada', authRevision }) });
   const before = store.revision;

@@ -55,7 +55,7 @@ export class UserGuard implements Guard {
     if (credentials.metadata('grpcgateway-accept') !== undefined) return callerOf(credentials, '', 0);
     // A browser presents its certificate whichever page asks, and any page can send gRPC. `http/access.ts` covers the rest.
     if (credentials.metadata('sec-fetch-site')?.endsWith('-site')) return callerOf(credentials, '', 0);
-    return callerOf(credentials, commonName, this.revision, this.isOpen);
+    return callerOf(credentials, commonName, this.revision, this.isOpen ? 'presumed' : 'certificate');
   }
 
   loginEntry(credentials: Credentials): number {
@@ -64,10 +64,11 @@ export class UserGuard implements Guard {
   }
 
   present(caller: Caller): Caller | ErrorName {
-    const { from, username, authRevision } = caller;
+    const { from, username, authRevision, source } = caller;
     if (this.isOpen || isNobody(caller) || authRevision >= this.revision) return caller;
-    if (!this.#parts.store.keepsCalls(username, authRevision)) return 'invalidAuthToken';
-    return Object.assign(new Caller(from, username, this.revision, caller.isPresumed), { usage: caller.usage });
+    // A certificate does not depend on the user's password.
+    if (source === 'token' && !this.#parts.store.keepsCalls(username, authRevision)) return 'invalidAuthToken';
+    return Object.assign(new Caller(from, username, this.revision, source), { usage: caller.usage });
   }
 
   /** A Go member refuses to apply the revocation of an expired lease, unless the entry names root as its user. */

@@ -1,10 +1,12 @@
-// Proves: Status reports any quota and any alarm.
+// Proves: Status reports any quota and any alarm, and the header of HashKV has the revision at which hashing began.
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { fromBinary } from '@bufbuild/protobuf';
 import { AlarmStore } from '../apply/alarm-store.js';
 import { noBytes } from '../base/bytes.js';
-import { AlarmType, StatusResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
+import { workSizes } from '../base/work-sizes.js';
+import { AlarmType, Maintenance, StatusResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
+import { MemoryServers } from '../server/fixtures/memory-servers.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { SoloMember } from '../server/fixtures/solo-member.js';
 import type { Method } from '../wire/grpc/service.js';
@@ -42,4 +44,20 @@ test('without a quota, an estimate is reported, or -1 on request', () => {
 test('alarms are listed, those of an unknown type by number', () => {
   deepEqual(statusWith(1, AlarmType.NOSPACE).errors, ['memberID:162 alarm:NOSPACE']);
   deepEqual(statusWith(1, 7).errors, ['memberID:162 alarm:7']);
+});
+
+test('writes during a hash do not change the revision in its header', (t) => {
+  const usual = { ...workSizes };
+  t.after(() => Object.assign(workSizes, usual));
+  workSizes.hashedBytes = 1;
+  const servers = new MemoryServers(1);
+  const member = servers.member(1);
+  for (let i = 0; i < 99; i++) member.put(`k${i}`);
+  servers.settle();
+  const calls = [0n, 50n].map((revision) => servers.call(1, Maintenance.method.hashKV, { revision }));
+  servers.turn();
+  const put = member.put('later');
+  servers.until(() => calls.every(({ ended }) => ended), 'the hashes');
+  const revisions = calls.map(({ answers: [hash] }) => [hash?.header?.revision, hash?.hashRevision]);
+  deepEqual([put, ...revisions], [['put'], [100n, 100n], [100n, 50n]]);
 });

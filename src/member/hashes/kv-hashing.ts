@@ -17,7 +17,7 @@ export type HashKvAnswer =
       readonly compactRevision: number;
       /** The revision that was hashed. */
       readonly revision: number;
-      /** The store's revision when the hash was finished. */
+      /** The store's revision when hashing began, as in etcd. */
       readonly current: number;
       /** See `KvHash`. */
       readonly ofNothing?: boolean;
@@ -33,12 +33,14 @@ export function kvHashing(store: Store, taskQueue: TaskQueue, nowMs: () => numbe
   function* hash(revision: number, done: (answer: HashKvAnswer) => void): Slices {
     const beganMs = nowMs();
     let result: KvHash | RevisionRefusal | undefined;
+    let current = 0;
     while (result === undefined) {
       yield;
+      current = store.revision;
       result = yield* withBudget(workSizes.hashedBytes, (budget) => hashKv(store, revision, budget));
     }
     store.counters.hashRevSeconds.observe((nowMs() - beganMs) / 1000);
-    done(typeof result === 'string' ? { ok: false, error: result } : { ok: true, ...result, current: store.revision });
+    done(typeof result === 'string' ? { ok: false, error: result } : { ok: true, ...result, current });
   }
   return { hashKv: (revision, done) => void taskQueue.start(hash(revision, done)) };
 }

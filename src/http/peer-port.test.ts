@@ -29,7 +29,7 @@ function ask(
         clusterId: 0xc1n,
         log: silentLogger,
         guard,
-        members: () => [one],
+        listMembers: (done) => done([one]),
         promote(id, token, waiter) {
           asked.push(id, token);
           if (failure === undefined) waiter.changed([one]);

@@ -21,7 +21,7 @@ export interface PeerPort {
   readonly clusterId: bigint;
   readonly log: Logger;
   readonly guard: Guard;
-  members(): readonly Member[];
+  listMembers(done: (members: readonly Member[]) => void): void;
   promote(id: MemberId, token: string | undefined, waiter: ChangeWaiter): void;
   progressJson(): string;
   readIndex(waiter: ReadWaiter): void;
@@ -43,7 +43,7 @@ export function peerRoutes(port: PeerPort): readonly (readonly [path: string, ha
 const ofCluster = ({ clusterId }: PeerPort) => ({ 'X-Etcd-Cluster-ID': idToHex(clusterId) });
 
 function membersHandler(port: PeerPort): Handler {
-  return (_, respond) => respond(memberList(port, port.members()));
+  return (_, respond) => port.listMembers((members) => respond(memberList(port, members)));
 }
 
 function memberList(port: PeerPort, members: readonly Member[]) {

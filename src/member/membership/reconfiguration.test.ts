@@ -3,10 +3,11 @@
 
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { utf8 } from '../../base/bytes.js';
+import { type Bytes, noBytes, text, utf8 } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
 import { jsonText } from '../../base/json.js';
 import { type Member, memberJson } from '../../cluster/member.js';
+import { ask } from '../../http/fixtures/value-exchange.js';
 import { MemoryCluster, recoveredFrom, type TestMember } from '../../server/fixtures/memory-cluster.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import type { PeerAnswer } from '../ports/peers.js';
@@ -79,6 +80,24 @@ test('a cluster of two grows only when both have been connected for a while', ()
   // Two of the three members have started. With a fourth, the quorum would be three.
   deepEqual(add(leader, { id: id(4), peerUrls: [url(4)] }), ['notEnoughStarted']);
   deepEqual(few.member(1).peerChanges.slice(-1), ['add 3']);
+});
+
+test('a leader with a slow disk does not deny a member whose addition a follower has acknowledged', () => {
+  const few = new MemoryCluster(3);
+  const leader = ledBy(few, 1);
+  connect(few);
+  leader.isStalled = true;
+  const added = add(few.member(2), { id: id(4), peerUrls: [url(4)], isLearner: true });
+  few.until(() => added.length > 0, 'the addition');
+  equal(leader.parts.members.member(id(4)), undefined);
+  const [promoted, unknown] = [promote(leader, 4), promote(leader, 5)];
+  const listed: number[] = [];
+  const request = { method: 'GET', path: '/members', query: '', host: '', headers: {}, body: noBytes, secure: false };
+  ask(leader.server.http.peer, request, ({ body }) => listed.push(JSON.parse(text(body as Bytes)).length));
+  few.pass(300);
+  leader.isStalled = false;
+  few.settle();
+  deepEqual([promoted, unknown, listed], [['learnerNotReady'], ['memberNotFound'], [4]]);
 });
 
 test('the client is told why the store refuses a change, and nothing else happens', () => {

@@ -124,8 +124,10 @@ export class Reconfiguration {
     const { progress } = member.node.status();
     const matchOf = (of: MemberId) => progress.find((each) => each.id === of)?.match;
     const match = matchOf(id);
-    if (match === undefined) return this.#counted(waiter).failed('memberNotFound');
-    this.#decidePromotion(id, match / (matchOf(member.memberId) ?? member.committed), waiter);
+    if (match !== undefined)
+      return this.#decidePromotion(id, match / (matchOf(member.memberId) ?? member.committed), waiter);
+    // A follower may have acknowledged the addition before this leader has applied it.
+    if (!this.#postpones(() => this.promote(id, token, waiter), waiter)) this.#counted(waiter).failed('memberNotFound');
   }
 
   /** The member that forwards a promotion gives up after the request timeout, so it must not wait for a later leader here. */

@@ -110,3 +110,21 @@ test('the member may replace its own values, and purge its segments', async (t) 
   renameSync(values, at('aside'));
   deepEqual(own.check(), { state: 'incomplete', path: values });
 });
+
+test('a lost folder is recognized when it is back, but a new one in its place is not', (t) => {
+  const { at, own } = running(t);
+  renameSync(at('data/member'), at('aside'));
+  throws(
+    () => own.require(),
+    (lost: DirectoryLost) => {
+      own.close();
+      const seen = [lost.isBack()];
+      cpSync(at('aside'), at('data/member'), { recursive: true });
+      seen.push(lost.isBack());
+      rmSync(at('data/member'), { recursive: true });
+      renameSync(at('aside'), at('data/member'));
+      deepEqual([...seen, lost.isBack()], [false, false, true]);
+      return true;
+    },
+  );
+});

@@ -31,6 +31,8 @@ export function ownershipOf(member: string, paths: readonly (readonly [path: str
 export class DirectoryLost extends Unservable {
   constructor(
     readonly path: string,
+    /** Whether the member's own files are at `path` again. */
+    readonly isBack: () => boolean,
     whatToDo = 'put the files that the member should use in place, and start it again; if its data is lost, see docs/how-to/recovery.md',
   ) {
     super(
@@ -78,7 +80,7 @@ export class OwnDirectory {
 
   /** Refuses all changes from now on, because of what has happened at `path`. */
   giveUp(path: string, whatToDo?: string): void {
-    this.#lost = new DirectoryLost(path, whatToDo);
+    this.#lost = new DirectoryLost(path, this.#inodes.get(path)?.finderAt(path) ?? (() => false), whatToDo);
     this.#onLost(this.#lost);
   }
 

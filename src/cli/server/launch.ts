@@ -29,6 +29,7 @@ import type { StartDecision } from './validation/server-config.js';
 
 /** etcd exits at its next purge of files, which is up to this far away. */
 const vacantExitMs = 30_000;
+const vacantCheckMs = 100;
 
 /** A handle on a started member. */
 export interface RunningMember {
@@ -98,7 +99,7 @@ async function runMember(
       // A supervisor would at once found an empty cluster in the place where someone is about to restore.
       lock.release();
       log.warn('no data is in its place; exiting in 30 s, so that a restart finds what is restored meanwhile');
-      await sleep(vacantExitMs);
+      for (let ms = 0; ms < vacantExitMs && !cause.isBack(); ms += vacantCheckMs) await sleep(vacantCheckMs);
     }
     throw cause;
   });

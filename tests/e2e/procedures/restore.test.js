@@ -160,6 +160,20 @@ describe('restores beside the page', { concurrency: 2 }, () => {
     ok(performance.now() - beganMs < 15_000);
   });
 
+  test('a member whose folder was away for a moment exits as soon as it is back', async (t) => {
+    const { members } = await clusterInUse(t, { size: 1 });
+    const [at] = members;
+    const [own, aside] = [join(at.dataDir, 'member'), `${at.dataDir}.aside`];
+    renameSync(own, aside);
+    await waitFor('the wait for a restore', () => at.process.tail.includes('no data is in its place'));
+    renameSync(aside, own);
+    const backMs = Date.now();
+    equal(await at.process.ended(), 1);
+    ok(Date.now() - backMs < 15_000);
+    await at.start().ready();
+    await checkRecovered(members, { keys: ['/app/kept'] });
+  });
+
   for (const size of [1, 3]) {
     test(`a member of ${size} stops when a restored folder takes the place of its own`, async (t) => {
       const { members, reader } = await withSnapshot(t, { size });

@@ -18,6 +18,8 @@ export interface DiskSpace {
   readonly fullestPath: string;
   /** Whether old segments of the log have to go, which takes snapshots that come after them. */
   readonly wantsSnapshot: boolean;
+  /** How much the log may grow during the installation of the last received snapshot. It may be negative. */
+  readonly logBytesDuringInstall: number;
   /** Whether there is room for a request that adds `bytes`. If so, they count as used until they are written. */
   admits(bytes: number): boolean;
   /** From now on, a write that finds no space fails. Otherwise a member could not stop. */

@@ -323,7 +323,14 @@ class DiskStorage implements Storage {
     const { snapFolder, faults, space } = this.#parts;
     const { io } = this.values;
     if (!io.exists(snapFolder)) faults.repairs(snapFolder, new DamagedFile(snapFolder, 'the folder is missing'));
-    const parts = { io, counters: this.#options.counters, room: space.data, diskFailed: this.#snapFolderFailed };
+    const stored = (sizeBytes: number) => space.snapshotStored(sizeBytes);
+    const parts = {
+      io,
+      counters: this.#options.counters,
+      room: space.data,
+      stored,
+      diskFailed: this.#snapFolderFailed,
+    };
     return new ReceivedDatabase(snapFolder, index, parts, transfer);
   }
 

@@ -39,6 +39,8 @@ export interface ReceivedDatabaseParts {
   readonly io: Io;
   readonly counters: DiskCounters;
   readonly room?: DiskReserve;
+  /** Called when the database has its final name. */
+  readonly stored?: (sizeBytes: number) => void;
   /** Called if the folder cannot be synced. Unlike a file that has failed, it cannot be discarded. */
   readonly diskFailed?: (cause: unknown) => void;
 }
@@ -57,6 +59,7 @@ export class ReceivedDatabase implements DatabaseIntake {
   #file: OpenFile | undefined;
   #busy = false;
   readonly #room: DiskReserve | undefined;
+  readonly #stored: ReceivedDatabaseParts['stored'];
   readonly #diskFailed: ReceivedDatabaseParts['diskFailed'];
   #sizeBytes = 0;
   #checkedBytes = 0;
@@ -65,7 +68,8 @@ export class ReceivedDatabase implements DatabaseIntake {
 
   /** `transfer` is the token of the file transfer that delivered the revisions, if there was one. */
   constructor(directory: string, index: number, parts: ReceivedDatabaseParts, transfer?: string) {
-    const { io, counters, room, diskFailed } = parts;
+    const { io, counters, room, stored, diskFailed } = parts;
+    this.#stored = stored;
     this.#diskFailed = diskFailed;
     this.#io = io;
     this.#beganMs = io.nowMs();
@@ -125,6 +129,7 @@ export class ReceivedDatabase implements DatabaseIntake {
         this.#diskFailed?.(cause);
         throw cause;
       });
+      this.#stored?.(this.#sizeBytes);
       this.#counters.snapDbSaveSeconds.observe((this.#io.nowMs() - this.#beganMs) / 1000);
     }, kept);
   }

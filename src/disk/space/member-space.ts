@@ -51,6 +51,7 @@ export class MemberSpace implements DiskSpace {
   readonly data: Volume;
   readonly log: Volume;
   mayFill = false;
+  logBytesDuringInstall = Number.POSITIVE_INFINITY;
   /** The space that was too little for the leader's snapshot. It is forgotten when there is more, or the log grows. */
   #refusedSnapshotBytes: number | undefined;
   #shortage: Fields | undefined;
@@ -145,6 +146,15 @@ export class MemberSpace implements DiskSpace {
 
   get isWaiting(): boolean {
     return this.data.isWaiting || this.log.isWaiting || this.#refusedSnapshotBytes !== undefined;
+  }
+
+  /**
+   * Called when a snapshot has arrived, whose installation will copy `databaseBytes`, and perhaps a value file. Nothing can
+   * be freed before that ends. The log gets only half of the remaining space, because its limit is not exact.
+   */
+  snapshotStored(databaseBytes: number): void {
+    if (this.log === this.data)
+      this.logBytesDuringInstall = (this.data.spareBytes() - databaseBytes - this.valueFileBytes) / 2;
   }
 
   /** Called when a snapshot did not fit, and its file has been removed. */

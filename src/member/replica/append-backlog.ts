@@ -1,11 +1,13 @@
 /**
  * Bounds the entries that wait in a follower's memory for its disk, or for a snapshot to be installed. The leader's
  * window does not, because a leader may have more memory, and it does not see the value store. Appends beyond the bound
- * are dropped, and raft sends them again.
+ * are dropped, and raft sends them again. During an installation, the bound also keeps the log out of the disk space that
+ * the installation needs.
  *
  * A leader beyond the bound ignores acknowledgements instead. Otherwise its followers would commit without it, and
  * forward more and more. Heartbeats make them acknowledge again.
  */
+import type { DiskSpace } from '../../base/disk-space.js';
 import { payloadSizeOf } from '../../raft/entry-size.js';
 import type { RaftLog } from '../../raft/raft-log.js';
 import type { Entry, Message } from '../../wire/raftpb/types.js';
@@ -21,16 +23,18 @@ const entryOverheadBytes = 512;
 export class AppendBacklog {
   readonly #log: RaftLog;
   readonly #committer: StateCommitter;
-  readonly #bytesMax: number;
+  readonly #memoryBytesMax: number;
+  readonly #space: DiskSpace | undefined;
   #unmeasuredBytes = 0;
   #isFull = false;
   #entryBytes = 0;
   #leaderCommit = 0;
 
-  constructor(log: RaftLog, committer: StateCommitter, bytesMax: number) {
+  constructor(log: RaftLog, committer: StateCommitter, memoryBytesMax: number, space: DiskSpace | undefined) {
     this.#log = log;
     this.#committer = committer;
-    this.#bytesMax = bytesMax;
+    this.#memoryBytesMax = memoryBytesMax;
+    this.#space = space;
   }
 
   get isFull(): boolean {
@@ -49,9 +53,17 @@ export class AppendBacklog {
     return !this.#isFull;
   }
 
+  get #isInstalling(): boolean {
+    return this.#log.unstable.snapshot !== undefined;
+  }
+
+  get #bytesMax(): number {
+    const space = this.#isInstalling ? this.#space : undefined;
+    return Math.min(this.#memoryBytesMax, space?.logBytesDuringInstall ?? Number.POSITIVE_INFINITY);
+  }
+
   #bytesOf(entries: readonly Entry[]): number {
-    const isInstalling = this.#log.unstable.snapshot !== undefined;
-    return payloadSizeOf(entries) + (isInstalling ? entryOverheadBytes * entries.length : 0);
+    return payloadSizeOf(entries) + (this.#isInstalling ? entryOverheadBytes * entries.length : 0);
   }
 
   measure(): void {
@@ -62,6 +74,7 @@ export class AppendBacklog {
     this.#isFull =
       unwrittenBytes > this.#bytesMax ||
       // Uncommitted entries alone must not count: it may take a new leader's entry to commit them.
-      (committed > this.#committer.durable && this.#committer.lagsBy(valuesFactor * this.#bytesMax - unwrittenBytes));
+      (committed > this.#committer.durable &&
+        this.#committer.lagsBy(valuesFactor * this.#memoryBytesMax - unwrittenBytes));
   }
 }

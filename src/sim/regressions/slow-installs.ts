@@ -1,10 +1,12 @@
 /** Mistakes of a member whose installation of a snapshot takes minutes, beside leaders that drop their log as etcd does. */
 import { messageType } from '../../wire/raftpb/types.js';
 import { rule } from '../checkers/checker.js';
+import type { SimHost } from '../machine/host.js';
 import type { Machine } from '../machine/machine.js';
 import { dropLogLikeEtcd } from '../network/snapshots.js';
 import type { Scenario } from '../runs/scenario.js';
 import type { Plant, ScriptedCluster } from '../runs/scripted-cluster.js';
+import { LaggingFollower, snapshotCluster } from '../runs/snapshot-run.js';
 
 /** Lets a follower get a snapshot, whose installation lasts until `finish` is called. */
 async function installing(cluster: ScriptedCluster): Promise<{ machine: Machine; finish(): void }> {
@@ -13,6 +15,11 @@ async function installing(cluster: ScriptedCluster): Promise<{ machine: Machine;
   cluster.network.sendsLikeEtcd = true;
   for (const each of cluster.machines) dropLogLikeEtcd(cluster.hostOf(each));
   await cluster.fallBehind(machine);
+  return { machine, finish: await heldInstallation(cluster, host) };
+}
+
+/** Waits for the member's next installation, and returns the function that lets it go on. */
+async function heldInstallation(cluster: ScriptedCluster, host: SimHost): Promise<() => void> {
   const { storage } = host;
   const { restore } = storage;
   let goOn: (() => void) | undefined;
@@ -21,11 +28,10 @@ async function installing(cluster: ScriptedCluster): Promise<{ machine: Machine;
   };
   cluster.network.openAll();
   await cluster.until(() => goOn !== undefined, 'an installation');
-  const finish = () => {
+  return () => {
     storage.restore = restore;
     cluster.reach(host, () => goOn?.());
   };
-  return { machine, finish };
 }
 
 /** The member answers no append and no vote before its installation has ended. */
@@ -72,6 +78,27 @@ export const slowInstalls: readonly Scenario[] = [
       await cluster.settle();
       rule(cluster.network.snapshots === snapshots, () => 'the member has needed a second snapshot');
       rule(missedBytes > 0, () => 'all entries have fitted into memory');
+    },
+  },
+  {
+    holds: 'the entries that arrive during an installation leave it the disk space that it needs',
+    cluster: snapshotCluster,
+    /** Only the memory limits them. */
+    fault: ({ values }) => void Object.assign(values.space ?? {}, { snapshotStored() {} }),
+    seen: /has not caught up|ended itself/,
+    async play(cluster) {
+      const follower = await LaggingFollower.of(cluster, 'etcd');
+      const finish = await heldInstallation(cluster, cluster.hostOf(follower.machine));
+      for (let bytes = 0; bytes < follower.snapshotBytes; bytes += 1000) {
+        cluster.clientOf(cluster.leader).put('later', 'v'.repeat(1000));
+        await cluster.answered();
+      }
+      const { member } = cluster.hostOf(follower.machine).assembled;
+      const { applied } = member;
+      finish();
+      const isInstalled = await cluster.schedule.run(20_000, () => member.applied > applied);
+      rule(isInstalled, () => `the member has not caught up: ${follower.machine.describe()}`);
+      follower.machine.world.disk.capacityBytes = Number.POSITIVE_INFINITY;
     },
   },
   {

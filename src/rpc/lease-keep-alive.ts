@@ -4,6 +4,8 @@
  *
  * The header of a response has the revision from before the renewal. Otherwise a lease that was revoked at revision 3
  * could appear alive at revision 4.
+ *
+ * Renewals go on while this member installs a snapshot, because a follower only forwards them to the leader.
  */
 import type { Bytes } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
@@ -82,9 +84,10 @@ class KeepAliveStream {
   }
 
   #begin(renewal: Renewal): void {
-    const { answers, lessor, renewers } = this.parts;
+    const { answers, lessor, renewers, restoring } = this.parts;
     this.#isUnauthorized = false;
     renewal.revision = answers.member.revision;
+    if (restoring.phase === 'loading') return lessor.renew(renewal.id, renewal);
     renewers?.record(renewal.id, this.call.usage?.name ?? '', this.call.peer);
     lessor.renew(answers.internalLeases.visible(renewal.id), renewal);
   }
@@ -121,6 +124,7 @@ class KeepAliveStream {
 export class KeepAliveMethod implements Method {
   readonly kind = 'bidi';
   readonly isLongLived = true;
+  readonly servesDuringInstall = true;
   readonly #parts: LeaseParts;
   readonly #inFlight = { count: 0 };
   readonly #request = new LeaseKeepAliveRequest();

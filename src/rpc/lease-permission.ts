@@ -4,13 +4,21 @@ import type { Caller } from '../auth/caller.js';
 import type { Refusal } from '../auth/guard.js';
 import type { LeaseId } from '../base/ids.js';
 import type { TaskQueue } from '../base/task-queue.js';
+import { Budget } from '../base/work.js';
 import type { LeaseStore } from '../lease/store.js';
+import type { Restoring } from '../member/snapshot/restoring.js';
 import type { Answers } from './answers.js';
 
 export interface LeasePermissionParts {
   readonly answers: Answers;
   readonly store: LeaseStore;
   readonly taskQueue: TaskQueue;
+  readonly restoring: Pick<Restoring, 'phase'>;
+}
+
+interface LeaseAccess {
+  readonly id: LeaseId;
+  readonly access: 'read' | 'write';
 }
 
 /**
@@ -18,13 +26,15 @@ export interface LeasePermissionParts {
  * undefined. A lease that is unknown here has no keys.
  */
 export function checkLease(
-  { answers, store: leases, taskQueue }: LeasePermissionParts,
+  parts: LeasePermissionParts,
   caller: Caller,
-  asked: { readonly id: LeaseId; readonly access: 'read' | 'write' },
+  asked: LeaseAccess,
   checked: (refusal: Refusal) => void,
 ): void {
+  const { answers, store: leases, taskQueue, restoring } = parts;
   const { guard } = answers;
   if (guard.isOpen) return checked(undefined);
+  if (restoring.phase !== 'none') return checked(checkDuringInstall(parts, caller, asked));
   taskQueue.compute(
     function* (budget) {
       const slot = leases.slotOf(asked.id);
@@ -33,4 +43,25 @@ export function checkLease(
     checked,
     caller.usage,
   );
+}
+
+/**
+ * Tasks are paused during an installation, which may outlast the lease. So the check gets one slice, on the state from before
+ * the snapshot. If that is not possible, the error sends the client to another member.
+ */
+function checkDuringInstall(
+  { answers: { guard }, store: leases, restoring }: LeasePermissionParts,
+  caller: Caller,
+  { id, access }: LeaseAccess,
+): Refusal {
+  if (guard.root(caller) === undefined) return undefined;
+  if (restoring.phase === 'loading') return 'readInterrupted';
+  const slot = leases.slotOf(id);
+  if (slot < 0) return undefined;
+  const budget = new Budget();
+  budget.renew();
+  const check = leaseRefusal({ guard, caller, leases, budget }, slot, access);
+  const { done, value } = check.next();
+  check.return(undefined);
+  return done === true ? value : 'readInterrupted';
 }

@@ -79,6 +79,7 @@ class Server {
         lessor: this.lessor,
         admission,
         taskQueue: this.taskQueue,
+        restoring: { phase: 'none' },
         nextLeaseId,
       }),
     );

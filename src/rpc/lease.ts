@@ -23,6 +23,7 @@ import type { Renewers } from '../lease/renewers.js';
 import type { LeaseStore } from '../lease/store.js';
 import { requestField } from '../member/ports/member-api.js';
 import { type Admission, reasons } from '../member/proposals/admission.js';
+import type { Restoring } from '../member/snapshot/restoring.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Method } from '../wire/grpc/service.js';
 import { writeLeaseTimeToLive } from '../wire/messages/lease-time-to-live.js';
@@ -40,6 +41,7 @@ export interface LeaseParts {
   readonly lessor: Lessor;
   readonly admission: Admission;
   readonly taskQueue: TaskQueue;
+  readonly restoring: Pick<Restoring, 'phase'>;
   readonly renewers?: Renewers;
   readonly userLimits?: UserLimits | undefined;
   nextLeaseId(): LeaseId;

@@ -61,15 +61,15 @@ export class ServedMethod implements Method {
   }
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {
-    const { mode, guard } = this.#parts;
-    if (mode.current !== 'restoring' && (guard.isOpen || !this.#isEarly(call))) {
+    const { guard } = this.#parts;
+    if (!this.#awaitsInstall && (guard.isOpen || !this.#isEarly(call))) {
       return this.#begin(call, bytes, start, end);
     }
     const { waiting, verdicts, leaders } = this.#parts;
     if (this.kind === 'unary' && leaders.refuses(call)) return;
     const held = end - start + messageBytes;
     if (waiting.bytes + held > waiting.bytesMax) return refuse(call, verdicts.refuse('queueFull', call.usage));
-    verdicts.record(mode.current === 'restoring' ? 'restoring' : 'loginNotApplied', call.usage);
+    verdicts.record(this.#awaitsInstall ? 'restoring' : 'loginNotApplied', call.usage);
     waiting.bytes += held;
     const kept = bytes.slice(start, end);
     this.#later(call, () => {
@@ -139,18 +139,21 @@ export class ServedMethod implements Method {
     if (!call.ended) refuse(call, this.#parts.verdicts.refuse('repair', call.usage));
   }
 
+  get #awaitsInstall(): boolean {
+    return this.#parts.mode.current === 'restoring' && this.#method.servesDuringInstall !== true;
+  }
+
   /** Another member may have applied the caller's login before this one. */
   #isEarly(call: Call): boolean {
     return this.#early.has(call) || this.#parts.guard.loginEntry(call) > this.#parts.member.applied;
   }
 
   #later(call: Call, deliver: () => void): void {
-    this.#parts.restoring.whenWhole(() => {
-      const queue = this.#early.get(call);
-      if (queue !== undefined) queue.push(deliver);
-      else if (!call.ended && this.#isEarly(call)) this.#awaitLogin(call, deliver);
-      else deliver();
-    });
+    if (this.#awaitsInstall) return this.#parts.restoring.whenWhole(() => this.#later(call, deliver));
+    const queue = this.#early.get(call);
+    if (queue !== undefined) queue.push(deliver);
+    else if (!call.ended && this.#isEarly(call)) this.#awaitLogin(call, deliver);
+    else deliver();
   }
 
   /**

@@ -163,6 +163,7 @@ export function memberServices(
       lessor,
       admission,
       taskQueue,
+      restoring: assembled.restoring,
       renewers,
       nextLeaseId,
       userLimits,

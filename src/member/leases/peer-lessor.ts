@@ -181,9 +181,10 @@ export class PeerLessor implements LeaderLessor {
     this.#ask(new TimeToLiveRequest(id, this.#untilMs(), withKeys, waiter));
   }
 
-  /** Called once per heartbeat interval. */
+  /** Called once per heartbeat interval. It retries too, because long tasks are paused while a snapshot is installed. */
   tick(): void {
     const { member } = this.#parts;
+    this.#askDue(member.nowMs());
     const isObsolete = ({ to, sentMs }: Attempt) => to !== member.leader || member.nowMs() - sentMs >= overdueMs;
     const obsolete = [...this.#asking, ...this.#batches].filter(isObsolete);
     if (obsolete.length === 0 || member.leader === noMember) return;
@@ -193,13 +194,17 @@ export class PeerLessor implements LeaderLessor {
   }
 
   /** Retries the questions whose pause is over. */
+  #askDue(nowMs: number): void {
+    const due = this.#waiting.filter(({ askAtMs }) => askAtMs <= nowMs);
+    this.#waiting = this.#waiting.filter(({ askAtMs }) => askAtMs > nowMs);
+    this.#askAll(due);
+    this.#expireQueued(nowMs);
+  }
+
   *#retry(): Slices {
     for (let restMs = untilWoken; ; ) {
       const nowMs: number = yield restMs;
-      const due = this.#waiting.filter(({ askAtMs }) => askAtMs <= nowMs);
-      this.#waiting = this.#waiting.filter(({ askAtMs }) => askAtMs > nowMs);
-      this.#askAll(due);
-      this.#expireQueued(nowMs);
+      this.#askDue(nowMs);
       restMs = (this.#queued[0]?.untilMs ?? untilWoken) - nowMs;
       for (const { askAtMs } of this.#waiting) restMs = Math.min(restMs, askAtMs - nowMs);
     }

@@ -78,6 +78,12 @@ export class Restoring {
     return this.#loading !== undefined;
   }
 
+  /** While the database is `importing`, the old keys and leases are still in memory. While it is `loading`, only some are. */
+  get phase(): 'none' | 'importing' | 'loading' {
+    if (this.#snapshot === undefined) return 'none';
+    return this.#loading === undefined ? 'importing' : 'loading';
+  }
+
   follow(follower: RestoringFollower): void {
     this.#followers.push(follower);
   }

@@ -121,6 +121,8 @@ export interface Method {
    * waiting for them.
    */
   readonly isLongLived?: boolean;
+  /** True if messages are delivered even while a snapshot replaces the member's state. The method then guards its own reads. */
+  readonly servesDuringInstall?: boolean;
   /** Called for streaming methods when the headers have arrived. */
   open?(call: Call): void;
   /**

@@ -83,6 +83,13 @@ export const suites = [
     proves: 'a member with room for one snapshot catches up in 200 runs, and each planted mistake is found',
   },
   {
+    name: 'simulator-forced',
+    args: ['tools/sim-forced.js', '--seed', '{seed}', '--seeds', '100'],
+    needs: [],
+    release: true,
+    proves: 'in 100 simulated runs, a cluster that was forced to one member grows again without the dropped entries',
+  },
+  {
     name: 'simulator-applications',
     args: ['tools/sim-applications.js', '--planted', '--seed', '{seed}', '--seeds', '300'],
     needs: [],

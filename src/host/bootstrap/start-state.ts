@@ -83,7 +83,12 @@ function refuseAnothersLog(logged: Identity, { identity, members }: Bootstrap, p
   );
 }
 
-async function forceAlone(storage: Storage, recovered: RecoveredLog, log: Logger): Promise<RecoveredLog> {
+/** Rewrites the log for a cluster of one, and returns it once that is durable. */
+export async function forceAlone(
+  storage: Pick<Storage, 'values' | 'identity' | 'append' | 'onPersisted'>,
+  recovered: RecoveredLog,
+  log: Logger,
+): Promise<RecoveredLog> {
   const members = new MembershipStore(Number.POSITIVE_INFINITY);
   loadMembers(storage.values, members);
   const index = readRecordedNumber(storage.values, appliedKey);

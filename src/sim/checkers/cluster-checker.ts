@@ -224,6 +224,11 @@ export class ClusterChecker extends Checker {
     this.#endedWrites.reachesRaft(entry);
   }
 
+  /** Lets these entries replace others of the same term and index, as etcd's `--force-new-cluster` does. */
+  allowRewrite(entries: readonly Entry[]): void {
+    for (const entry of entries) this.#written.delete(keyOf(entry));
+  }
+
   hasWritten(id: MemberId, entry: Entry): void {
     const found = this.#written.get(keyOf(entry))?.text;
     same(`entry ${keyOf(entry)} as member ${id.toString(16)} finds it`, entryText(entry), found ?? 'nothing');

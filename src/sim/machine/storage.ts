@@ -36,6 +36,7 @@ export async function openStorage(world: SimWorld, io: SimIo): Promise<Storage> 
   const { commit } = values;
   values.commit = (done) => commit.call(values, io.guard(done));
   plantInStorage(world, io, storage);
+  if (world.onOpened !== undefined) await world.onOpened(storage);
   return storage;
 }
 

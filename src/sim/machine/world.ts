@@ -5,6 +5,7 @@
  * `world.crash` decides what is left on the disk.
  */
 import type { Random } from '../../base/random.js';
+import type { Storage } from '../../disk/storage.js';
 import { blockBytesMax } from '../../disk/values/block.js';
 import { defaultFileBytes } from '../../disk/values/stored-values.js';
 import type { MemberOptions } from '../../member/config/options.js';
@@ -99,6 +100,8 @@ export class SimWorld {
   failingReads = 0;
   /** The last error that the storage has logged. */
   lastError = '';
+  /** Runs in each new process between the opening of its storage and the start of its server. */
+  onOpened: ((storage: Storage) => Promise<void>) | undefined;
 
   constructor(
     readonly random: Random,

@@ -1,0 +1,55 @@
+/** A start with `--force-new-cluster` on a simulated machine, which runs the production code for it. */
+import { equalBytes } from '../../base/bytes.js';
+import { silentLogger } from '../../base/logger.js';
+import type { Storage } from '../../disk/storage.js';
+import { forceAlone } from '../../host/bootstrap/start-state.js';
+import type { RecoveredLog } from '../../member/log/recovered-log.js';
+import type { Entry } from '../../wire/raftpb/types.js';
+import type { WalBatch } from '../../wire/wal/batch.js';
+import { rule } from '../checkers/checker.js';
+import type { ClusterChecker } from '../checkers/cluster-checker.js';
+
+/** The term of the removals. etcd, and Quorate up to 0.7.0, write them in the term that the member had. */
+export type RemovalTerm = 'next' | 'same';
+
+/** Returns what to run when the storage has opened. The member must know of all committed entries. */
+export function forcedStart(checker: ClusterChecker, removalTerm: RemovalTerm): (storage: Storage) => Promise<void> {
+  let lastRead: readonly Entry[] = [];
+  return async (storage) => {
+    const view = checker.viewOf(storage.identity.memberId);
+    const before = storage.takeRecovered();
+    // If a power failure has undone the last attempt, the entries that it replaced within their term are back.
+    const restored = before.entries.filter((entry) => lastRead.some((other) => isSameEntry(entry, other)));
+    checker.allowRewrite(restored);
+    for (const entry of restored) checker.wrote(view.id, entry);
+    lastRead = [...before.entries];
+    view.recovered(before);
+    let appended: WalBatch | undefined;
+    const append = (batch: WalBatch) => {
+      appended = removalTerm === 'same' ? inSameTerm(batch, before) : batch;
+      if (removalTerm === 'same') checker.allowRewrite(appended.entries);
+      view.appended(appended);
+      storage.append(appended);
+    };
+    const { values, identity } = storage;
+    const log = { values, identity, append, onPersisted: storage.onPersisted.bind(storage) };
+    const forced = await forceAlone(log, before, silentLogger);
+    const { entries: removals = [], hardState } = appended ?? {};
+    const entries = [...forced.entries.slice(0, forced.entries.length - removals.length), ...removals];
+    const { committed } = checker.raft;
+    const commit = hardState?.commit ?? 0;
+    rule(commit >= committed, () => `the forced log ends at ${commit}, but ${committed} was committed`);
+    // The removals count as committed without a leader. An earlier attempt may have written them before a power failure.
+    checker.founded(entries.filter(({ index }) => index > committed));
+    storage.takeRecovered = () => ({ ...forced, hardState, entries });
+  };
+}
+
+const isSameEntry = (a: Entry, b: Entry): boolean =>
+  a.index === b.index && a.term === b.term && a.type === b.type && equalBytes(a.data, b.data);
+
+function inSameTerm(batch: WalBatch, { hardState: before }: RecoveredLog): WalBatch {
+  if (before === undefined || batch.hardState === undefined) return batch;
+  const entries = batch.entries.map((entry) => ({ ...entry, term: before.term }));
+  return { ...batch, entries, hardState: { ...before, commit: batch.hardState.commit } };
+}

@@ -1,0 +1,18 @@
+// Proves: a cluster that was forced to one member grows again without the dropped entries, also if etcd or 0.7.0 forced it.
+import { ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { firstSeedThatShows } from '../faults/detection.js';
+import { type ForcedMistake, forcedMistakes, noForcedTotals, simulateForcing } from './forced-run.js';
+import { checkTotals, forRuns, seedsFrom } from './runs.js';
+
+test('forced clusters grow again', async () => {
+  const totals = noForcedTotals();
+  await forRuns('node tools/sim-forced.js --seeds 1', seedsFrom(1, 5), (seed) => simulateForcing(seed, totals));
+  checkTotals(totals, { forced: 1, forcedInSameTerm: 1, dropped: 1, addedFromFiles: 1 });
+});
+
+for (const mistake of Object.keys(forcedMistakes) as ForcedMistake[])
+  test(`a planted mistake is found: ${mistake}`, async () => {
+    const run = (seed: number) => simulateForcing(seed, noForcedTotals(), mistake);
+    ok((await firstSeedThatShows(forcedMistakes[mistake], seedsFrom(1, 30), run)) !== undefined);
+  });

@@ -591,6 +591,13 @@ export const suites = [
     proves: 'new, lagging and damaged members get compressed files, Go members a database, and new clusters no quota',
   },
   {
+    name: 'forced-cluster',
+    args: nodeTest('tests/e2e/forced-cluster.test.js'),
+    needs: ['go', 'git'],
+    release: true,
+    proves: 'a cluster that this version, 0.7.0 or etcd forced to one member grows to three under load, and all agree',
+  },
+  {
     name: 'neighbors',
     args: nodeTest('tests/e2e/limits/neighbors.test.js'),
     needs: ['go', 'chrt'],

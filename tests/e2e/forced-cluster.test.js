@@ -1,0 +1,139 @@
+// @ts-check
+// Proves: a cluster of three that was forced to one member grows back to three under a load from Go's client. No member
+// gets the dropped writes, and all have the same hash and member list. That holds whichever program has forced the log,
+// and after going back to 0.7.0 with a log that this version has forced.
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { startCluster } from '../harness/cluster.js';
+import { GoLoad } from '../harness/loaded-cluster/go-load.js';
+import { Member } from '../harness/member.js';
+import { waitFor } from '../harness/wait.js';
+
+/** @import { Cluster } from '../harness/cluster.js' */
+/** @import { Scope } from '../harness/scope.js' */
+
+const droppedKeys = ['dropped/1', 'dropped/2', 'dropped/3'];
+/** With the usual timeout, a leader on a busy machine may step down before it has logged the writes to drop. */
+const flags = ['--election-timeout=3000'];
+
+/**
+ * Kills the followers, and then the leader, once it has logged writes that cannot be committed. Returns the leader.
+ *
+ * @param {Cluster} cluster
+ */
+async function loseQuorum(cluster) {
+  const survivor = await cluster.leader();
+  const etcd = survivor.connect();
+  await etcd.auth.addRole('kept');
+  const written = () => survivor.metric('etcd_disk_wal_write_bytes_total');
+  const before = Number(await written());
+  await Promise.all(cluster.members.filter((each) => each !== survivor).map((each) => each.stop('SIGKILL')));
+  const valueBytes = 10_000;
+  const puts = Promise.allSettled(droppedKeys.map((key) => etcd.put(key, 'x'.repeat(valueBytes))));
+  await waitFor(
+    'the writes in the log',
+    async () => Number(await written()) > before + droppedKeys.length * valueBytes,
+  );
+  // By then, either program has stored its commit index or its applied index.
+  await waitFor('the leader to step down', async () => (await survivor.metric('etcd_server_is_leader')) === 0);
+  await etcd.close();
+  await survivor.stop('SIGKILL');
+  ok((await puts).every(({ status }) => status === 'rejected'));
+  cluster.members = [survivor];
+  return survivor;
+}
+
+/**
+ * Logs more than a member keeps in memory. The transactions change nothing, so the load's history stays complete.
+ *
+ * @param {Member} member
+ */
+async function outgrowLogCache(member) {
+  const etcd = member.connect();
+  const large = etcd.at('never').put('v'.repeat(500_000));
+  for (let i = 0; i < 50; i++) await etcd.txn().if(etcd.at('never').version.equals(1)).then(large).commit();
+  await member.process?.logged('saved snapshot to disk');
+}
+
+/**
+ * Adds a learner, promotes it, and lets the load use it.
+ *
+ * @param {Scope} scope
+ * @param {{ cluster: Cluster, load: GoLoad, name: string }} parts
+ */
+async function addVoter(scope, { cluster, load, name }) {
+  const member = await Member.create(scope, { name, flags });
+  const api = (await cluster.leader()).connect().cluster;
+  /** @type {(cause: Error) => false} */
+  const notYet = (cause) => {
+    if (/unhealthy cluster|in sync with leader/.test(cause.message)) return false;
+    throw cause;
+  };
+  await waitFor('the addition', () => api.add([member.peerUrl], { isLearner: true }).then(() => true, notYet));
+  cluster.join(member);
+  const { id } = await waitFor('its name', async () => (await api.members()).find((each) => each.name === name));
+  await waitFor('the promotion', () => api.promote(id).then(() => true, notYet));
+  await member.ready();
+  await use(load, member);
+  return member;
+}
+
+/** @type {(load: GoLoad, member: Member) => Promise<void>} */
+async function use(load, { name: target, endpoint }) {
+  await load.command('connect', { target, endpoints: [endpoint] });
+  await load.command('use', { target });
+  await load.command('watch', { target });
+}
+
+/** @param {Member} member */
+async function stateOf(member) {
+  const etcd = member.connect();
+  const { pairs, revision } = await etcd.list({ prefix: 'dropped/' });
+  const { hash } = await etcd.maintenance.hash({ revision });
+  const roles = await etcd.auth.roles();
+  return { revision, hash, dropped: pairs.length, roles, members: await etcd.cluster.members() };
+}
+
+for (const { program, successor } of [
+  { program: 'quorate', successor: 'quorate' },
+  { program: 'quorate', successor: 'quorate-36530bb1' },
+  { program: 'quorate-36530bb1', successor: 'quorate' },
+  { program: 'etcd', successor: 'quorate' },
+]) {
+  test(`a cluster that ${program} forced to one member grows back to three under ${successor}`, async (t) => {
+    const cluster = await startCluster(t, { programs: Array(3).fill(program), flags });
+    const survivor = await loseQuorum(cluster);
+    survivor.flags = [...flags, '--force-new-cluster'];
+    await survivor.restart();
+    const discarded = await survivor.process?.logged('discarding uncommitted WAL entries');
+    ok(Number(discarded?.['number-of-discarded-entries']) >= droppedKeys.length);
+    if (program !== successor) await Object.assign(survivor, { program: successor, flags }).restart();
+
+    const load = await GoLoad.open(t, 1);
+    await use(load, survivor);
+    // The rate is low, because a member retains only 5,000 entries. Nothing is compacted, so hashes cover all revisions.
+    await load.command('start', { workers: 8, rate: 100, keep: 1_000_000 });
+    await addVoter(t, { cluster, load, name: 'second' });
+    await outgrowLogCache(survivor);
+    const third = await addVoter(t, { cluster, load, name: 'third' });
+    const { known } = await load.progress();
+    await waitFor('further writes', async () => (await load.progress()).known > known + 100);
+    const { must, may } = await load.command('stop');
+    const { leases } = survivor.connect();
+    const lasting = [...must, ...may];
+    await waitFor('the short leases to end', async () =>
+      (await leases.list()).every((id) => lasting.includes(`${id}`)),
+    );
+
+    const [state, ...others] = await Promise.all(cluster.members.map(stateOf));
+    deepEqual(others, [state, state]);
+    deepEqual([state?.dropped, state?.roles], [0, ['kept']]);
+    deepEqual(state?.members.map(({ name }) => name).sort(), [survivor.name, 'second', 'third']);
+    // The log's files serve a new member, unless they hold two entries with the same index and term.
+    equal(await third.snapshotsReceived(), program === 'quorate' ? 0 : 1);
+    await load.finish(survivor.name);
+    const { problems, counts } = await load.check();
+    deepEqual(problems, []);
+    t.diagnostic(`revision ${state?.revision}, hash ${state?.hash}, ${counts['writes checked']} writes checked`);
+  });
+}

@@ -4,10 +4,10 @@
  *
  *     node tools/mutants.js [--seed S] [--count N] [--checks PART]... [ID...]
  *
- * It draws N mutants by seed, or takes those with the given IDs. A check is a file of unit tests or a few simulator
- * seeds, and `--checks` keeps those with PART in their command. Each check first runs without a mutant, which shows that
- * it passes, and which mutants it reaches. A mutant then meets only checks that reach it: the tests of its folder, a short
- * simulation, and the quickest other tests. Survivors do not fail the run, because many are harmless.
+ * It draws N mutants by seed, or takes those with the given IDs. A check is a file of unit tests or a few simulator seeds.
+ * `--checks` chooses those, of any folder, with PART in their command. Each check first runs without a mutant, which shows
+ * that it passes, and which mutants it reaches. A mutant then meets only checks that reach it: the tests of its folder, a
+ * short simulation, and the quickest other tests. Survivors do not fail the run, because many are harmless.
  */
 import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -37,7 +37,7 @@ const { values: options, positionals: ids } = parseArgs({
   options: {
     seed: { type: 'string', default: '1' },
     count: { type: 'string', default: '20' },
-    checks: { type: 'string', multiple: true, default: [''] },
+    checks: { type: 'string', multiple: true },
   },
 });
 
@@ -64,14 +64,18 @@ function chooseMutants() {
   return ids.map((id) => all.find((mutant) => mutant.id === id) ?? exitWith(`there is no mutant ${id}`));
 }
 
+function chooseCommands() {
+  const { checks: parts } = options;
+  const tests = (parts === undefined ? [...mutatedFolders, ...otherFolders] : ['.'])
+    .flatMap(sourcesIn)
+    .filter((file) => file.endsWith('.test.ts') && !startsPrograms(file) && (parts !== undefined || !isLong(file)));
+  const commands = [...tests.map(builtPath), ...simulations];
+  return commands.filter((command) => parts?.some((part) => command.includes(part)) ?? true);
+}
+
 /** @returns {Check[]} */
 function runWithoutMutants() {
-  const tests = [...mutatedFolders, ...otherFolders]
-    .flatMap(sourcesIn)
-    .filter((file) => file.endsWith('.test.ts') && !isLong(file) && !startsPrograms(file));
-  const commands = [...tests.map(builtPath), ...simulations].filter((command) =>
-    options.checks.some((part) => command.includes(part)),
-  );
+  const commands = chooseCommands();
   console.log(`running ${commands.length} checks without a mutant`);
   return commands.map((command) => {
     const outcome = build.run(command.split(' '), { cpuSecondsMax: 300 });
@@ -147,7 +151,7 @@ function report(result, { id, file, line, kind, original, replacement }, reason)
 function sourcesIn(folder) {
   return readdirSync(join(root, 'src', folder), { recursive: true, encoding: 'utf8' })
     .filter((path) => path.endsWith('.ts'))
-    .map((path) => `src/${folder}/${path}`)
+    .map((path) => join('src', folder, path))
     .sort();
 }
 

@@ -27,6 +27,8 @@ export class V2Model {
   #members = new MembershipStore(memberDefaults.learnersMax);
   readonly #states: PlainNodes[] = [];
   readonly #events: PlainEvent[] = [];
+  /** The index of the store after each entry. */
+  readonly #indexes = [firstIndex];
   /** The time up to which nodes have been ended. */
   expiredToMs = 0;
   expired = 0;
@@ -56,6 +58,10 @@ export class V2Model {
     return this.#states[index] ?? new Map();
   }
 
+  indexAfter(entryIndex: number): number {
+    return this.#indexes[entryIndex] ?? this.index;
+  }
+
   event(index: number): PlainEvent | undefined {
     return this.#events[index];
   }
@@ -67,6 +73,11 @@ export class V2Model {
   }
 
   apply(entry: Entry, request: InternalRaftRequest | undefined, leases: Leases, isFull: boolean): void {
+    this.#applyEntry(entry, request, leases, isFull);
+    this.#indexes[entry.index] = this.index;
+  }
+
+  #applyEntry(entry: Entry, request: InternalRaftRequest | undefined, leases: Leases, isFull: boolean): void {
     if (entry.type !== entryType.normal) this.#changeMembers(entry);
     const published = request?.clusterMemberAttrSet;
     if (published !== undefined)

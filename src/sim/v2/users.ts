@@ -97,13 +97,14 @@ export class V2Users {
     for (const waiter of this.#waiters) if (waiter.host === host) waiter.host = undefined;
   }
 
-  /** Checks that the member has the newest state. `until` lets time pass. */
+  /** Checks that the member lists the state that it has applied. Nodes may expire while `until` lets time pass. */
   async inspect(host: SimHost, until: (holds: () => boolean, what: string) => Promise<void>): Promise<void> {
     let isChecked = false;
+    const applied = this.#model.indexAfter(host.assembled.member.applied);
     this.#ask(host, 'GET', '/', listing, (response) => {
       isChecked = true;
-      same('v2 index at rest', String(indexOf(response)), String(this.#model.index));
-      this.#checkListing(response, this.#model.index);
+      same('status of a v2 listing at rest', String(response.status), '200');
+      this.#checkListing(response, applied);
     });
     await until(() => isChecked, 'a listing of the v2 store');
   }

@@ -259,6 +259,18 @@ export class ClusterChecker extends Checker {
   }
 
   override follow(host: SimHost): void {
+    this.#followApplied(host);
+    this.#followPartlyApplied(host);
+  }
+
+  /** Watchers get a revision when its transaction ends, and the member may halt before the entry counts as applied. */
+  #followPartlyApplied({ id, assembled: { member, mode, store } }: SimHost): void {
+    if (mode.current !== 'halted' || member.applied !== this.#log.length || store.revision <= this.revision) return;
+    const entry = this.viewOf(id).written[member.applied + 1];
+    if (entry !== undefined && entry.index <= this.raft.committed) this.#commit(entry);
+  }
+
+  #followApplied(host: SimHost): void {
     const view = this.viewOf(host.id);
     const { applied } = host.assembled.member;
     if (applied === view.applied) return;

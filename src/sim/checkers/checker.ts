@@ -49,7 +49,7 @@ export abstract class Checker {
   /** Whether a disk has been filled, and the cluster has not recovered from that yet. */
   mayLackSpace = false;
   refusedForSpace = 0;
-  protected readonly nowMs: () => number;
+  readonly nowMs: () => number;
   protected readonly indexOf = new Map<number, number>();
   readonly #refused = new Map<number, string>();
   readonly #askedAfter = new Map<number, number>();

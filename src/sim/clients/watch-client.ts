@@ -26,6 +26,8 @@ export interface WatchedKeys {
 export class WatchClient {
   events = 0;
   compactions = 0;
+  /** When the present call began. */
+  openedMs = 0;
   readonly #checker: Checker;
   readonly #keys: WatchedKeys;
   /** 0: the watch starts at the revision at which it is created. */
@@ -63,6 +65,7 @@ export class WatchClient {
     this.close();
     this.host = host;
     this.#call = call;
+    this.openedMs = this.#checker.nowMs();
     const { key, end, prevKv = false } = this.#keys;
     const rangeEnd = end === undefined ? noBytes : Uint8Array.of(0);
     const value = { key: keyBytes(key), rangeEnd, startRevision: BigInt(this.#next), progressNotify: true, prevKv };

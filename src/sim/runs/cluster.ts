@@ -147,8 +147,10 @@ export class SimCluster {
 
   #checkWaits(): void {
     const { clients, checker } = this;
-    const lags = clients.watches.all.flatMap(({ oldestMissing }) =>
-      oldestMissing === undefined ? [] : { what: 'the event of a watch', sinceMs: checker.appliedMsOf(oldestMissing) },
+    const lags = clients.watches.all.flatMap(({ oldestMissing, openedMs }) =>
+      oldestMissing === undefined
+        ? []
+        : { what: 'the event of a watch', sinceMs: Math.max(openedMs, checker.appliedMsOf(oldestMissing)) },
     );
     const waits = [...clients.exchange.waits(), ...lags, ...this.workloadWaits()];
     this.waits.look(this.nowMs, this.leader?.host?.assembled.member.term, waits);

@@ -175,7 +175,8 @@ const profiles = {
   saturation(random) {
     const divisor = random.pick([50, 100]);
     const sliceMs = 1500 / divisor;
-    // Their member's turns are long. It could not keep up with long reads too, or with writes through other members.
+    // Their member's turns are long. It could not also keep up with long reads, with writes through other members, or
+    // with watchers of the bulk load, whose catching up takes three quarters of the slices that readers leave.
     const hasReaders = random.oneIn(3);
     return {
       ms: 15_000,
@@ -185,7 +186,7 @@ const profiles = {
       world: { ...ordinaryOptions, snapshotCount: 100 },
       turnMs: sliceMs,
       rangeMs: (sliceMs * cost.request * divisor) / sliceCost,
-      workloads: hasReaders ? ['bulkLoad', 'busyReaders'] : ['bulkLoad', 'longRequests', 'locks'],
+      workloads: hasReaders ? ['unwatchedBulkLoad', 'busyReaders'] : ['bulkLoad', 'longRequests', 'locks'],
       isHealthy: true,
     };
   },

@@ -5,10 +5,11 @@ import { op } from '../clients/random-client.js';
 import { WatchClient } from '../clients/watch-client.js';
 import type { SimCluster } from '../runs/cluster.js';
 
-const prefix = 'w/';
 const keysMax = 40;
 
-export function startBulkLoad(cluster: SimCluster): void {
+export function startBulkLoad(cluster: SimCluster, { isWatched }: { readonly isWatched: boolean }): void {
+  // The random client's watches and deletions reach only keys from `a` on.
+  const prefix = isWatched ? 'w/' : 'W/';
   const { clients, checker, schedule } = cluster;
   const random = cluster.random.fork();
   const keys = Array.from({ length: keysMax }, (_, at) => utf8(`${prefix}${at}`));
@@ -22,7 +23,7 @@ export function startBulkLoad(cluster: SimCluster): void {
     clients.kv.txn({ success }, { host, ended: () => schedule.after(1, write) });
   };
   for (let writers = 2 + random.below(2); writers > 0; writers--) write();
-  for (let watchers = 2 + random.below(3); watchers > 0; watchers--) {
+  for (let watchers = isWatched ? 2 + random.below(3) : 0; watchers > 0; watchers--) {
     const watched = { key: `${prefix}${random.below(2)}`, end: random.oneIn(4) ? undefined : '' };
     clients.watches.add(new WatchClient(checker, { ...watched, prevKv: !random.oneIn(3) }, 0));
   }

@@ -21,7 +21,8 @@ const workloads = {
     return [new Contenders(cluster, queue, electionService), new ElectionObservers(cluster, queue)];
   },
   longRequests: (cluster) => [new LongRequests(cluster)],
-  bulkLoad: (cluster) => void startBulkLoad(cluster),
+  bulkLoad: (cluster) => void startBulkLoad(cluster, { isWatched: true }),
+  unwatchedBulkLoad: (cluster) => void startBulkLoad(cluster, { isWatched: false }),
   busyReaders: (cluster) => [new BusyReaders(cluster)],
   shortLeases: (cluster) => [new ShortLeases(cluster)],
 } satisfies Record<string, (cluster: SimCluster) => Workload[] | undefined>;

@@ -3,6 +3,7 @@
 import { ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { detectsMistake, runScenario } from '../runs/scenario.js';
+import { auth } from './auth.js';
 import { hashes } from './hashes.js';
 import { leases } from './leases.js';
 import { slowInstalls } from './slow-installs.js';
@@ -10,7 +11,7 @@ import { slowReaders } from './slow-readers.js';
 import { snapshots } from './snapshots.js';
 import { transfers } from './transfers.js';
 
-for (const scenario of [...leases, ...snapshots, ...transfers, ...hashes, ...slowReaders, ...slowInstalls]) {
+for (const scenario of [...leases, ...snapshots, ...transfers, ...hashes, ...slowReaders, ...slowInstalls, ...auth]) {
   test(scenario.holds, () => runScenario(scenario));
   test(`fails with the mistake planted: ${scenario.holds}`, async () => ok(await detectsMistake(scenario)));
 }

@@ -21,8 +21,12 @@ export interface Caller {
   readonly authRevision: bigint;
 }
 
+/** The keys that roles get permissions for while authentication is on. */
+export const guardedKeys = ['a', 'b'];
+
 const root = 'root';
-const rangeOf = ({ key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>): string => `${text(key)} ${text(rangeEnd)}`;
+export const rangeOf = ({ key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>): string =>
+  `${text(key)} ${text(rangeEnd)}`;
 
 export class AuthState {
   isEnabled = false;
@@ -143,6 +147,10 @@ export class AuthModel {
 
   get wasEnabled(): boolean {
     return this.#states.some(({ isEnabled }) => isEnabled);
+  }
+
+  at(index: number): AuthState {
+    return this.#states.findLast((state) => state.index <= index) ?? this.now;
   }
 
   /** The state after the entry at `index`, and all later ones. */

@@ -10,12 +10,12 @@
  *     in its window    a request's entry follows everything applied before the request was made, and occurs once
  *
  * `raft-checker.ts` adds election safety, log matching, leader completeness, and commits that a quorum has stored.
+ * `raft-steps.ts`, `read-steps.ts` and `lease-steps.ts` check the steps on which these rules rest.
  */
 import { crc32c } from '../../base/crc32c.js';
 import { type MemberId, noMember } from '../../base/ids.js';
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
 import type { WalBatch } from '../../member/ports/world.js';
-import { describeConfiguration } from '../../raft/configuration.js';
 import type { MemoryStorage } from '../../raft/index.js';
 import { type Entry, entryType, type Message, messageType } from '../../wire/raftpb/types.js';
 import type { SimCall } from '../clients/calls.js';
@@ -23,8 +23,14 @@ import type { SimHost } from '../machine/host.js';
 import type { LogObserver } from '../machine/world.js';
 import { Checker as RaftChecker, type ObservedNode as RaftObserved } from '../raft/raft-checker.js';
 import { Checker, rule, same } from './checker.js';
+import { DurableLog } from './durable-log.js';
 import { EndedWrites } from './ended-writes.js';
+import { LeaseSteps } from './lease-steps.js';
+import { checkVoters } from './member-state.js';
 import { decodeRequest } from './model.js';
+import { type Moment, RaftSteps } from './raft-steps.js';
+import { ReadSteps } from './read-steps.js';
+import { StateChecks } from './state-checks.js';
 
 /** How far the fastest clock advances while the world's clock advances by 1. */
 export const clockRateMax = 1.03;
@@ -43,6 +49,9 @@ const entryText = ({ type, data }: Entry): string => `${type} ${data.length} ${c
 export class View implements LogObserver {
   /** By index: the last entry written there. */
   written: (Entry | undefined)[] = [];
+  readonly durable = new DurableLog();
+  /** The checks of its last process. */
+  steps: { readonly raft: RaftSteps; readonly reads: ReadSteps } | undefined;
   applied = 0;
   /** Up to this index, the member's state came from a leader's snapshot, not from entries. */
   received = 0;
@@ -53,6 +62,8 @@ export class View implements LogObserver {
   voted = { term: 0, vote: noMember };
   /** The durable log when the checker last looked. */
   storage: MemoryStorage | undefined;
+  /** Raft's configuration and the model's membership when they were last compared. */
+  compared: readonly unknown[] = [];
   /** The logs that the member had before they were damaged. Its acknowledgements of their entries may still count. */
   readonly lost: MemoryStorage[] = [];
 
@@ -61,7 +72,9 @@ export class View implements LogObserver {
     readonly id: MemberId,
   ) {}
 
-  appended({ entries, snapshot }: WalBatch): void {
+  appended(batch: WalBatch): void {
+    const { entries, snapshot } = batch;
+    this.durable.appended(batch);
     const [first] = entries;
     if (first !== undefined) this.written.length = Math.min(this.written.length, first.index);
     for (const entry of entries) {
@@ -74,7 +87,13 @@ export class View implements LogObserver {
     this.receivedTerm = snapshot.metadata.term;
   }
 
-  recovered({ snapshot, entries, hardState }: RecoveredLog, abstains = false): void {
+  persisted(batches: number): void {
+    this.durable.persisted(batches);
+  }
+
+  recovered(log: RecoveredLog, abstains = false): void {
+    const { snapshot, entries, hardState } = log;
+    this.durable.recovered(log);
     const { term = 0, vote = noMember } = hardState ?? {};
     const { voted } = this;
     const kept = term > voted.term || (term === voted.term && (voted.vote === noMember || vote === voted.vote));
@@ -138,9 +157,10 @@ export class ClusterChecker extends Checker {
   readonly #digests = new Map<number, number>();
   /** By term and index: the entry written there, and the time of its first write. */
   readonly #written = new Map<string, { readonly text: string; readonly atMs: number }>();
-  /** The indexes of membership changes, and the configuration after each of them. */
-  readonly #changes: number[] = [];
-  readonly #configurations = new Map<number, string>();
+  readonly states = new StateChecks(this);
+  readonly leaseSteps = new LeaseSteps(this);
+  #founders = 0;
+  #steps = 0;
   readonly #endedWrites = new EndedWrites();
   /** By revision: when the first member applied it. */
   readonly #appliedMs: number[] = [];
@@ -174,6 +194,29 @@ export class ClusterChecker extends Checker {
     this.#endedWrites.opened(number, host, call);
   }
 
+  get committed(): number {
+    return this.raft.committed;
+  }
+
+  now(): Moment {
+    return { step: ++this.#steps, atMs: this.nowMs() };
+  }
+
+  /** The term of an entry that has been applied. */
+  termAt(index: number): number | undefined {
+    return this.#log[index - 1]?.term;
+  }
+
+  leadersTermAt(leader: MemberId, term: number, index: number): number | undefined {
+    const raft = this.#witnesses.get(leader)?.node.raft;
+    const found = raft?.term === term ? raft.log.term(index) : undefined;
+    return typeof found === 'number' ? found : undefined;
+  }
+
+  writtenMsOf(index: number): number {
+    return this.#written.get(keyOf({ term: this.termAt(index) ?? 0, index }))?.atMs ?? this.nowMs();
+  }
+
   appliedMsOf(revision: number): number {
     return this.#appliedMs[revision] ?? 0;
   }
@@ -187,6 +230,7 @@ export class ClusterChecker extends Checker {
   /** Records the entries that all founders start with. */
   founded(entries: readonly Entry[]): void {
     this.raft.founded(entries);
+    this.#founders ||= entries.length;
   }
 
   /** Called when a process has started. */
@@ -197,6 +241,9 @@ export class ClusterChecker extends Checker {
     view.storage = storage;
     rule(member.applied <= this.#log.length, () => `a member begins at ${member.applied}, and nobody has been there`);
     this.raft.restarted(host.id);
+    this.states.begins(host);
+    this.#configured(host);
+    this.#watchSteps(host, view);
     this.#witnesses.set(host.id, { id: host.id, node: member.node, storage });
     this.#all = [...this.#witnesses.values()].flatMap((witness) => [
       witness,
@@ -204,14 +251,29 @@ export class ClusterChecker extends Checker {
     ]);
   }
 
+  #watchSteps(host: SimHost, view: View): void {
+    const raft = new RaftSteps(host.assembled.member.node.raft, view.durable, this);
+    view.steps = { raft, reads: new ReadSteps(host, raft, this) };
+    this.leaseSteps.watch(host, raft);
+    const { received } = host;
+    host.received = (message) => {
+      raft.arrives(message);
+      received.call(host, message);
+    };
+  }
+
   /** Called when `host` has done something. */
   look(host: SimHost): void {
     const witness = this.#witnesses.get(host.id);
     if (witness === undefined) return;
+    const [{ committed }, { steps }] = [this.raft, this.viewOf(host.id)];
     this.raft.look(witness, this.#all, this.#looks++ % thoroughEvery === 0);
+    steps?.raft.look(committed);
     const { raft } = witness.node;
     if (raft.role === 'leader') this.#term = Math.max(this.#term, raft.term);
     this.follow(host);
+    steps?.reads.look();
+    this.states.look(host);
     this.#endedWrites.look(host);
   }
 
@@ -239,6 +301,7 @@ export class ClusterChecker extends Checker {
     const witness = this.#witnesses.get(from);
     if (witness === undefined) return;
     this.raft.sends(witness, message);
+    this.viewOf(from).steps?.raft.sends(message);
     const { type, reject, term, to } = message;
     if (type === messageType.prop) for (const entry of message.entries) this.#endedWrites.reachesRaft(entry);
     if (type === messageType.voteResp && !reject) this.viewOf(from).voted = { term, vote: to };
@@ -295,6 +358,9 @@ export class ClusterChecker extends Checker {
     const entry = view.written[index];
     rule(entry !== undefined, () => `member ${who} applies ${index}, which it never wrote`);
     if (entry === undefined) return;
+    const { lastIndex, hardState } = view.durable;
+    const stored = entry.type === entryType.normal ? lastIndex : hardState.commit;
+    rule(index <= stored, () => `member ${who} applies entry ${index}, and its log is durable only up to ${stored}`);
     const known = this.#log[index - 1];
     if (known === undefined) this.#commit(entry);
     else
@@ -314,23 +380,22 @@ export class ClusterChecker extends Checker {
     const { index } = entry;
     same('index of an entry applied', String(index), String(this.#log.length + 1));
     this.#log.push(entry);
-    if (entry.type !== entryType.normal) this.#changes.push(index);
     const request = decodeRequest(entry);
-    if (request !== undefined) this.note(index, request, this.#written.get(keyOf(entry))?.atMs ?? this.nowMs());
+    if (request !== undefined) this.note(index, request, this.writtenMsOf(index));
     this.model.apply(entry);
     this.#appliedMs[this.revision] ??= this.nowMs();
   }
 
-  /** Checks that all members have the same configuration after the same change. */
+  /** Checks that Raft counts the voters that the log has made. */
   #configured({ id, assembled }: SimHost): void {
     const { member } = assembled;
     // Raft has a snapshot's configuration before the member has installed its state.
     const position = Math.max(member.applied, member.node.raft.log.firstIndex() - 1);
-    const changed = this.#changes.findLast((index) => index <= position);
-    if (changed === undefined) return;
-    const text = describeConfiguration(member.node.raft.tracker.configuration);
-    const before = this.#configurations.get(changed);
-    if (before === undefined) this.#configurations.set(changed, text);
-    else same(`configuration of member ${id.toString(16)} since ${changed}`, text, before);
+    const [view, { configuration }] = [this.viewOf(id), member.node.raft.tracker];
+    const membership = this.model.members.at(position);
+    // A founder begins with the whole configuration.
+    if (position < this.#founders || (view.compared[0] === configuration && view.compared[1] === membership)) return;
+    view.compared = [configuration, membership];
+    checkVoters(`configuration of member ${id.toString(16)} at ${position}`, configuration, membership);
   }
 }

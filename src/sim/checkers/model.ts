@@ -14,6 +14,7 @@ import type {
   CompactionRequest,
   Compare,
   DeleteRangeRequest,
+  LeaseCheckpointRequest,
   LeaseGrantRequest,
   PutRequest,
   RangeResponse,
@@ -32,6 +33,8 @@ import { type ErrorName, errors } from '../../wire/errors.js';
 import { type Entry, entryType } from '../../wire/raftpb/types.js';
 import { V2Model } from '../v2/model.js';
 import { AuthModel, authChangeOf, type Caller } from './auth-model.js';
+import { MembersModel } from './members-model.js';
+import { Timeline } from './timeline.js';
 
 /** The minimum TTL of etcd with an election timeout of one second. */
 export const ttlSecondsMin = 2;
@@ -53,36 +56,76 @@ export const inWhole = {
   maxCreate: 0,
 };
 
+export interface PlainLease {
+  readonly ttlSeconds: number;
+  /** The last checkpoint, or 0. Undefined if members may differ: before version 3.6, they need not store it. */
+  readonly remainingSeconds: number | undefined;
+  /** The entry that granted the lease or set that checkpoint. */
+  readonly index: number;
+}
+
+/** The field of an alarm request which says that members may disarm the alarm. */
+const endsWithRoomField = 1000;
+
 export class Model {
   readonly store = new NaiveStore();
-  readonly v2 = new V2Model();
+  readonly compactions = new Timeline(-1);
+  readonly members = new MembersModel();
+  readonly v2 = new V2Model(this.members);
   readonly auth = new AuthModel();
   readonly leases = new Map<bigint, number>();
   /** Leases that were granted and have ended. */
   readonly ended = new Set<bigint>();
   /** For each lease, the index of the last entry that granted or revoked it. */
   readonly leaseChanges = new Map<bigint, number>();
-  /** The members with a NOSPACE alarm, and how often one was raised. */
-  readonly full = new Set<bigint>();
+  /** The members with a NOSPACE alarm, and whether that ends by itself when they have room again. */
+  readonly spaceAlarms = new Timeline<ReadonlyMap<bigint, boolean>>(new Map());
+  /** How often an alarm was raised, and how many checkpoints of leases were set or cleared. */
   alarms = 0;
+  leaseCheckpoints = 0;
   /** The index of the last applied entry. */
   applied = 0;
   /** The outcome of each request, by index. */
   readonly outcomes: string[] = [];
   /** The revision after each entry, by index. */
   readonly #revisions = [1];
+  readonly #leaseTimelines = new Map<bigint, Timeline<PlainLease | undefined>>();
 
   apply(entry: Entry): void {
     const request = decodeRequest(entry);
     this.applied = entry.index;
     this.outcomes[entry.index] = request === undefined ? '' : this.#do(request);
-    this.v2.apply(entry, request, this.leases, this.full.size > 0);
+    this.members.apply(entry, request);
+    this.v2.apply(entry, request, this.leases, this.isFull);
     this.#revisions[entry.index] = this.store.revision;
   }
 
   /** The revision after the entry at `index`, or the newest one if the model has not applied that yet. */
   revisionAt(index: number): number {
     return this.#revisions[index] ?? this.store.revision;
+  }
+
+  get isFull(): boolean {
+    return this.spaceAlarms.now.size > 0;
+  }
+
+  leaseAt(id: bigint, index: number): PlainLease | undefined {
+    return this.#leaseTimelines.get(id)?.at(index);
+  }
+
+  leasesAt(index: number): Map<bigint, PlainLease> {
+    const leases = new Map<bigint, PlainLease>();
+    for (const [id, timeline] of this.#leaseTimelines) {
+      const lease = timeline.at(index);
+      if (lease !== undefined) leases.set(id, lease);
+    }
+    return leases;
+  }
+
+  #setLease(id: bigint, lease: Omit<PlainLease, 'index'> | undefined): void {
+    const timeline = this.#leaseTimelines.get(id) ?? new Timeline<PlainLease | undefined>(undefined);
+    this.#leaseTimelines.set(id, timeline);
+    timeline.set(this.applied, lease && { ...lease, index: this.applied });
   }
 
   keysOf(lease: bigint): string[] {
@@ -93,7 +136,7 @@ export class Model {
   }
 
   #do(request: InternalRaftRequest): string {
-    if (this.full.size > 0 && addsData(request)) return refusal('noSpace');
+    if (this.isFull && addsData(request)) return refusal('noSpace');
     if (authChangeOf(request) !== undefined) {
       const error = this.auth.apply(this.applied, request);
       return error === undefined ? 'done' : refusal(error);
@@ -107,6 +150,7 @@ export class Model {
     if (request.compaction !== undefined) return this.#compact(request.compaction);
     if (request.leaseGrant !== undefined) return this.#grant(request.leaseGrant);
     if (request.leaseRevoke !== undefined) return this.#revoke(request.leaseRevoke.ID);
+    if (request.leaseCheckpoint !== undefined) this.#checkpoint(request.leaseCheckpoint);
     return '';
   }
 
@@ -120,13 +164,15 @@ export class Model {
     return attached === undefined ? undefined : now.keyRefusal(caller, 'write', attached);
   }
 
-  #alarm({ action, alarm, memberID }: AlarmRequest): string {
+  #alarm({ action, alarm, memberID, $unknown = [] }: AlarmRequest): string {
     if (alarm !== AlarmType.NOSPACE) return '';
-    if (action === AlarmAction.DEACTIVATE) this.full.delete(memberID);
+    const alarms = new Map(this.spaceAlarms.now);
+    if (action === AlarmAction.DEACTIVATE) alarms.delete(memberID);
     else if (action === AlarmAction.ACTIVATE) {
-      this.full.add(memberID);
+      alarms.set(memberID, alarms.get(memberID) !== false && $unknown.some(({ no }) => no === endsWithRoomField));
       this.alarms++;
     }
+    this.spaceAlarms.set(this.applied, alarms);
     return '';
   }
 
@@ -203,6 +249,7 @@ export class Model {
 
   #compact({ revision }: CompactionRequest): string {
     const error = this.store.compact(Number(revision));
+    this.compactions.set(this.applied, this.store.compacted);
     return error === undefined ? `compacted @${this.store.revision}` : refusal(error);
   }
 
@@ -210,6 +257,7 @@ export class Model {
     if (this.leases.has(ID)) return refusal('leaseExists');
     const seconds = Math.max(Number(TTL), ttlSecondsMin);
     this.leases.set(ID, seconds);
+    this.#setLease(ID, { ttlSeconds: seconds, remainingSeconds: 0 });
     this.ended.delete(ID);
     this.leaseChanges.set(ID, this.applied);
     return `granted ${ID} ${seconds} @${this.store.revision}`;
@@ -220,9 +268,20 @@ export class Model {
     for (const key of this.keysOf(id)) this.store.delete(key, undefined);
     this.store.end();
     this.leases.delete(id);
+    this.#setLease(id, undefined);
     this.ended.add(id);
     this.leaseChanges.set(id, this.applied);
     return `revoked @${this.store.revision}`;
+  }
+
+  #checkpoint({ checkpoints }: LeaseCheckpointRequest): void {
+    const isStored = (this.members.now.version ?? '') >= '3.6';
+    for (const { ID, remainingTTL } of checkpoints) {
+      const ttlSeconds = this.leases.get(ID);
+      if (ttlSeconds === undefined) continue;
+      this.#setLease(ID, { ttlSeconds, remainingSeconds: isStored ? Number(remainingTTL) : undefined });
+      this.leaseCheckpoints++;
+    }
   }
 
   #knows(lease: bigint): boolean {

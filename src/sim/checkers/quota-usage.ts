@@ -1,14 +1,12 @@
 /** Gives simulated members quotas that only warn, and compares what they count with the model. */
-import { create, toBinary } from '@bufbuild/protobuf';
-import { utf8 } from '../../base/bytes.js';
 import type { LeaseId } from '../../base/ids.js';
-import { KeyValueSchema } from '../../gen/mvccpb/kv_pb.js';
 import type { Quotas } from '../../quotas/quotas.js';
 import { noLimits, type Rule } from '../../quotas/rules.js';
-import { keyBytes, keyText } from '../../server/fixtures/key-text.js';
+import { keyText } from '../../server/fixtures/key-text.js';
 import type { Fact } from '../../server/fixtures/naive-store.js';
 import type { MemberServices, QuotaOptions } from '../../server/services.js';
 import { same } from './checker.js';
+import { storedValueOf } from './stored-history.js';
 
 export const hasQuotas = (seed: number): boolean => seed % 2 === 0;
 
@@ -33,7 +31,7 @@ export const simulatedQuotas: QuotaOptions = {
 
 /** `live` has the model's keys at the member's revision. */
 export function checkQuotaUsage(quotas: Quotas, live: readonly Fact[]): void {
-  const sizes = live.map((fact) => ({ key: fact.key, bytes: storedBytesOf(fact) }));
+  const sizes = live.map((fact) => ({ key: fact.key, bytes: storedValueOf(fact).length }));
   for (const tenant of quotas.prefixTenants) {
     const prefix = keyText(tenant.name);
     const own = sizes.filter(({ key }) => key.startsWith(prefix));
@@ -59,12 +57,4 @@ export function checkUserCounts(
     `${user.leases} ${user.watches}`,
     `${own.length} ${usage.watchers + emptyStreams.length}`,
   );
-}
-
-function storedBytesOf({ key, value = '', main, version, lease, ...fact }: Fact): number {
-  const revisions = { createRevision: BigInt(fact.create), modRevision: BigInt(main), version: BigInt(version) };
-  return toBinary(
-    KeyValueSchema,
-    create(KeyValueSchema, { key: keyBytes(key), value: utf8(value), lease, ...revisions }),
-  ).length;
 }

@@ -13,11 +13,13 @@ import type { SimHost } from '../machine/host.js';
 import type { LogObserver } from '../machine/world.js';
 import { Checker, rule, same } from './checker.js';
 import { decodeRequest } from './model.js';
+import { StateChecks } from './state-checks.js';
 
 export class SoloChecker extends Checker implements LogObserver {
   /** Entry i + 1 at position i: all entries written to the log and not found missing later. */
   readonly #entries: Entry[] = [];
   #lastNumber = 0;
+  readonly states = new StateChecks(this);
 
   override get lastIndex(): number {
     return this.#entries.length;

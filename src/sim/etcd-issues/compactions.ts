@@ -86,7 +86,7 @@ export const compactions: readonly EtcdIssue[] = [
         if (!equalBytes(key, scheduledCompactionKey)) setRecord.call(values, bucket, key, value);
       };
     },
-    seen: /revision \d+ comes after \d+|revisions are appended in ascending order|what entry \d+ changes on member/,
+    seen: /after its start, at entry \d+: the revision/,
   },
   {
     issue: 18089,

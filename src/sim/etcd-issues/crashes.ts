@@ -17,7 +17,7 @@ export const crashes: readonly EtcdIssue[] = [
     issue: 13766,
     holds: 'the applied index never becomes durable before the values of its entries',
     fault: 'recordsAhead',
-    seen: /what entry \d+ changes on member/,
+    seen: /after its start, at entry \d+: the revision/,
     async play(cluster) {
       const { follower } = cluster;
       const client = cluster.clientOf(cluster.leader);
@@ -51,7 +51,7 @@ export const crashes: readonly EtcdIssue[] = [
     fault({ assembled: { committer } }) {
       committer.record = () => {};
     },
-    seen: /what entry \d+ changes on member/,
+    seen: /after its start, at entry \d+: the revision/,
     async play(cluster) {
       for (let round = 0; round < 5; round++) {
         const { follower } = cluster;

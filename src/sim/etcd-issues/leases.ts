@@ -10,10 +10,10 @@ export const leases: readonly EtcdIssue[] = [
     issue: 15247,
     holds: 'a leader that was deposed while it hung revokes no lease',
     fault({ assembled: { member, leaseTasks } }) {
-      Object.defineProperty(leaseTasks.leadership, 'isSure', { get: () => true });
+      leaseTasks.tick = (nowMs) => leaseTasks.expiry.tick(nowMs);
       member.proposeAsLeader = (field, bytes, waiter) => member.propose(field, bytes, 0, bytes.length, waiter);
     },
-    seen: /lease \d+ ends at/,
+    seen: /lease \d+ is expired by a leader that has had no quorum/,
     async play(cluster) {
       for (let id = 1n; id <= 4n; id++) {
         const { leader } = cluster;

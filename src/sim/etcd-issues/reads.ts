@@ -10,7 +10,7 @@ export const reads: readonly EtcdIssue[] = [
     fault({ assembled: { member } }) {
       Object.defineProperty(member.node.raft, 'committedInTerm', { get: () => true });
     },
-    seen: /revision \d+ is from before \d+/,
+    seen: /confirms a read at \d+, before \d+/,
     async play(cluster) {
       const { follower: next, network } = cluster;
       const known = cluster.checker.lastIndex;
@@ -38,7 +38,7 @@ export const reads: readonly EtcdIssue[] = [
       readOnly.acknowledge = (from, context) =>
         acknowledge.call(readOnly, from, readOnly.heartbeatContext() ?? context);
     },
-    seen: /revision \d+ is from before \d+/,
+    seen: /confirms a read in term \d+ without a quorum/,
     async play(cluster) {
       const { leader, follower: slow, network } = cluster;
       const late: Message[] = [];

@@ -17,7 +17,7 @@ export const snapshots: readonly EtcdIssue[] = [
     fault({ assembled: { leases } }) {
       leases.load = () => true;
     },
-    seen: /what entry \d+ changes on member/,
+    seen: /after an installation, at entry \d+: lease \d+ is missing/,
     async play(cluster) {
       const { follower } = cluster;
       await cluster.fallBehind(follower, async () => {

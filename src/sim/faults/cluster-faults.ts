@@ -16,7 +16,8 @@ import { messageType } from '../../wire/raftpb/types.js';
 import type { SimHost } from '../machine/host.js';
 import type { SimNetwork } from '../network/network.js';
 import { type Fault, faults, repairFaults } from './faults.js';
-import { isPastFault, type PastFaultName, pastFaults } from './past-faults.js';
+import { pastFaults } from './past-faults.js';
+import { stepFaults } from './step-faults.js';
 
 /** What each fault changes in a process when it starts. */
 const plants = {
@@ -236,27 +237,34 @@ type Tampering = keyof typeof tamperings;
 const isPlant = (fault: string): fault is Plant => Object.hasOwn(plants, fault);
 const isTampering = (fault: string): fault is Tampering => Object.hasOwn(tamperings, fault);
 
-export type ClusterFault = Plant | Tampering | Fault | PastFaultName;
+/** The faults that are sought in one profile. */
+export const profileFaults = { ...pastFaults, ...stepFaults };
+type ProfileFaultName = keyof typeof profileFaults;
+export const isProfileFault = (name: string): name is ProfileFaultName => Object.hasOwn(profileFaults, name);
+
+export type ClusterFault = Plant | Tampering | Fault | ProfileFaultName;
 
 const leaseEndsEarly = /^lease \d+ ends at/;
 const eventsDiffer = /^events from \d+ to \d+:/;
 const changesDiffer = /^what entry \d+ changes on member/;
-const leasesDiffer = /^(leases:|seconds granted to|lease \d+ lives and is not)/;
+const leasesDiffer =
+  /^(state of member .*: lease \d+ is missing|leases:|seconds granted to|lease \d+ lives and is not)/;
+const stateDiffers = /^state of member/;
 const entryLost = /lost entry \S+ which was durable/;
 const voteLost = /voted in term \d+, and knows nothing of it/;
 
 /** The faults that the checker of clusters is tested with, and the violations that each of them must cause. */
 export const clusterViolations = {
   ackedBeforeQuorum: [/^entry \d+ is committed, but stored by/],
-  staleReads: [/^revision \d+ is from before/, /^range at .* is a future revision$/],
+  staleReads: [/confirms a read in term \d+ without a quorum/],
   leasesNotInSnapshot: [leasesDiffer, changesDiffer],
   watchSkipsSnapshot: [eventsDiffer],
   followerExpires: [leaseEndsEarly],
   neverExpires: [/^timed out waiting for: the end of all leases/],
   confChangeLost: [/^configuration of member/],
-  keepAliveByFollower: [leaseEndsEarly],
+  keepAliveByFollower: [/is renewed, and no leader has moved its deadline/],
   refusedButDone: [/^request \d+ was refused: .* and is in the log/, /^request \d+ is proposed after its call/],
-  watchLosesEvents: [eventsDiffer],
+  watchLosesEvents: [eventsDiffer, /^a watch from the oldest revision is not told of all/],
   progressTooEarly: [/^a watch is told of revision/],
   bitFlipped: [changesDiffer],
   compactionStarves: [/under load: (the number of revisions in the index|the data in use)/],
@@ -272,6 +280,7 @@ export const clusterViolations = {
   commitIndexStale: [/^invariant: (snapshot <= durable|no position)/],
   // Members that end nodes at different entries give different indexes to the writes that follow.
   v2EndsByOwnClock: [
+    /^state of member .*: the v2 (store|nodes)/,
     /^a v2 write (got|was refused at) index/,
     /^two v2 writes got index/,
     /^v2 (event|state) \d+/,
@@ -283,9 +292,14 @@ export const clusterViolations = {
   ],
   v2LosesEvents: [/^index of the first v2 event since/],
   proposalDoubled: [/^request \d+ is in the log twice/],
-  snapshotTooNew: [/^a snapshot at \d+ holds what nobody has applied/, changesDiffer],
+  snapshotTooNew: [/^a snapshot at \d+ holds what nobody has applied/, /acknowledges entry \d+ in term/, stateDiffers],
   // A start notices the loss by itself if the values have the entry.
-  reportedBeforeDurable: [entryLost, voteLost, /^a start finds damage: \S+ the end of the log is missing/],
+  reportedBeforeDurable: [
+    /^disk of member .* was durable/,
+    entryLost,
+    voteLost,
+    /^a start finds damage: \S+ the end of the log is missing/,
+  ],
   hardStateForgotten: [voteLost, /^the values are never ahead of the log/],
   voteForgotten: [voteLost],
   lastEntryForgotten: [entryLost],
@@ -305,9 +319,9 @@ export const clusterViolations = {
   deletionAdvised: [/^rule 6/],
 } satisfies Record<Plant | Tampering, readonly RegExp[]> & Partial<Record<Fault, readonly RegExp[]>>;
 
-export type TestedFault = keyof typeof clusterViolations | PastFaultName;
+export type TestedFault = keyof typeof clusterViolations | ProfileFaultName;
 
-export const clusterFaults = Object.keys({ ...clusterViolations, ...pastFaults }) as readonly TestedFault[];
+export const clusterFaults = Object.keys({ ...clusterViolations, ...profileFaults }) as readonly TestedFault[];
 
 /** Returns the part of a fault that is planted into a machine. */
 export function worldFault(fault: ClusterFault): Fault {
@@ -317,7 +331,7 @@ export function worldFault(fault: ClusterFault): Fault {
 
 export function plant(fault: ClusterFault, host: SimHost, random: Random): void {
   if (isPlant(fault)) plants[fault](host, random);
-  else if (isPastFault(fault)) pastFaults[fault].plant(host);
+  else if (isProfileFault(fault)) profileFaults[fault].plant(host);
 }
 
 export function tamper(fault: ClusterFault, network: SimNetwork): void {

@@ -47,8 +47,8 @@ const logUnreadable = /^a start finds damage: \S+\/wal/;
 const fileMissing = /^a start finds damage: \S+\.values: bytes \d+ to \d+ are missing/;
 const blockDamaged = /\.values: bytes \d+ to \d+ are damaged/;
 const valuesBehindLog = /^a start finds damage: .* does not match with snapshot/;
-/** A revision, a range, a write's outcome, a watch or the leases differ from the model. */
-const stateDiffers = /^(revision \d+ is|range |request \d+: found|events from|keys of \d+:|leases:)/;
+/** The state, a revision, a range, a write's outcome, a watch or the leases differ from the model. */
+const stateDiffers = /^(state of member |revision \d+ is|range |request \d+: found|events from|keys of \d+:|leases:)/;
 
 /** The violations that each fault must cause in a member without peers. */
 export const memberViolations: Readonly<Record<MemberFault, readonly RegExp[]>> = {
@@ -57,7 +57,7 @@ export const memberViolations: Readonly<Record<MemberFault, readonly RegExp[]>> 
   recordsAhead: [stateDiffers],
   hardStateForgotten: [/^the values are never ahead of the log/, /^index of an entry:/],
   commitReportedEarly: [valuesBehindLog],
-  leasesLost: [/^leases:/],
+  leasesLost: [/^leases:/, /^state of member .*: lease \d+ is missing/],
   commitTorn: [stateDiffers],
   partCommitted: [stateDiffers, /^a watch is told of revision/],
   releasedTooFar: [logUnreadable],

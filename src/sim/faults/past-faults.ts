@@ -12,7 +12,7 @@ import { entryType, messageType } from '../../wire/raftpb/types.js';
 import type { SimHost } from '../machine/host.js';
 import type { ProfileName } from '../runs/profiles.js';
 
-export interface PastFault {
+export interface ProfileFault {
   /** The profile that is most likely to find it. */
   readonly profile: ProfileName;
   readonly violations: readonly RegExp[];
@@ -216,7 +216,7 @@ export const pastFaults = {
   /** A membership change is applied before the log has stored that it is committed. */
   changeAppliedBeforeCommitStored: {
     profile: 'churn',
-    violations: [/^timed out waiting for: a leader/],
+    violations: [/applies entry \d+, and its log is durable only up to/],
     plant: ({ assembled: { member } }) => fix(member.loop.logWriter, 'storedCommit', Number.POSITIVE_INFINITY),
   },
 
@@ -252,13 +252,10 @@ export const pastFaults = {
     // See `storage-faults.ts`.
     plant(_host) {},
   },
-} satisfies Record<string, PastFault>;
-
-export type PastFaultName = keyof typeof pastFaults;
-export const isPastFault = (name: string): name is PastFaultName => Object.hasOwn(pastFaults, name);
+} satisfies Record<string, ProfileFault>;
 
 /** Gives a property a value that nothing can change. */
-function fix<T extends object, Name extends keyof T>(object: T, name: Name, value: T[Name]): void {
+export function fix<T extends object, Name extends keyof T>(object: T, name: Name, value: T[Name]): void {
   Object.defineProperty(object, name, { get: () => value, set() {} });
 }
 

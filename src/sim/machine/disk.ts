@@ -37,6 +37,7 @@ export class SimDisk implements Disk {
   crashAtCall = Number.POSITIVE_INFINITY;
   /** Called before each call. If it returns a failure, the call fails with it. */
   fails: (call: SimCall) => DiskFailure | undefined = () => undefined;
+  onCall: (call: SimCall) => void = () => {};
   /** A call of the engine for which this returns true succeeds without any effect. Mistakes are planted with it. */
   ignores: (call: SimCall) => boolean = () => false;
   /** The space that other programs leave for the files. */
@@ -219,6 +220,7 @@ export class SimDisk implements Disk {
       this.isOff = true;
       throw new SimCrash(`power failed at call ${this.calls}, ${call.kind} ${call.path}`);
     }
+    this.onCall(call);
     return this.fails(call);
   }
 }

@@ -38,7 +38,7 @@ import { snapFolder } from './repairs.js';
 import { openStorage, snapshotInboxOf, watchChanges, watchViews } from './storage.js';
 import type { LogObserver, SimWorld } from './world.js';
 
-const indexOptions = { chunkPagesLog2: 2, chunkRecordsLog2: 7 };
+export const indexOptions = { chunkPagesLog2: 2, chunkRecordsLog2: 7 };
 /** The time of day at which a simulation begins. */
 export const startedWallMs = 1_700_000_000_000;
 /** The common name in the certificate of the simulated clients. */
@@ -82,10 +82,10 @@ export class SimHost implements PeerProcess {
   #stalledToMs = 0;
 
   /** Starts a process that `turn` drives. */
-  static async alone(world: SimWorld, witness: LogObserver): Promise<SimHost> {
+  static async alone(world: SimWorld, witness: LogObserver, assembled = (_: SimHost) => {}): Promise<SimHost> {
     const io = world.newIo();
     const storage = await driven(world, io, openStorage(world, io));
-    return new SimHost({ world, io, storage, witness });
+    return new SimHost({ world, io, storage, witness, assembled });
   }
 
   constructor({ world, io, storage, witness, assembled, link, passwords = plainPasswords }: HostParts) {
@@ -104,7 +104,13 @@ export class SimHost implements PeerProcess {
     this.hasHadView = watchViews(storage.values);
     if (witness.changed !== undefined)
       watchChanges(storage.values, (digest) => witness.changed?.((this.#alive?.member.applied ?? -1) + 1, digest));
-    storage.onPersisted(io.guard((batches) => this.server.persisted(batches)));
+    storage.onPersisted(
+      io.guard((batches) => {
+        witness.persisted?.(batches);
+        world.onDurable('write to the log');
+        this.server.persisted(batches);
+      }),
+    );
     const port = this.#portOf(witness);
     this.server = new Server(serverOptions(world), {
       world: port,
@@ -350,7 +356,7 @@ async function settled({ disk }: SimWorld, io: SimIo): Promise<void> {
 }
 
 /** Runs the disk and the timers of a process until `work` has settled. */
-async function driven<T>(world: SimWorld, io: SimIo, work: Promise<T>): Promise<T> {
+export async function driven<T>(world: SimWorld, io: SimIo, work: Promise<T>): Promise<T> {
   let isSettled = false;
   const end = () => (isSettled = true);
   work.then(end, end);
@@ -379,7 +385,7 @@ function serverOptions(world: SimWorld): ServerOptions {
   };
 }
 
-function memberOptions({ options, site }: SimWorld): MemberOptions {
+export function memberOptions({ options, site }: SimWorld): MemberOptions {
   const { snapshotCount, catchUpEntries, compactionBatchLimit } = options;
   return {
     ...memberDefaults,

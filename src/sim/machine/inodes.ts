@@ -127,6 +127,11 @@ export class SimInode {
 
   /** Makes a random part of the pending changes durable. */
   crash(random: Random, mode: CrashMode): void {
+    this.#settle(random, mode);
+    this.now = this.durable.copy();
+  }
+
+  #settle(random: Random, mode: CrashMode): void {
     // Some crashes keep all or nothing, because mixed outcomes alone would hardly ever keep a long write complete.
     const luck = mode === 'drop' ? 0 : mode === 'keep' ? 1 : random.below(4);
     for (const change of this.#changes) {
@@ -135,8 +140,7 @@ export class SimInode {
       else this.#tear(random, change);
     }
     this.#changes = [];
-    this.now = this.durable.copy();
-    this.allocatedBytes = Math.min(this.allocatedBytes, this.now.length);
+    this.allocatedBytes = Math.min(this.allocatedBytes, this.durable.length);
   }
 
   /** Keeps or loses each sector of a write independently. */
@@ -146,6 +150,17 @@ export class SimInode {
       if (random.oneIn(2)) this.durable.write(bytes.subarray(at, stop), offset + at);
       at = stop;
     }
+  }
+
+  /** Returns what a crash would leave of the file now. */
+  afterCrash(random: Random, mode: CrashMode): SimInode {
+    const copy = Object.assign(new SimInode(), { durable: this.durable.copy(), allocatedBytes: this.allocatedBytes });
+    copy.#changes = this.#changes;
+    copy.#settle(random, mode);
+    // The copy never crashes, so one content is enough.
+    copy.now = copy.durable;
+    copy.durable = new Content();
+    return copy;
   }
 
   copy(): SimInode {
@@ -176,6 +191,19 @@ export class SimDirectory {
     this.sync(mode === 'drop' ? [] : mode === 'keep' ? changes : someOf());
     this.now = new Map(this.durable);
     this.changes = [];
+  }
+
+  /** Returns what a crash would leave of the directory now. `copies` keeps the names of one node together. */
+  afterCrash(random: Random, mode: CrashMode, copies = new Map<Node, Node>()): SimDirectory {
+    const copy = Object.assign(new SimDirectory(), { durable: new Map(this.durable), changes: this.changes });
+    copy.crash(random, mode);
+    for (const [name, node] of copy.durable) {
+      const left = copies.get(node) ?? node.afterCrash(random, mode, copies);
+      copies.set(node, left);
+      copy.now.set(name, left);
+    }
+    copy.durable = new Map(copy.now);
+    return copy;
   }
 
   /** Copies everything as it is now. The copy is durable. */

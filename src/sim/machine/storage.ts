@@ -34,7 +34,14 @@ export async function openStorage(world: SimWorld, io: SimIo): Promise<Storage> 
   );
   const { values } = storage;
   const { commit } = values;
-  values.commit = (done) => commit.call(values, io.guard(done));
+  values.commit = (done) =>
+    commit.call(
+      values,
+      io.guard(() => {
+        done();
+        world.onDurable('commit of the values');
+      }),
+    );
   plantInStorage(world, io, storage);
   if (world.onOpened !== undefined) await world.onOpened(storage);
   return storage;

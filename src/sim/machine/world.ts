@@ -58,6 +58,8 @@ export interface WorldOptions {
 /** Observes what is written to the log and what is recovered from it. */
 export interface LogObserver {
   appended(batch: WalBatch): void;
+  /** Called when the storage reports the next batches as durable, before the member learns of it. */
+  persisted?(batches: number): void;
   /** `abstains`: the member knows that the log may lack entries. */
   recovered(log: RecoveredLog, abstains?: boolean): void;
   /** Called when applying entry `index` changes the state. `digest` identifies the change. */
@@ -102,6 +104,8 @@ export class SimWorld {
   lastError = '';
   /** Runs in each new process between the opening of its storage and the start of its server. */
   onOpened: ((storage: Storage) => Promise<void>) | undefined;
+  /** Called when the storage has reported something as durable, and the member has acted on that. */
+  onDurable: (what: string) => void = () => {};
 
   constructor(
     readonly random: Random,

@@ -89,7 +89,7 @@ export class SimNetwork {
   }
 
   isBlocked(from: MemberId, to: MemberId): boolean {
-    return this.#blocked.has(keyOf(from, to));
+    return this.#blocked.size > 0 && this.#blocked.has(keyOf(from, to));
   }
 
   block(from: MemberId, to: MemberId): void {

@@ -69,7 +69,8 @@ export class Checker {
   look(witness: ObservedNode, all: readonly ObservedNode[], thoroughly = true): void {
     const { raft } = witness.node;
     const { id } = witness;
-    check(raft.term >= (this.#lastTerm.get(id) ?? 0), `node ${id}: the term never falls`);
+    // These messages are built only on failure, because this runs after every step.
+    if (raft.term < (this.#lastTerm.get(id) ?? 0)) check(false, `node ${id}: the term never falls`);
     this.#lastTerm.set(id, raft.term);
     const held = this.#lastVote.get(id);
     if (held === undefined || held.term !== raft.term || held.vote !== raft.vote) {
@@ -82,7 +83,7 @@ export class Checker {
     if (thoroughly) checkInvariants(raft);
     const { log } = raft;
     const last = this.#lastCommit.get(id) ?? 0;
-    check(log.committed >= last, `node ${id}: the commit index never falls while it runs`);
+    if (log.committed < last) check(false, `node ${id}: the commit index never falls while it runs`);
     if (log.committed > last) {
       this.#lastCommit.set(id, log.committed);
       this.#commits(witness, last, all);
@@ -102,7 +103,7 @@ export class Checker {
   #leads({ id, node }: ObservedNode): void {
     const { raft } = node;
     const before = this.#leaders.get(raft.term);
-    check(before === undefined || before === id, `nodes ${before} and ${id} both lead term ${raft.term}`);
+    if (before !== undefined && before !== id) check(false, `nodes ${before} and ${id} both lead term ${raft.term}`);
     if (before !== undefined) return;
     this.#leaders.set(raft.term, id);
     this.counts.elections++;

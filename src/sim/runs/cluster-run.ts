@@ -1,11 +1,16 @@
 /** Runs whole clusters: faults and load for a while, then recovery, with the checker watching all the time. */
 
 import { Violation } from '../checkers/checker.js';
-import { type ClusterFault, clusterViolations, type TestedFault } from '../faults/cluster-faults.js';
+import {
+  type ClusterFault,
+  clusterViolations,
+  isProfileFault,
+  profileFaults,
+  type TestedFault,
+} from '../faults/cluster-faults.js';
 import { DamageInjector, noDamageCounts } from '../faults/damage-injector.js';
 import { firstSeedThatShows } from '../faults/detection.js';
 import { incidentFaults, repairFaults } from '../faults/faults.js';
-import { isPastFault, pastFaults } from '../faults/past-faults.js';
 import { addPathCounts, noPathCounts, type PathCounts } from '../machine/engine-paths.js';
 import { usesV2 } from '../v2/users.js';
 import { noRunCounts, SimCluster } from './cluster.js';
@@ -53,6 +58,11 @@ export interface ClusterTotals extends PathCounts, RunCounts {
   refusedForSpace: number;
   /** How often the debt of a member was checked under load. */
   debtChecks: number;
+  /** How often the complete state of a member, an image of its disk and the renewal of a lease were checked. */
+  stateChecks: number;
+  diskImages: number;
+  renewals: number;
+  leaseCheckpoints: number;
   /** Changes of the v2 store, those of them that were expiries, and events that users who waited were told of. */
   v2Changes: number;
   v2Expired: number;
@@ -84,6 +94,10 @@ export function noClusterTotals(): ClusterTotals {
     alarms: 0,
     refusedForSpace: 0,
     debtChecks: 0,
+    stateChecks: 0,
+    diskImages: 0,
+    renewals: 0,
+    leaseCheckpoints: 0,
     v2Changes: 0,
     v2Expired: 0,
     v2Events: 0,
@@ -144,13 +158,15 @@ async function runDamaged(cluster: SimCluster, ms: number, totals: RepairTotals)
 
 /**
  * Returns the first seed whose run reports a violation expected of the fault. Throws if a run fails in another way. A
- * fault that Quorate once had is sought in the profile that it names, and any other in broad runs of `ms`.
+ * fault that names a profile is sought there, and any other in broad runs of `ms`.
  */
 export async function seedThatShows(fault: TestedFault, seedsMax: number, ms = 60_000): Promise<number | undefined> {
   const seeds = seedsFrom(1, seedsMax).filter((seed) => !fault.startsWith('v2') || usesV2(seed));
   const simulate = repairFaults.some((each) => each === fault) ? simulateDamage : simulateCluster;
-  const options: RunOptions = isPastFault(fault) ? { profile: pastFaults[fault].profile } : { profile: 'broad', ms };
-  const violations = isPastFault(fault) ? pastFaults[fault].violations : clusterViolations[fault];
+  const options: RunOptions = isProfileFault(fault)
+    ? { profile: profileFaults[fault].profile }
+    : { profile: 'broad', ms };
+  const violations = isProfileFault(fault) ? profileFaults[fault].violations : clusterViolations[fault];
   return firstSeedThatShows(violations, seeds, (seed) => simulate(seed, noRepairTotals(), { ...options, fault }));
 }
 
@@ -185,6 +201,10 @@ function add(cluster: SimCluster, totals: ClusterTotals): void {
   totals.alarms += checker.model.alarms;
   totals.refusedForSpace += checker.refusedForSpace;
   totals.debtChecks += cluster.debt.checks;
+  totals.stateChecks += checker.states.count;
+  totals.diskImages += cluster.images.opened;
+  totals.renewals += checker.leaseSteps.renewals;
+  totals.leaseCheckpoints += checker.model.leaseCheckpoints;
   totals.v2Changes += checker.model.v2.changes;
   totals.v2Expired += checker.model.v2.expired;
   totals.v2Events += cluster.v2?.events ?? 0;

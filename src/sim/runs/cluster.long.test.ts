@@ -24,7 +24,7 @@ test('the profiles reach their conditions, and run their workloads', async () =>
 });
 
 /** Faults that take many runs to find. `tools/sim.js cluster --planted` covers them. */
-const rare: readonly ClusterFault[] = ['staleReads', 'watchSkipsSnapshot', 'snapshotTooNew', 'confChangeLost'];
+const rare: readonly ClusterFault[] = ['watchSkipsSnapshot', 'snapshotTooNew', 'confChangeLost'];
 
 for (const fault of clusterFaults) {
   if (rare.includes(fault) || repairFaults.some((each) => each === fault)) continue;

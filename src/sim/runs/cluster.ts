@@ -13,6 +13,7 @@ import { confChangeType, type Entry } from '../../wire/raftpb/types.js';
 import { rule } from '../checkers/checker.js';
 import { ClusterChecker, clockRateMax } from '../checkers/cluster-checker.js';
 import { DebtUnderLoad, sampleMs } from '../checkers/debt-under-load.js';
+import { DiskImages } from '../checkers/disk-images.js';
 import { type Wait, Waits } from '../checkers/waits.js';
 import { ClientWire, DirectCall, type Metadata, type RunInProcess, type SimCall } from '../clients/calls.js';
 import { Clients } from '../clients/clients.js';
@@ -67,6 +68,7 @@ export class SimCluster {
   readonly network: SimNetwork;
   readonly checker: ClusterChecker;
   readonly debt: DebtUnderLoad;
+  readonly images: DiskImages;
   readonly waits = new Waits();
   readonly clients: Clients;
   readonly ambushes: Ambushes;
@@ -104,7 +106,8 @@ export class SimCluster {
     tamper(fault, this.network);
     const nowMs = () => schedule.nowMs;
     this.checker = new ClusterChecker(nowMs);
-    this.checker.model.v2.allowLearners(learnersMax);
+    this.checker.model.members.learnersMax = learnersMax;
+    this.images = new DiskImages(this.checker, seed);
     this.debt = new DebtUnderLoad(this.checker.model.store);
     this.clients = new Clients(random.fork(), this.checker, nowMs, {
       ordinary: plan.hasOrdinaryClient,
@@ -221,6 +224,7 @@ export class SimCluster {
     machine.rangeMs = this.plan.rangeMs;
     machine.diskMs = random.pick(this.plan.diskMs);
     const attached = network.attach(machine);
+    this.images.watch(machine);
     this.machines.push(machine);
     return machine;
   }
@@ -241,9 +245,10 @@ export class SimCluster {
     await this.schedule.run(ms);
   }
 
-  /** Ends all faults, and checks that the cluster recovers. */
-  heal(): Promise<void> {
-    return new Recovery(this).run();
+  /** Ends all faults, and checks that the cluster recovers, and that it would have after other power failures. */
+  async heal(): Promise<void> {
+    await new Recovery(this).run();
+    await this.images.check();
   }
 
   /** Describes each member in one line, and what the clients wait for, for debugging a failure. */

@@ -87,7 +87,7 @@ class Run {
     let host: SimHost | undefined;
     world.disk.crashAtCall = world.disk.calls + crashAt;
     try {
-      const begun = await SimHost.alone(world, this.checker);
+      const begun = await SimHost.alone(world, this.checker, (assembled) => this.checker.states.begins(assembled));
       host = begun;
       await begun.until(() => begun.ready, 'a member that serves');
       clients.meet(begun);
@@ -106,6 +106,7 @@ class Run {
     this.clients.act();
     await host.turn();
     this.clients.listen(host);
+    this.checker.states.look(host);
   }
 
   async inspect(host: SimHost): Promise<void> {

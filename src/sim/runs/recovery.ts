@@ -8,9 +8,9 @@ import { storeLease } from '../../v2/marker-leases.js';
 import { rule, same } from '../checkers/checker.js';
 import { debtOf } from '../checkers/debt.js';
 import { Inspection } from '../checkers/inspection.js';
+import { checkMember } from '../checkers/member-state.js';
 import type { SimHost } from '../machine/host.js';
 import type { Machine } from '../machine/machine.js';
-import { storeText } from '../workloads/administrator.js';
 import type { SimCluster } from './cluster.js';
 
 /** An election takes one or two seconds, and the first one may end without a leader. */
@@ -115,7 +115,7 @@ export class Recovery {
 
   #lacksSpace(): boolean {
     return (
-      this.#cluster.checker.model.full.size > 0 ||
+      this.#cluster.checker.model.isFull ||
       this.#cluster.serving.some(({ assembled }) => assembled.counters.server.refusesGrowth > 0)
     );
   }
@@ -160,11 +160,9 @@ export class Recovery {
 
   /** Checks that all members have the same state. */
   #compare(): void {
-    const members = this.#members();
-    const [first] = members;
-    for (const { host } of members) {
+    for (const { host } of this.#members()) {
       if (host === undefined) continue;
-      same('users', storeText(host.assembled.auth), storeText((first?.host ?? host).assembled.auth));
+      checkMember(this.#cluster.checker.model, host, 'at rest');
       same('applied', String(host.assembled.member.applied), String(this.#cluster.checker.lastIndex));
       const alarms = host.assembled.alarms.list(AlarmType.NONE).map(({ alarm }) => AlarmType[alarm]);
       same('alarms', alarms.join(), '');

@@ -9,13 +9,11 @@ import { fromBinary, isFieldSet } from '@bufbuild/protobuf';
 import { BinaryReader } from '@bufbuild/protobuf/wire';
 import { requestField } from '../../apply/request-field.js';
 import type { MemberId } from '../../base/ids.js';
-import { MembershipStore } from '../../cluster/store.js';
 import { type Request, RequestSchema } from '../../gen/etcdserverpb/etcdserver_pb.js';
 import type { InternalRaftRequest } from '../../gen/etcdserverpb/raft_internal_pb.js';
-import { memberDefaults } from '../../member/config/options.js';
-import { decodeConfChange } from '../../raft/conf-change-codec.js';
 import { memberMarker, storeLease } from '../../v2/marker-leases.js';
-import { type Entry, entryType } from '../../wire/raftpb/types.js';
+import type { Entry } from '../../wire/raftpb/types.js';
+import type { MembersModel } from '../checkers/members-model.js';
 import { changed, nodeText, type PlainEvent, type PlainNodes, type PlainWrite, removed } from './plain-nodes.js';
 
 /** A new store has this index. */
@@ -24,7 +22,7 @@ const nsPerMs = 1_000_000n;
 type Leases = ReadonlyMap<bigint, number>;
 
 export class V2Model {
-  #members = new MembershipStore(memberDefaults.learnersMax);
+  readonly #members: MembersModel;
   readonly #states: PlainNodes[] = [];
   readonly #events: PlainEvent[] = [];
   /** The index of the store after each entry. */
@@ -33,13 +31,9 @@ export class V2Model {
   expiredToMs = 0;
   expired = 0;
 
-  constructor() {
+  constructor(members: MembersModel) {
+    this.#members = members;
     this.#states[firstIndex] = new Map();
-  }
-
-  /** Call this before the first entry, if the members have another `--max-learners` than the default. */
-  allowLearners(max: number): void {
-    this.#members = new MembershipStore(max);
   }
 
   get index(): number {
@@ -73,15 +67,11 @@ export class V2Model {
   }
 
   apply(entry: Entry, request: InternalRaftRequest | undefined, leases: Leases, isFull: boolean): void {
-    this.#applyEntry(entry, request, leases, isFull);
+    this.#applyRequest(request, leases, isFull);
     this.#indexes[entry.index] = this.index;
   }
 
-  #applyEntry(entry: Entry, request: InternalRaftRequest | undefined, leases: Leases, isFull: boolean): void {
-    if (entry.type !== entryType.normal) this.#changeMembers(entry);
-    const published = request?.clusterMemberAttrSet;
-    if (published !== undefined)
-      this.#members.setAttributes(published.memberID as MemberId, published.memberAttributes?.name ?? '', []);
+  #applyRequest(request: InternalRaftRequest | undefined, leases: Leases, isFull: boolean): void {
     // Generated code for etcd 3.7 does not know the field.
     const field = request?.$unknown?.find(({ no }) => no === requestField.v2);
     if (field === undefined || !this.#isKept(leases)) return;
@@ -89,16 +79,10 @@ export class V2Model {
     if (!isFull || (write.Method !== 'PUT' && write.Method !== 'POST')) this.#apply(write);
   }
 
-  #changeMembers(entry: Entry): void {
-    const change = decodeConfChange(entry);
-    if (change !== undefined && 'nodeId' in change && this.#members.refusal(change) === undefined)
-      this.#members.apply(change);
-  }
-
   /** Writes count only while all members that have started keep the store. */
   #isKept(leases: Leases): boolean {
-    const started = this.#members.list().filter(({ name }) => name !== '');
-    return leases.has(storeLease) && started.every(({ id }) => leases.has(memberMarker(id)));
+    const started = this.#members.now.members.filter(({ name }) => name !== '');
+    return leases.has(storeLease) && started.every(({ id }) => leases.has(memberMarker(id as MemberId)));
   }
 
   #apply(request: Request): void {

@@ -5,16 +5,15 @@
  * gives the role root.
  */
 import type { DescMessage, MessageInitShape } from '@bufbuild/protobuf';
-import type { AuthStore } from '../../auth/store.js';
 import { noBytes, utf8 } from '../../base/bytes.js';
 import type { Random } from '../../base/random.js';
 import * as pb from '../../gen/etcdserverpb/rpc_pb.js';
+import { guardedKeys } from '../checkers/auth-model.js';
 import type { AskOptions } from '../clients/exchange.js';
 import { certificateUser } from '../machine/host.js';
 import type { SimCluster } from '../runs/cluster.js';
 
 export const userNames = ['ada', 'bob', 'root'];
-export const guardedKeys = ['a', 'b'];
 
 export class Administrator {
   /** For each user, the passwords that were requested for it, whatever became of those requests. */
@@ -96,14 +95,4 @@ export class Administrator {
     const schemas = [schema, pb.AuthEnableResponseSchema] as const;
     this.#cluster.clients.exchange.write(`Auth/${method}`, { schemas, request, line: () => 'done' }, options);
   }
-}
-
-/** All users, roles and permissions as text. */
-export function storeText(store: AuthStore): string {
-  const users = store.users.map((name) => `${name}: ${store.user(name)?.roles.join()}`);
-  const roles = store.roles.map((name) => {
-    const permissions = store.permissionsOf(name) ?? [];
-    return `${name}: ${permissions.map(({ permType, key, rangeEnd }) => `${permType} ${key}-${rangeEnd}`).join()}`;
-  });
-  return `@${store.revision} users ${users.join('; ')} roles ${roles.join('; ')}`;
 }

@@ -4,7 +4,7 @@
  *     a login             succeeds only with a password that was right at some time during the call
  *     a read              succeeds only if the token was valid, and its user permitted, at some time during the call
  *     a write             has the outcome that the model computes for the user in its entry
- *     a revoked token     makes no proposal at a member that has applied the revocation
+ *     a revoked token     is unknown to a member that has applied the revocation, and makes no proposal there
  */
 import { create, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, utf8 } from '../../base/bytes.js';
@@ -17,13 +17,13 @@ import {
 } from '../../gen/etcdserverpb/rpc_pb.js';
 import { errors } from '../../wire/errors.js';
 import { grpcCode } from '../../wire/grpc/service.js';
-import type { AuthState } from '../checkers/auth-model.js';
+import { type AuthState, guardedKeys } from '../checkers/auth-model.js';
 import { numberIn, rule } from '../checkers/checker.js';
 import type { AskOptions } from '../clients/exchange.js';
 import { op } from '../clients/random-client.js';
 import type { SimHost } from '../machine/host.js';
 import type { SimCluster } from '../runs/cluster.js';
-import { type Administrator, guardedKeys, userNames } from './administrator.js';
+import { type Administrator, userNames } from './administrator.js';
 import type { Workload } from './workload.js';
 
 /** No password is used twice, so a token is revoked for good once its user has another one. */
@@ -40,6 +40,7 @@ export class TokenUsers implements Workload {
   readonly #random: Random;
   readonly #administrator: Administrator;
   #logins: Login[] = [];
+  readonly #authRevisions = new WeakMap<SimHost, number>();
   /** By the number of a write: the login that it was sent with. */
   readonly #writes = new Map<number, Login>();
 
@@ -63,6 +64,19 @@ export class TokenUsers implements Workload {
         );
       return propose.call(member, field, bytes, start, end, waiter);
     };
+  }
+
+  /** Checks the tokens that a member holds whenever its users have changed, by an entry or by a snapshot. */
+  listen(host: SimHost): void {
+    const { auth, tokens, member, mode } = host.assembled;
+    if (mode.current !== 'running' || this.#authRevisions.get(host) === auth.revision) return;
+    this.#authRevisions.set(host, auth.revision);
+    const state = this.#cluster.checker.model.auth.at(member.applied);
+    for (const login of this.#logins)
+      rule(
+        (state.isEnabled && isValid(state, login)) || tokens.identify(login.token, auth.revision) === undefined,
+        () => `a member keeps a token of ${login.name} that entry ${state.index} has revoked`,
+      );
   }
 
   #act(): void {

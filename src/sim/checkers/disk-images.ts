@@ -1,0 +1,146 @@
+/**
+ * Checks that a power failure would do no harm at moments when none happens. A real one costs a run seconds of recovery,
+ * and few hit the short time between two calls of the disk.
+ *
+ * An image is a copy of what a power failure would leave. The production storage opens it, and must find the log that
+ * was reported as durable, and exactly the model's state at an entry that is no older than the last commit of the values.
+ *
+ * Images are sampled for each kind of moment, such as a rename in the folder of the values, so rare steps get as many
+ * as frequent ones. They are opened after the run, because that takes promises of its own.
+ */
+
+import { SimpleTokens } from '../../auth/simple-tokens.js';
+import { Counters } from '../../base/counters.js';
+import { noMember } from '../../base/ids.js';
+import { silentLogger } from '../../base/logger.js';
+import { Random } from '../../base/random.js';
+import type { Storage } from '../../disk/storage.js';
+import { appliedPosition, type RecoveredLog, withoutTornStart } from '../../member/log/recovered-log.js';
+import { ReplicatedState } from '../../member/state/replicated-state.js';
+import type { SimCall } from '../machine/disk.js';
+import { driven, indexOptions, memberOptions } from '../machine/host.js';
+import type { SimDirectory } from '../machine/inodes.js';
+import type { Machine } from '../machine/machine.js';
+import { openStorage } from '../machine/storage.js';
+import { SimWorld } from '../machine/world.js';
+import { rule, same, Violation } from './checker.js';
+import type { ClusterChecker } from './cluster-checker.js';
+import { hardStateText, keepsHardState, type PromisedLog } from './durable-log.js';
+import { checkVoters, ExpectedState } from './member-state.js';
+
+/** How many images of a run are opened. */
+const imagesMax = 16;
+const readingCalls: ReadonlySet<string> = new Set(['read', 'list', 'work']);
+
+interface Image {
+  readonly world: SimWorld;
+  readonly root: SimDirectory;
+  readonly what: string;
+  readonly log: PromisedLog;
+  /** The index up to which the values were reported as durable, and the cluster's commit index. */
+  readonly durable: number;
+  readonly committed: number;
+}
+
+export class DiskImages {
+  opened = 0;
+  readonly #checker: ClusterChecker;
+  readonly #random: Random;
+  readonly #counters = new Counters();
+  /** By kind of moment: how many there were, and the image of one of them, drawn evenly. */
+  readonly #samples = new Map<string, { count: number; image?: Image }>();
+
+  constructor(checker: ClusterChecker, seed: number) {
+    this.#checker = checker;
+    this.#random = new Random(seed + 0x50000);
+  }
+
+  /** Looks just before each call that changes the disk, and after each report that something is durable. */
+  watch(machine: Machine): void {
+    machine.world.disk.onCall = ({ kind, path }: SimCall) => {
+      if (!readingCalls.has(kind)) this.#offer(machine, `${kind} ${path.replace(/\d[\da-f-]*/g, '')}`);
+    };
+    machine.world.onDurable = (what) => this.#offer(machine, what);
+  }
+
+  #offer({ world, id, host }: Machine, moment: string): void {
+    if (world.isDamaged) return;
+    const random = this.#random;
+    const sample = this.#samples.get(moment) ?? { count: 0 };
+    this.#samples.set(moment, sample);
+    if (!random.oneIn(++sample.count)) return;
+    const mode = random.pick(['drop', 'drop', 'tear', 'tear', 'keep'] as const);
+    sample.image = {
+      world,
+      root: world.disk.tree.root.afterCrash(random, mode),
+      what: `disk of member ${id.toString(16)} at ${world.nowMs} ms (${moment}, ${mode})`,
+      log: this.#checker.viewOf(id).durable.promised,
+      durable: host?.assembled.committer.durable ?? 0,
+      committed: this.#checker.raft.committed,
+    };
+  }
+
+  /** Opens some of the images. No member may run meanwhile. */
+  async check(): Promise<void> {
+    const images = this.#random.shuffle([...this.#samples.values()].flatMap(({ image }) => image ?? []));
+    this.#samples.clear();
+    for (const image of images.slice(0, imagesMax)) {
+      try {
+        await this.#open(image);
+      } catch (cause) {
+        throw new Violation(`${image.what}: ${cause instanceof Error ? cause.message : cause}`, { cause });
+      }
+      this.opened++;
+    }
+  }
+
+  async #open(image: Image): Promise<void> {
+    const { options, site } = image.world;
+    const world = new SimWorld(this.#random.fork(), { ...options, fault: 'none' }, site);
+    world.disk.tree.root = image.root;
+    const io = world.newIo();
+    const storage = await driven(world, io, openStorage(world, io));
+    const log = withoutTornStart(storage.takeRecovered());
+    this.#checkLog(image, log);
+    this.#checkState(image, storage, log);
+    io.throwIfEnded();
+  }
+
+  #checkLog({ world, log: promised, committed }: Image, { snapshot, entries, hardState }: RecoveredLog): void {
+    const found = hardState ?? { term: 0, vote: noMember, commit: 0 };
+    rule(
+      keepsHardState(promised.hardState, found),
+      () => `the log has ${hardStateText(found)}, and ${hardStateText(promised.hardState)} was durable`,
+    );
+    const termAt = (index: number) => (index === snapshot.index ? snapshot : entries[index - snapshot.index - 1])?.term;
+    const { index, term = termAt(index) } = promised;
+    const isKept = index < snapshot.index || (termAt(index) !== undefined && termAt(index) === term);
+    rule(isKept, () => `the log has lost entry ${term}/${index}, which was durable`);
+    rule(found.commit <= committed, () => `the log commits entry ${found.commit}, and the cluster only ${committed}`);
+    const wanted = this.#checker.termAt(found.commit);
+    if (wanted !== undefined && found.commit >= snapshot.index)
+      same(`the term of the committed entry ${found.commit}`, String(termAt(found.commit)), String(wanted));
+    for (const entry of entries) this.#checker.hasWritten(world.site.own.id, entry);
+  }
+
+  #checkState({ world, durable }: Image, storage: Storage, log: RecoveredLog): void {
+    const { model } = this.#checker;
+    const { values } = storage;
+    const { index, term, confState } = appliedPosition(values, log);
+    const what = `state at entry ${index}`;
+    rule(index >= durable, () => `the values are at entry ${index}, and ${durable} was durable`);
+    const expected = new ExpectedState(model, index);
+    same(`${what}: the term`, String(term), String(this.#checker.termAt(index) ?? 0));
+    checkVoters(`${what}: the configuration`, confState, model.members.at(index));
+    const state = new ReplicatedState(memberOptions(world), {
+      values,
+      log: silentLogger,
+      counters: this.#counters,
+      tokens: new SimpleTokens({ lifetimeMs: 0, nowMs: () => 0, random: () => 0 }),
+      loadIndex: () => storage.loadIndex(),
+      index: indexOptions,
+    });
+    expected.check(what, state);
+    expected.history.checkValues(what, values, !state.store.compactor.idle);
+  }
+}

@@ -1,0 +1,92 @@
+/**
+ * The log that a member's storage has reported as durable, reconstructed from the batches that it was given. Messages
+ * are checked against this log, and `disk-images.ts` checks that the disk really has it.
+ */
+import { noMember } from '../../base/ids.js';
+import type { RecoveredLog } from '../../member/log/recovered-log.js';
+import type { WalBatch } from '../../member/ports/world.js';
+import type { HardState } from '../../wire/raftpb/types.js';
+import { rule } from './checker.js';
+
+/** What a start must find. The last entry stands for all before it, because of log matching. */
+export interface PromisedLog {
+  readonly hardState: HardState;
+  readonly index: number;
+  readonly term: number | undefined;
+}
+
+export class DurableLog {
+  hardState: HardState = { term: 0, vote: noMember, commit: 0 };
+  /** By index. Entries before the snapshot from which the log was read or replaced have none. */
+  #terms: (number | undefined)[] = [0];
+  #snapshotIndex = 0;
+  #writing: WalBatch[] = [];
+
+  get lastIndex(): number {
+    return this.#terms.length - 1;
+  }
+
+  termAt(index: number): number | undefined {
+    return this.#terms[index];
+  }
+
+  /** Leaves out the entries that the writes in progress may replace. */
+  get promised(): PromisedLog {
+    let index = this.lastIndex;
+    for (const { entries, snapshot } of this.#writing) {
+      index = Math.min(index, (entries[0]?.index ?? Number.POSITIVE_INFINITY) - 1);
+      if (snapshot !== undefined && !this.#has(snapshot.metadata)) index = Math.min(index, this.hardState.commit);
+    }
+    return { hardState: this.hardState, index, term: this.#terms[index] };
+  }
+
+  recovered({ snapshot, entries, hardState }: RecoveredLog): void {
+    this.hardState = hardState ?? { term: 0, vote: noMember, commit: 0 };
+    this.#writing = [];
+    this.#terms = [];
+    this.#snapshotIndex = snapshot.index;
+    // Entries without a hard state are the rest of a torn first write.
+    for (const { index, term } of [snapshot, ...(hardState === undefined ? [] : entries)]) this.#terms[index] = term;
+  }
+
+  appended(batch: WalBatch): void {
+    this.#writing.push(batch);
+  }
+
+  persisted(batches: number): void {
+    for (const { entries, hardState, snapshot } of this.#writing.splice(0, batches)) {
+      if (snapshot !== undefined) this.#record(snapshot.metadata);
+      if (entries[0] !== undefined) this.#terms.length = entries[0].index;
+      for (const { term } of entries) this.#terms.push(term);
+      if (hardState !== undefined) this.#setHardState(hardState);
+    }
+  }
+
+  #has({ index, term }: { readonly index: number; readonly term: number }): boolean {
+    return this.#terms[index] === term;
+  }
+
+  #record(snapshot: { readonly index: number; readonly term: number }): void {
+    const { index, term } = snapshot;
+    rule(index >= this.#snapshotIndex, () => `the log records a snapshot at ${index} after ${this.#snapshotIndex}`);
+    this.#snapshotIndex = index;
+    if (this.#has(snapshot)) return;
+    this.#terms = [];
+    this.#terms[index] = term;
+  }
+
+  #setHardState(next: HardState): void {
+    const before = this.hardState;
+    rule(keepsHardState(before, next), () => `the log records ${hardStateText(next)} after ${hardStateText(before)}`);
+    this.hardState = { ...next };
+  }
+}
+
+/** Whether neither the term nor the commit index has decreased, and no vote has changed. */
+export function keepsHardState(before: HardState, { term, vote, commit }: HardState): boolean {
+  const keepsVote = term > before.term || (term === before.term && (before.vote === noMember || vote === before.vote));
+  return keepsVote && commit >= before.commit;
+}
+
+export const hardStateText = ({ term, vote, commit }: HardState): string =>
+  `term ${term}, vote ${vote.toString(16)}, commit ${commit}`;

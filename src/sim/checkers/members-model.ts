@@ -1,0 +1,72 @@
+/** The members, the removed IDs and the cluster version that a member must have after each entry, by etcd's rules. */
+import { text } from '../../base/bytes.js';
+import type { InternalRaftRequest } from '../../gen/etcdserverpb/raft_internal_pb.js';
+import { memberDefaults } from '../../member/config/options.js';
+import { decodeConfChange } from '../../raft/conf-change-codec.js';
+import { type ConfChange, confChangeType, type Entry, entryType } from '../../wire/raftpb/types.js';
+import { Timeline } from './timeline.js';
+
+export interface PlainMember {
+  readonly id: bigint;
+  readonly name: string;
+  readonly isLearner: boolean;
+  readonly peerUrls: readonly string[];
+  readonly clientUrls: readonly string[];
+}
+
+export interface Membership {
+  readonly members: readonly PlainMember[];
+  readonly removed: readonly bigint[];
+  readonly version: string | undefined;
+}
+
+/** The JSON in a membership change. */
+interface ChangeContext {
+  readonly name?: string;
+  readonly isLearner?: boolean;
+  readonly isPromote?: boolean;
+  readonly peerURLs?: readonly string[] | null;
+  readonly clientURLs?: readonly string[];
+}
+
+export class MembersModel extends Timeline<Membership> {
+  /** The members' `--max-learners`. Set it before the first entry. */
+  learnersMax: number = memberDefaults.learnersMax;
+
+  constructor() {
+    super({ members: [], removed: [], version: undefined });
+  }
+
+  apply(entry: Entry, request: InternalRaftRequest | undefined): void {
+    const change = entry.type === entryType.normal ? undefined : decodeConfChange(entry);
+    const { clusterMemberAttrSet: published, clusterVersionSet } = request ?? {};
+    if (change !== undefined && 'nodeId' in change) this.set(entry.index, this.#changed(change));
+    if (clusterVersionSet !== undefined) this.set(entry.index, { ...this.now, version: clusterVersionSet.ver });
+    if (published === undefined) return;
+    const { name = '', clientUrls = [] } = published.memberAttributes ?? {};
+    this.set(entry.index, this.#updated(published.memberID, { name, clientUrls }));
+  }
+
+  /** A change that is rejected returns the present membership. */
+  #changed({ type, nodeId: id, context }: ConfChange): Membership {
+    const { now } = this;
+    const others = now.members.filter((member) => member.id !== id);
+    const isKnown = others.length < now.members.length;
+    if (type === confChangeType.removeNode)
+      return isKnown ? { ...now, members: others, removed: [...now.removed, id] } : now;
+    const described: ChangeContext = context === undefined ? {} : JSON.parse(text(context));
+    const { name = '', isLearner = false, clientURLs: clientUrls = [] } = described;
+    const peerUrls = described.peerURLs ?? [];
+    const isUrlTaken = others.some((other) => other.peerUrls.some((url) => peerUrls.includes(url)));
+    if (type === confChangeType.updateNode) return isUrlTaken ? now : this.#updated(id, { peerUrls });
+    if (described.isPromote === true) return this.#updated(id, { isLearner: false });
+    const isLearnerTooMany = isLearner && others.filter((other) => other.isLearner).length >= this.learnersMax;
+    if (isKnown || now.removed.includes(id) || isUrlTaken || isLearnerTooMany) return now;
+    return { ...now, members: [...others, { id, name, isLearner, peerUrls, clientUrls }] };
+  }
+
+  #updated(id: bigint, change: Partial<PlainMember>): Membership {
+    const { now } = this;
+    return { ...now, members: now.members.map((member) => (member.id === id ? { ...member, ...change } : member)) };
+  }
+}

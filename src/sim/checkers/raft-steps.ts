@@ -1,0 +1,230 @@
+/**
+ * Checks each step of Raft in one process against the messages that have arrived there, and against its durable log.
+ *
+ *     asking for votes     the term and the member's own vote are durable
+ *     voting               the candidate has asked, its log is up to date, and the vote is durable
+ *     leading              a quorum has sent its votes of this term
+ *     acknowledging        the term is durable, and so are the leader's entries up to the index
+ *     committing           the entry is of this term, and a quorum has acknowledged it in this term
+ *     confirming a read    a quorum has responded, in this term, to heartbeats that were sent after the request arrived
+ *
+ * Quorums are counted by Raft's configuration, which `cluster-checker.ts` compares with the model.
+ */
+import type { Bytes } from '../../base/bytes.js';
+import type { MemberId } from '../../base/ids.js';
+import type { Configuration } from '../../raft/configuration.js';
+import type { Raft } from '../../raft/raft.js';
+import { keyText } from '../../server/fixtures/key-text.js';
+import { type Message, messageType } from '../../wire/raftpb/types.js';
+import { rule } from './checker.js';
+import type { DurableLog } from './durable-log.js';
+
+/** Many steps happen in the same millisecond, so they are also numbered. */
+export interface Moment {
+  readonly step: number;
+  readonly atMs: number;
+}
+
+const never: Moment = { step: 0, atMs: Number.NEGATIVE_INFINITY };
+const later = (a: Moment, b: Moment): Moment => (a.step > b.step ? a : b);
+
+/** What the checks need to know of the whole cluster. */
+export interface ClusterFacts {
+  /** Each call returns a later moment. */
+  now(): Moment;
+  /** The highest index that any member has committed. */
+  readonly committed: number;
+  /** The term of an entry in the log of the member that leads `term`. Undefined if that is no longer known. */
+  leadersTermAt(leader: MemberId, term: number, index: number): number | undefined;
+}
+
+/** What a process has sent and received in one term. */
+class TermMessages {
+  /** The candidates that have asked with a log that was up to date. */
+  readonly candidates = new Set<MemberId>();
+  readonly votes = new Set<MemberId>();
+  readonly acknowledged = new Map<MemberId, number>();
+  /** By context: when the first heartbeat with it was sent. */
+  readonly heartbeats = new Map<string, Moment>();
+  /** By member: the sending of the newest heartbeat to which it has responded. */
+  readonly responded = new Map<MemberId, Moment>();
+  /** Until then, a quorum was certainly in this term. */
+  confirmed = never;
+  isElected = false;
+  /** When the leader first told a successor to campaign. */
+  transfer: Moment | undefined;
+}
+
+export class RaftSteps {
+  /** The last moment at which this process is proven to have led. */
+  led = never;
+  readonly #raft: Raft;
+  readonly #log: DurableLog;
+  readonly #cluster: ClusterFacts;
+  readonly #name: string;
+  readonly #terms = new Map<number, TermMessages>();
+  /** By context: the read index requests that this process has sent, and those that it has received. */
+  readonly #asked = new Map<string, Moment>();
+  readonly #requests = new Map<string, Moment & { readonly committed: number }>();
+  /** The sending of the newest read index request to which a leader has responded. */
+  #responded = never;
+  /** One step may both use a quorum and change the membership, so the configuration before it counts as well. */
+  #before: Configuration;
+
+  constructor(raft: Raft, log: DurableLog, cluster: ClusterFacts) {
+    this.#raft = raft;
+    this.#log = log;
+    this.#cluster = cluster;
+    this.#name = `member ${raft.id.toString(16)}`;
+    this.#before = raft.tracker.configuration;
+  }
+
+  /** Reads that arrived before this moment have been confirmed by a quorum. */
+  get readsConfirmed(): Moment {
+    this.countResponses();
+    return later(this.led, this.#responded);
+  }
+
+  /** When this leader began to hand over in its present term. */
+  get transfer(): Moment | undefined {
+    return this.#terms.get(this.#raft.term)?.transfer;
+  }
+
+  #of(term: number): TermMessages {
+    const known = this.#terms.get(term);
+    if (known !== undefined) return known;
+    const messages = new TermMessages();
+    this.#terms.set(term, messages);
+    return messages;
+  }
+
+  /** Called before the member gets a message. */
+  arrives(message: Message): void {
+    const { type, from, term, index, reject } = message;
+    if (reject) return;
+    if (type === messageType.appResp) {
+      const { acknowledged } = this.#of(term);
+      acknowledged.set(from, Math.max(index, acknowledged.get(from) ?? 0));
+    } else if (type === messageType.heartbeatResp) this.#heartbeatResponse(message);
+    else if (type === messageType.voteResp) this.#of(term).votes.add(from);
+    else if (type === messageType.vote && this.#isUpToDate(message)) this.#of(term).candidates.add(from);
+    else if (type === messageType.readIndexResp)
+      this.#responded = later(this.#responded, this.#asked.get(readName(message)) ?? never);
+    else if (type === messageType.readIndex && !this.#requests.has(readName(message))) {
+      this.#requests.set(readName(message), { ...this.#cluster.now(), committed: this.#cluster.committed });
+      this.countResponses();
+    }
+  }
+
+  #isUpToDate({ logTerm, index }: Message): boolean {
+    const { log } = this.#raft;
+    const lastTerm = Number(log.term(log.lastIndex()));
+    return logTerm > lastTerm || (logTerm === lastTerm && index >= log.lastIndex());
+  }
+
+  #heartbeatResponse({ from, term, context }: Message): void {
+    if (!hasContext(context)) return;
+    const { heartbeats, responded } = this.#of(term);
+    responded.set(from, later(heartbeats.get(keyText(context)) ?? never, responded.get(from) ?? never));
+    this.countResponses();
+  }
+
+  /** Advances `led`. A leader that is the only voter needs no responses. */
+  countResponses(): void {
+    const { role, term, id, tracker } = this.#raft;
+    if (role !== 'leader') return;
+    const messages = this.#of(term);
+    const moments = tracker.configuration.voters.map((voter) =>
+      voter === id ? this.#cluster.now() : (messages.responded.get(voter) ?? never),
+    );
+    const ofQuorum = moments.sort((a, b) => b.step - a.step)[moments.length >> 1] ?? never;
+    messages.confirmed = later(messages.confirmed, ofQuorum);
+    this.led = later(this.led, ofQuorum);
+  }
+
+  sends(message: Message): void {
+    const { type, term, context, reject } = message;
+    if (reject) return;
+    if (type === messageType.appResp) this.#acknowledges(message);
+    else if (type === messageType.heartbeat && hasContext(context)) {
+      const { heartbeats } = this.#of(term);
+      if (!heartbeats.has(keyText(context))) heartbeats.set(keyText(context), this.#cluster.now());
+    } else if (type === messageType.readIndex) this.#asked.set(readName(message), this.#cluster.now());
+    else if (type === messageType.readIndexResp) this.#confirms(message);
+    else if (type === messageType.vote) this.#checkVote(term, this.#raft.id);
+    else if (type === messageType.voteResp) this.#votes(message);
+    else if (type === messageType.timeoutNow) this.#of(term).transfer ??= this.#cluster.now();
+  }
+
+  #votes({ term, to }: Message): void {
+    const hasAsked = this.#of(term).candidates.has(to);
+    rule(hasAsked, () => `${this.#name} votes in term ${term} for a candidate whose log is behind its own`);
+    this.#checkVote(term, to);
+  }
+
+  #checkVote(term: number, vote: MemberId): void {
+    const stored = this.#log.hardState;
+    const isDurable = stored.term > term || (stored.term === term && stored.vote === vote);
+    rule(isDurable, () => `${this.#name} uses its vote of term ${term} before that is durable`);
+  }
+
+  #acknowledges({ term, index, to }: Message): void {
+    const log = this.#log;
+    // A later leader may have replaced the entries. It was elected by members that knew of them.
+    if (log.hardState.term > term) return;
+    const [own, wanted] = [log.termAt(index), this.#cluster.leadersTermAt(to, term, index)];
+    rule(
+      log.hardState.term === term && index <= log.lastIndex && (own === wanted || own === undefined || !wanted),
+      () => `${this.#name} acknowledges entry ${index} in term ${term} before that is durable`,
+    );
+  }
+
+  #confirms(message: Message): void {
+    const request = this.#requests.get(readName(message));
+    this.countResponses();
+    rule(
+      request !== undefined && this.#of(message.term).confirmed.step > request.step,
+      () => `${this.#name} confirms a read in term ${message.term} without a quorum since it arrived`,
+    );
+    const committed = request?.committed ?? 0;
+    rule(message.index >= committed, () => `${this.#name} confirms a read at ${message.index}, before ${committed}`);
+  }
+
+  /** Called after each step. `committed` is the cluster's commit index before it. */
+  look(committed: number): void {
+    const { role, term, log, tracker } = this.#raft;
+    const { configuration } = tracker;
+    if (role === 'leader') {
+      const messages = this.#of(term);
+      if (!messages.isElected) this.#checkElection(messages);
+      if (log.committed > committed) this.#checkCommit(messages);
+      if (configuration.voters.length === 1 || configuration !== this.#before) this.countResponses();
+    }
+    this.#before = configuration;
+  }
+
+  #checkElection(messages: TermMessages): void {
+    const { id, term } = this.#raft;
+    const stored = this.#log.hardState;
+    if (stored.term === term && stored.vote === id) messages.votes.add(id);
+    messages.isElected = this.#isQuorum((voter) => messages.votes.has(voter));
+    rule(messages.isElected, () => `${this.#name} leads term ${term} without the votes of a quorum`);
+  }
+
+  #checkCommit({ acknowledged }: TermMessages): void {
+    const { id, term, log } = this.#raft;
+    const { committed } = log;
+    rule(log.term(committed) === term, () => `${this.#name} commits entry ${committed} of an earlier term by counting`);
+    const has = (voter: MemberId) =>
+      voter === id ? this.#log.termAt(committed) === term : (acknowledged.get(voter) ?? 0) >= committed;
+    rule(this.#isQuorum(has), () => `${this.#name} commits entry ${committed} before a quorum has acknowledged it`);
+  }
+
+  #isQuorum(counts: (voter: MemberId) => boolean): boolean {
+    const isMajority = ({ voters }: Configuration) => voters.filter(counts).length > voters.length / 2;
+    return isMajority(this.#raft.tracker.configuration) || isMajority(this.#before);
+  }
+}
+
+const hasContext = (context: Bytes | undefined): context is Bytes => context !== undefined && context.length > 0;
+const readName = ({ entries: [entry] }: Message): string => (entry === undefined ? '' : keyText(entry.data));

@@ -1,0 +1,42 @@
+/** Decides when a member's state is compared with the model: after every start, repair and installation, and between. */
+import type { SimHost } from '../machine/host.js';
+import type { Checker } from './checker.js';
+import { checkMember } from './member-state.js';
+
+const entriesMin = 16;
+/** A check takes time in proportion to the history, so it comes once per this many changes in that history. */
+const changesPerEntry = 25;
+
+export class StateChecks {
+  count = 0;
+  readonly #checker: Checker;
+  /** The applied index at which each process is checked next. */
+  readonly #dueAt = new WeakMap<SimHost, number>();
+
+  constructor(checker: Checker) {
+    this.#checker = checker;
+  }
+
+  /** Called before the member does anything. A repair ends with a start too. */
+  begins(host: SimHost): void {
+    this.#check(host, 'after its start');
+    host.assembled.restoring.follow({ ended: () => this.#check(host, 'after an installation') });
+  }
+
+  /** Called when `host` has done something. */
+  look(host: SimHost): void {
+    const { member, mode, betweenEntries } = host.assembled;
+    if (member.applied < (this.#dueAt.get(host) ?? 0) || mode.current !== 'running') return;
+    this.#dueAt.set(host, Number.POSITIVE_INFINITY);
+    betweenEntries.run(() => mode.current === 'running' && this.#check(host, 'while it runs'));
+  }
+
+  #check(host: SimHost, when: string): void {
+    const { model } = this.#checker;
+    this.#checker.follow(host);
+    checkMember(model, host, when);
+    this.count++;
+    const entries = entriesMin + model.store.history.length / changesPerEntry;
+    this.#dueAt.set(host, host.assembled.member.applied + entries);
+  }
+}

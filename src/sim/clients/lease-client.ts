@@ -13,7 +13,7 @@ import {
   LeaseTimeToLiveResponseSchema,
 } from '../../gen/etcdserverpb/rpc_pb.js';
 import { type Checker, rule, same } from '../checkers/checker.js';
-import { type AskOptions, type Exchange, keepAlive } from './exchange.js';
+import { type Answered, type AskOptions, type Exchange, keepAlive } from './exchange.js';
 import { at, revisionOf } from './kv-client.js';
 
 export class LeaseClient {
@@ -47,14 +47,14 @@ export class LeaseClient {
     });
   }
 
-  keepAlive(ID: bigint): void {
+  keepAlive(ID: bigint, options?: AskOptions): void {
     const sentMs = this.#nowMs();
     const { leases } = this.#checker.model;
     const alive = leases.get(ID);
     const dead = this.#checker.model.ended.has(ID);
     const { term } = this.#checker;
     const request = toBinary(LeaseKeepAliveRequestSchema, create(LeaseKeepAliveRequestSchema, { ID }));
-    this.#exchange.ask(keepAlive, request, (call, asked) => {
+    const verify: Answered = (call, asked) => {
       if (call.sent.length === 0) return;
       const { TTL, header } = fromBinary(LeaseKeepAliveResponseSchema, call.sent[0] ?? noBytes);
       if (TTL === 0n) rule(alive === undefined || !leases.has(ID), () => `lease ${ID} lives and is not renewed`);
@@ -66,7 +66,8 @@ export class LeaseClient {
       }
       this.#checker.saw(revisionOf({ header }), asked.revision);
       call.cancel();
-    });
+    };
+    this.#exchange.ask(keepAlive, request, verify, options);
   }
 
   timeToLive(ID: bigint, options?: AskOptions): void {

@@ -65,6 +65,9 @@ const crashes: readonly FaultKind[] = ['kill', 'kill', 'powerFails', 'stop'];
 const anyStrike: readonly FaultKind[] = [...crashes, 'isolate', 'sleep', 'slowCpu', 'slowDisk', 'takeLead'];
 const ambush = (at: Moment, kinds: readonly FaultKind[], pauseMs: number): Ambush => ({ at, kinds, pauseMs });
 const someOf = <T>(random: Random, all: readonly T[]): T[] => all.filter(() => random.oneIn(2));
+/** State that faults must not harm, and that the random client seldom has. */
+const moreState = (random: Random) =>
+  random.pick<WorkloadName[]>([[], ['leaseHolders'], ['leaseHolders'], ['leaseHolders', 'alarms'], ['alarms']]);
 const tinyLog = (random: Random) => ({ snapshotCount: 1 + random.below(8), catchUpEntries: random.below(2) });
 
 const profiles = {
@@ -86,6 +89,7 @@ const profiles = {
       hasV2: usesV2(seed),
       replicas,
       hasPriorities: seed % 5 === 3,
+      workloads: moreState(random),
     };
   },
 
@@ -116,7 +120,10 @@ const profiles = {
         ambush('installBegins', ['slowCpu', 'verySlowCpu', 'verySlowCpu', 'slowDisk'], 0),
         ...someOf(random, [ambush('installBegins', anyStrike, 6000), ambush('installEnds', anyStrike, 6000)]),
       ],
-      workloads: ['longRequests', ...random.pick<WorkloadName[]>([[], [], ['locks'], ['elections']])],
+      workloads: [
+        'longRequests',
+        ...random.pick<WorkloadName[]>([['alarms'], moreState(random), ['locks'], ['elections']]),
+      ],
       isImpatient: random.oneIn(3),
       hasAuth,
       hasV2: !hasAuth && random.oneIn(3),
@@ -137,6 +144,7 @@ const profiles = {
     ],
     requestEveryMs: random.pick([60, 400, 400]),
     isImpatient: !random.oneIn(3),
+    workloads: moreState(random),
   }),
 
   /** The membership changes all the time, down to one voter. */
@@ -147,6 +155,7 @@ const profiles = {
     faultEveryMs: 3000,
     ambushes: [ambush('membersChange', crashes, random.pick([500, 2000]))],
     operator: { changes: 'downToOne', everyMs: random.pick([150, 400]) },
+    workloads: moreState(random),
   }),
 
   /** Clients compete for locks and give up early, while commits are delayed. */
@@ -167,7 +176,7 @@ const profiles = {
     world: { passwordMs: random.pick([5, 60, 150]) },
     faults: someOf<FaultKind>(random, ['slowCpu', 'slowDisk', 'away', 'moveLeader', 'stop']),
     faultEveryMs: 2000,
-    workloads: someOf(random, ['locks', 'longRequests']),
+    workloads: someOf(random, ['locks', 'longRequests', 'leaseHolders']),
     hasAuth: true,
   }),
 
@@ -287,7 +296,7 @@ function usualOptions(random: Random): Partial<MemberOptions> {
     preVote: !random.oneIn(3),
     strictReconfigCheck: random.oneIn(3),
     fastLeaseKeepAlive: !random.oneIn(3),
-    leaseCheckpointMs: random.pick([0, 0, 1000]),
+    leaseCheckpointMs: random.pick([0, 1000]),
     leaseCheckpointPersist: random.oneIn(2),
     corruptCheckMs: random.pick([0, 3000]),
     compactHashCheckMs: random.pick([0, 2000]),

@@ -22,7 +22,7 @@ export function startBulkLoad(cluster: SimCluster, { isWatched }: { readonly isW
     const success = someOf(keys, random).map((key) => op('requestPut', { key, value }));
     clients.kv.txn({ success }, { host, ended: () => schedule.after(1, write) });
   };
-  for (let writers = 2 + random.below(2); writers > 0; writers--) write();
+  for (let writers = isWatched ? 2 + random.below(2) : 3; writers > 0; writers--) write();
   for (let watchers = isWatched ? 2 + random.below(3) : 0; watchers > 0; watchers--) {
     const watched = { key: `${prefix}${random.below(2)}`, end: random.oneIn(4) ? undefined : '' };
     clients.watches.add(new WatchClient(checker, { ...watched, prevKv: !random.oneIn(3) }, 0));

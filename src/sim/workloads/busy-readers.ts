@@ -17,7 +17,7 @@ export class BusyReaders implements Workload {
   constructor(cluster: SimCluster) {
     this.#cluster = cluster;
     this.#random = cluster.random.fork();
-    this.#readers = this.#random.pick([10, 30]);
+    this.#readers = this.#random.pick([20, 30]);
   }
 
   /** A member sends its answers at the end of a turn. */

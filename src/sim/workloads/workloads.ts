@@ -2,10 +2,12 @@
 import { LockQueue } from '../checkers/lock-queue.js';
 import type { SimCluster } from '../runs/cluster.js';
 import { Administrator } from './administrator.js';
+import { startAlarms } from './alarms.js';
 import { startBulkLoad } from './bulk-load.js';
 import { BusyReaders } from './busy-readers.js';
 import { Contenders, electionService, lockService } from './contenders.js';
 import { ElectionObservers } from './election-observers.js';
+import { startLeaseHolders } from './lease-holders.js';
 import { LongRequests } from './long-requests.js';
 import { ShortLeases } from './short-leases.js';
 import { TokenUsers } from './token-users.js';
@@ -24,6 +26,8 @@ const workloads = {
   bulkLoad: (cluster) => void startBulkLoad(cluster, { isWatched: true }),
   unwatchedBulkLoad: (cluster) => void startBulkLoad(cluster, { isWatched: false }),
   busyReaders: (cluster) => [new BusyReaders(cluster)],
+  leaseHolders: (cluster) => void startLeaseHolders(cluster),
+  alarms: (cluster) => void startAlarms(cluster),
   shortLeases: (cluster) => [new ShortLeases(cluster)],
 } satisfies Record<string, (cluster: SimCluster) => Workload[] | undefined>;
 

@@ -54,10 +54,10 @@ export class Channel implements Caller, Disposable {
   #syncTimer: NodeJS.Timeout | undefined;
 
   /** Throws if an endpoint or a duration is invalid, or if a certificate cannot be read. */
-  constructor(options: ClientChannelOptions = {}, limits: Partial<ClientLimits> = {}) {
+  constructor(options: ClientChannelOptions = {}, limits: Partial<ClientLimits> = {}, tls?: TlsSource) {
     checkTimes(options);
     this.#options = options;
-    this.#tls = new TlsSource(options);
+    this.#tls = tls ?? new TlsSource(options);
     if (typeof options.headers !== 'function') headersOf(options.headers);
     this.#limits = { ...clientDefaults, ...limits, keepalive: keepaliveOf(options) };
     this.#links = new Links((endpoint, lost) => this.#dial(endpoint, lost), {
@@ -107,10 +107,13 @@ export class Channel implements Caller, Disposable {
     return this.#dispatcher.currentLink?.endpoint.url;
   }
 
-  /** Returns a channel with the same options, and with connections of its own. It uses `endpoint` while that serves. */
+  /**
+   * Returns a channel with the same options, and with connections of its own. It uses `endpoint` while that serves. It
+   * shares this channel's TLS state, so it presents the same certificate and trusts the same servers.
+   */
   fork(endpoint: string, limits: Partial<ClientLimits>): Channel {
     const { srv, syncIntervalMs, ...options } = this.#options;
-    return new Channel({ ...options, endpoints: this.endpoints, prefer: [endpoint] }, limits);
+    return new Channel({ ...options, endpoints: this.endpoints, prefer: [endpoint] }, limits, this.#tls);
   }
 
   /** Uses other endpoints from now on. Open streams are not disturbed. */

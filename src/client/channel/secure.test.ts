@@ -1,9 +1,12 @@
 // Proves: a channel verifies its servers, presents its own certificate, and uses certificate files that were replaced.
-import { match, throws } from 'node:assert/strict';
+import { equal, match, throws } from 'node:assert/strict';
+import { once } from 'node:events';
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import type { AddressInfo } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
+import { createServer } from 'node:tls';
 import { utf8 } from '../../base/bytes.js';
 import { kvService } from '../../gen/api.js';
 import { type EmbeddedMember, startMember } from '../../index.js';
@@ -80,10 +83,33 @@ describe('a member that requires certificates', () => {
     await waiting;
   });
 
+  test('a fork presents the certificate of its channel while the files are half renewed', async () => {
+    const files = { ca: ca.cert, cert: join(folder, 'forked.crt'), key: join(folder, 'forked.key') };
+    writeFileSync(files.cert, alice.cert);
+    writeFileSync(files.key, alice.key);
+    using channel = open({ tls: files });
+    await channel.call(kvService.put, { key: utf8('before') });
+    writeFileSync(files.key, mallory.key);
+    using fork = channel.fork(member.clientUrl, {});
+    await fork.call(kvService.put, { key: utf8('forked') });
+  });
+
   test('a file that cannot be read is reported at once', () => {
     throws(
       () => new Channel({ endpoints: member.clientUrl, tls: { ca: join(folder, 'missing') } }),
       /ENOENT|no such file/,
     );
   });
+});
+
+test('a fork of a channel that uses SRV records asks for a certificate of their domain', async (t) => {
+  const listener = createServer({ SNICallback: (name, done) => listener.emit('asked', name) && done(new Error(name)) });
+  t.after(() => listener.close());
+  await once(listener.listen(0, '127.0.0.1'), 'listening');
+  const url = `https://127.0.0.1:${(listener.address() as AddressInfo).port}`;
+  const dns = { getServers: () => [], resolveSrv: async () => [] };
+  using channel = new Channel({ endpoints: url, serverName: 'stranger.test', srv: 'cluster.test', dns });
+  using fork = channel.fork(url, {});
+  fork.call(kvService.range, { key: utf8('a') }).catch(() => {});
+  equal((await once(listener, 'asked'))[0], 'cluster.test');
 });

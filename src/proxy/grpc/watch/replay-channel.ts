@@ -45,6 +45,8 @@ export class ReplayChannel implements Caller {
       fork.monitor.on('historyReset', this.#restored);
       this.#forks.set(endpoint, fork);
     }
+    // The main channel follows the member list and DNS.
+    fork.useEndpoints(this.#main.endpoints);
     return fork.open(method, events, options);
   }
 

@@ -1,7 +1,7 @@
 // Proves: inboxes reuse the buffers of finished messages, never share one, and allocate nothing for a mere prefix.
 import { deepEqual, equal, notEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { Inbox, InboxPool } from './inbox.js';
+import { Inbox, InboxPool, keptMessage } from './inbox.js';
 
 const frameBytes = 16_384;
 
@@ -42,4 +42,13 @@ test('an announced length takes no memory', () => {
   const inbox = new Inbox(new InboxPool());
   inbox.add(message(1_000_000, 1), 0, 5);
   ok(inbox.bytes.length <= 64);
+});
+
+test('a very large message is not copied when more data arrives behind it, or when it is kept', () => {
+  const inbox = filled(new InboxPool(), message(10 << 20, 1));
+  const { bytes, length } = inbox;
+  inbox.add(message(100, 2), 0, 105);
+  ok(inbox.bytes === bytes);
+  ok(keptMessage(bytes, 5, length).buffer === bytes.buffer);
+  ok(keptMessage(bytes, 5, 1000).buffer !== bytes.buffer);
 });

@@ -68,7 +68,7 @@ async function v3Load(address) {
   let added = 0;
   return {
     async add(scale) {
-      // In a proxy, half of them share the upstream watch of the measured keys, and half have their own.
+      // In a proxy, each of them has an upstream watch of its own, and half lie within the range of another.
       await watching(idle, 'own/');
       await times(scale * few.watchers, (at) => watching(idle, `${at % 2 ? 'own' : 'other'}/idle${added++}/`));
       await times(scale * few.leases, () => idle.leases.grant(3600));

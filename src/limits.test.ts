@@ -85,7 +85,7 @@ const limits: Readonly<Record<string, number>> = {
   'peer message': constant('src/wire/peer/message-stream', 'messageBytesMax'),
   'log lines': constant('src/host/logging/log-sink', 'waitingBytesMax'),
   '`quoratectl` request': constant('src/cli/ctl/session', 'requestBytesMax'),
-  'event cache': constant('src/proxy/grpc/watch/watch-method', 'windowBytesMax'),
+  'watch events in': constant('src/proxy/grpc/watch/memory-budget', 'budgetBytesMax'),
   'message nesting': constant('src/wire/proto/well-typed', 'depthMax'),
   'all comparisons': constant('src/proxy/grpc/mapping', 'operationsMax'),
   'members of': constant('src/cli/dev/options', 'membersMax'),

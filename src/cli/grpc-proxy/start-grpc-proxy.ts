@@ -14,7 +14,8 @@ import { authService } from '../../gen/api.js';
 import { ownCertificate } from '../../host/credentials/own-certificate.js';
 import { openLogger } from '../../host/logging/open-logger.js';
 import { exitOnUncaughtError } from '../../host/process/crash.js';
-import { followedConnectionBytes } from '../../host/process/memory-limit.js';
+import { limitGarbage } from '../../host/process/garbage-limit.js';
+import { followedConnectionBytes, followedMemoryLimit } from '../../host/process/memory-limit.js';
 import { notifyReady } from '../../host/process/notify-init.js';
 import { fdLimit, ProcessWatch } from '../../host/process/process-stats.js';
 import { stopOnSignals } from '../../host/process/signals.js';
@@ -68,8 +69,11 @@ async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
   const channel = new Channel({ ...(await endpointsOf(settings, log)), ...upstreamOf(settings, log) });
   await Promise.all(channel.endpoints.map((endpoint) => refuseLoop(endpoint, listenAddr)));
   const { minTimeMs, intervalMs, timeoutMs, streamsMax } = ofClients;
+  const memoryLimitBytes = followedMemoryLimit();
+  limitGarbage(memoryLimitBytes);
   const proxy = new GrpcProxy({
     ...settings,
+    memoryLimitBytes,
     channel,
     dialing: new SecureDialing(upstreamTls ?? {}, log),
     limits: {

@@ -1,7 +1,6 @@
 /** The proxy's gRPC methods. Those without special handling are forwarded unchanged. */
 
 import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
-import type { Caller } from '../../client/caller.js';
 import { RangeRequest } from '../../gen/api.js';
 import { Auth, Cluster, KV, Lease, Maintenance } from '../../gen/etcdserverpb/rpc_pb.js';
 import { Election } from '../../gen/v3electionpb/v3election_pb.js';
@@ -18,10 +17,10 @@ import { JoiningKeepAliveMethod } from './lease/keep-alive-method.js';
 import { NamespaceMapping } from './mapping.js';
 import { listBehindProxy, memberListMethod } from './member-list.js';
 import { Namespace } from './namespace.js';
-import { NamespacedCaller } from './namespaced-caller.js';
 import type { Registration } from './registration.js';
 import { Span } from './span.js';
 import type { Upstream } from './upstream.js';
+import { budgetOf } from './watch/memory-budget.js';
 import { ReplayChannel } from './watch/replay-channel.js';
 import { JoiningWatchMethod } from './watch/watch-method.js';
 
@@ -32,7 +31,9 @@ export interface ServiceOptions extends Upstream {
   readonly namespace: string;
   /** Guarantees that a read never returns older state than an earlier read. */
   readonly isOrdered?: boolean;
-  /** The memory limit for events that clients may still need. Default: 64 MiB. */
+  /** The present memory limit of the process. Default: none. */
+  readonly memoryLimitBytes?: () => number;
+  /** The memory for events that clients may still need. By default, it follows the memory limit. */
   readonly windowBytesMax?: number;
 }
 
@@ -47,18 +48,24 @@ export interface ProxyServices {
 export function proxyServices(options: ServiceOptions, registration: Registration | undefined): ProxyServices {
   const { channel, namespace: prefix, isOrdered = false, windowBytesMax, advertised } = options;
   const namespace = prefix === '' ? undefined : new Namespace(utf8(prefix));
-  const confined = (caller: Caller) => (namespace === undefined ? caller : new NamespacedCaller(caller, namespace));
   const cache = new RangeCache();
   // Invalidate the cache, so that a client that has seen an event cannot read the older value.
-  const changed = (key: Bytes) => {
-    if (cache.size > 0) cache.invalidate(new Span(namespace?.request({ key }).key ?? key, noBytes));
+  const changed = (keys: Iterable<Bytes>) => {
+    if (cache.size === 0) return;
+    for (const key of keys) cache.invalidate(new Span(namespace?.request({ key }).key ?? key, noBytes));
   };
   const restored = () => {
     cache.clear();
     watch.restored();
   };
   const replayChannel = new ReplayChannel(channel, restored);
-  const watch = new JoiningWatchMethod(confined(channel), changed, windowBytesMax, confined(replayChannel));
+  const deps = {
+    nowMs: () => performance.now(),
+    defer: (act: () => void) => void setImmediate(act),
+    budgetBytes: () => windowBytesMax ?? budgetOf(options.memoryLimitBytes?.() ?? Number.POSITIVE_INFINITY),
+    changed,
+  };
+  const watch = new JoiningWatchMethod({ shared: channel, replays: replayChannel }, deps, namespace);
   channel.monitor.on('historyReset', () => {
     restored();
     // Otherwise it would report the same restore again.

@@ -29,19 +29,9 @@ export class Span {
     return !isBefore(this.key, this.end);
   }
 
-  has(key: Bytes): boolean {
-    return compareBytes(this.key, key) <= 0 && isBefore(key, this.end);
-  }
-
   /** Whether the ranges overlap. */
   touches(other: Span): boolean {
     return isBefore(this.key, other.end) && isBefore(other.key, this.end);
-  }
-
-  /** Whether every key of the other range is in this one. */
-  covers(other: Span): boolean {
-    if (compareBytes(this.key, other.key) > 0) return false;
-    return this.end === undefined || (other.end !== undefined && compareBytes(other.end, this.end) <= 0);
   }
 }
 

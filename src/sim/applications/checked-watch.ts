@@ -16,6 +16,7 @@ export interface WatchWish {
   readonly prevKv?: boolean;
   readonly noPut?: boolean;
   readonly progressNotify?: boolean;
+  readonly fragment?: boolean;
 }
 
 export class CheckedWatch {
@@ -35,7 +36,7 @@ export class CheckedWatch {
     via: Etcd | CheckedWatch,
     readonly wish: WatchWish,
   ) {
-    const { key, startRevision = 0, prevKv = false, noPut = false, progressNotify = false } = wish;
+    const { key, startRevision = 0, prevKv = false, noPut = false, progressNotify = false, fragment = false } = wish;
     this.next = startRevision;
     this.#all = via instanceof CheckedWatch ? via.#all : [];
     this.#all.push(this);
@@ -43,13 +44,20 @@ export class CheckedWatch {
     const range = { key: utf8(key), rangeEnd: utf8(key.endsWith('/') ? `${key.slice(0, -1)}0` : '') };
     const filters = filtersOf({ noPut, noDelete: false });
     const watchId = this.#all.length - 1;
-    this.stream.send({ createRequest: { ...range, watchId, startRevision, prevKv, progressNotify, filters } });
+    this.stream.send({
+      createRequest: { ...range, watchId, startRevision, prevKv, progressNotify, filters, fragment },
+    });
   }
 
   #open(etcd: Etcd): Stream<WatchRequest> {
     const { caller } = Reflect.get(etcd, 'parts') as { caller: Caller };
     let createdCount = 0;
-    const message = (response: WatchResponse) => {
+    let fragments: WatchResponse['events'] = [];
+    const message = (part: WatchResponse) => {
+      // As in Go's client, the fragments of a response must be adjacent.
+      const response = { ...part, events: [...fragments, ...part.events] };
+      fragments = part.fragment ? response.events : [];
+      if (part.fragment) return;
       const id = response.created ? createdCount++ : response.watchId;
       for (const [at, watch] of this.#all.entries())
         if (id === -1 ? watch.state === 'running' : id === at) watch.#receive(response);

@@ -17,7 +17,7 @@ export function orderAsEtcd(deployment: Deployment): void {
   deployment.runtime.replace(Channel.prototype, {
     open(method: typeof watchService.watch, events: StreamEvents<WatchResponse>, options?: CallOptions) {
       // Only a proxy names the token of each call.
-      const isUpstream = method === watchService.watch && options?.token !== undefined;
+      const isUpstream = method.path === watchService.watch.path && options?.token !== undefined;
       return Reflect.apply(open, this, [method, isUpstream ? reordered(deployment, events) : events, options]);
     },
   });

@@ -1,151 +1,90 @@
 /**
- * One client watch. It tracks the next revision that it needs, so it gets each event once and in order, even across
- * upstream watches.
+ * One client watch. It tracks its position, so it gets each event once and in order, even across upstream watches.
  *
- * Nothing is buffered for a slow client. Its watchers fall behind, and later catch up from their feed's window or as
- * replays.
+ *     live       it has been given all events of its feed
+ *     behind     its feed has cached events for it, which it gets when its client reads
+ *     replaying  it needs older events, and has an upstream watch of its own while its client reads
+ *     waiting    a quota has rejected its upstream watch, and room is about to be freed
+ *     ended
+ *
+ *     live ◄──► behind ──► replaying ◄──► waiting
+ *                  ▲───────────┘
  */
-import type { Bytes } from '../../../base/bytes.js';
 import { WatchCreateRequestFilterType } from '../../../gen/api.js';
 import type { Int64 } from '../../../wire/proto/int64.js';
-import { encode } from '../../../wire/proto/table-codec.js';
 import type { Span } from '../span.js';
-import type { EventBatch, EventFilter } from './event-batch.js';
+import type { ClientWatches } from './client-watches.js';
 import type { Feed } from './feed.js';
-import type { ReplayClient } from './replays.js';
-import { WatchAnswer } from './watch-answer.js';
 
-/** The limits of a response to a watcher that resumes, as at a member. */
-const resumed = { revisionsMax: 1000, bytesMax: 32 << 20 };
-
-/** The client's stream. */
-export interface WatcherStream extends ReplayClient {
-  readonly isClosed: boolean;
-  /** Removes all its watchers. */
-  close(): void;
-  send(response: Bytes): void;
-  /** Sends one response. The parts are not copied. */
-  sendParts(parts: readonly Bytes[]): void;
-  /** Called when a watcher must wait for the client to resume reading. */
-  fellBehind(watcher: ClientWatcher): void;
-  /** Called when the cluster cancels the watch. */
-  canceled(watcher: ClientWatcher, why: { readonly cancelReason: string } | { readonly compactRevision: number }): void;
-  /** Ends the stream like a member that is shutting down, so that the client resumes its watches on a new one. */
-  interrupt(reason: string): void;
-  /** The watcher has been sent everything up to this revision. */
-  reached(watcher: ClientWatcher, revision: number): void;
-}
-
-export interface WatchSpec extends Omit<EventFilter, 'within'> {
-  readonly span: Span;
-  readonly from: number;
-  readonly progressNotify: boolean;
-  /** Responses above this size are split into fragments. */
-  readonly bytesMax: number;
-}
-
-export class ClientWatcher implements EventFilter {
-  readonly id: Int64;
+/** Which events a watch gets. Watchers share a feed only if they agree in all of this. */
+export interface Interest {
   readonly span: Span;
   readonly noPut: boolean;
   readonly noDelete: boolean;
   readonly prevKv: boolean;
+}
+
+export interface WatchSpec extends Interest {
+  readonly id: Int64;
+  /** 0 for a watch from now on. */
+  readonly startRevision: number;
   readonly progressNotify: boolean;
-  readonly #bytesMax: number;
-  readonly stream: WatcherStream;
-  /** The first revision that has not been sent. */
-  next: number;
+  readonly fragment: boolean;
+}
+
+/** A place in a watch's events: after the first `events` from revision `next` on. */
+export interface Position {
+  readonly next: number;
+  /** Not 0 between the fragments of a response. */
+  readonly events: number;
+}
+
+export class ClientWatcher {
+  state: 'live' | 'behind' | 'replaying' | 'waiting' | 'ended' = 'waiting';
+  /** The feed that serves it, or that its replay is about to join. */
   feed: Feed | undefined = undefined;
-  within: Span | undefined = undefined;
-  isBehind = false;
-  /** False if it has been sent anything since the member's last interval for progress notifications. */
-  isQuiet = true;
-  /** Whether an earlier upstream watch has served it. */
+  /** The end of what has been queued for the client. While it is live, its feed may have advanced further. */
+  position: Position;
+  /** Whether it has just joined its feed, and so gets the cached events in few responses, as at a member. */
+  isResuming = false;
+  /** Whether a member has accepted an upstream watch for it. */
   wasServed = false;
-  /** Whether it was last placed while the proxy had idle feeds, which may be what fills a quota. */
-  isBesideIdleFeeds = false;
-  /** True until it has been sent the events that its feed had when it began. */
-  #isResuming = true;
+  /** When a quota first rejected it, since it was last served. */
+  rejectedMs: number | undefined = undefined;
 
-  constructor(stream: WatcherStream, question: WatchSpec) {
-    this.stream = stream;
-    this.id = question.id;
-    this.span = question.span;
-    this.noPut = question.noPut;
-    this.noDelete = question.noDelete;
-    this.prevKv = question.prevKv;
-    this.progressNotify = question.progressNotify;
-    this.#bytesMax = question.bytesMax;
-    this.next = question.from;
+  constructor(
+    readonly client: ClientWatches,
+    readonly spec: WatchSpec,
+    next: number,
+  ) {
+    this.position = { next, events: 0 };
   }
 
-  /** Advances to `revision`. The caller knows that no earlier events are due. */
-  skipTo(revision: number): void {
-    this.next = Math.max(this.next, revision);
+  /** The first revision that it still needs. */
+  get next(): number {
+    return Math.max(this.position.next, this.state === 'live' ? (this.feed?.next ?? 0) : 0);
   }
 
-  #fallBehind(): void {
-    this.isBehind = true;
-    this.stream.fellBehind(this);
+  /** The caller knows that no events before this revision are due. */
+  skipTo(next: number): void {
+    if (next > this.position.next) this.position = { next, events: 0 };
   }
 
-  send(batch: EventBatch): void {
-    for (const response of batch.responsesFor(this, this.next, this.#bytesMax)) {
-      this.isQuiet = false;
-      this.stream.send(response);
-    }
-    this.skipTo(batch.last + 1);
-  }
-
-  /** Sends the events in `batches` that the watcher has not received yet. */
-  catchUp(batches: readonly EventBatch[]): void {
-    this.isBehind = false;
-    for (let at = 0; at < batches.length; ) {
-      if (!this.stream.writable) return this.#fallBehind();
-      const batch = batches[at] as EventBatch;
-      const joined = this.#isResuming ? this.#sendJoined(batches, at) : 0;
-      if (joined === 0) this.send(batch);
-      this.feed?.window.sent(batch);
-      at += Math.max(1, joined);
-    }
-    this.#isResuming = false;
-  }
-
-  /** Sends as many batches from `first` on as fit into one response, and returns their number. */
-  #sendJoined(batches: readonly EventBatch[], first: number): number {
-    const parts: Bytes[] = [];
-    let [count, revisions, bytes] = [0, 0, 0];
-    for (let batch = batches[first]; batch !== undefined; batch = batches[first + ++count]) {
-      const [part] = batch.responsesFor(this, this.next, Number.POSITIVE_INFINITY, true);
-      this.feed?.window.sent(batch);
-      if (part === undefined) continue;
-      revisions += batch.revisions;
-      bytes += part.length;
-      if (revisions > resumed.revisionsMax || bytes > Math.min(resumed.bytesMax, this.#bytesMax)) break;
-      parts.push(part);
-    }
-    const last = batches[first + count - 1];
-    if (count === 0 || last === undefined) return 0;
-    const head = encode(WatchAnswer, { header: last.header, watchId: this.id });
-    if (parts.length > 0) this.stream.sendParts([head, ...parts]);
-    this.next = last.last + 1;
-    return count;
-  }
-
-  /** Whether the watcher has been sent everything up to this revision, and nothing later. */
-  isAt(revision: number): boolean {
-    return this.next === revision + 1;
-  }
-
-  /** Sends a progress notification, if the watcher wants one and it is true. */
-  notify(revision: number): void {
-    if (!this.progressNotify || !this.isAt(revision) || !this.stream.writable) return;
-    this.isQuiet = false;
-    this.stream.reached(this, revision);
+  served(): void {
+    this.wasServed = true;
+    this.rejectedMs = undefined;
   }
 }
 
-export const filtersOf = ({ noPut, noDelete }: Pick<EventFilter, 'noPut' | 'noDelete'>) => [
+export const nameOf = ({ span, noPut, noDelete, prevKv }: Interest): string =>
+  `${Number(noPut)}${Number(noDelete)}${Number(prevKv)} ${span.name}`;
+
+export const filtersOf = ({ noPut, noDelete }: Pick<Interest, 'noPut' | 'noDelete'>) => [
   ...(noPut ? [WatchCreateRequestFilterType.NOPUT] : []),
   ...(noDelete ? [WatchCreateRequestFilterType.NODELETE] : []),
 ];
+
+export function createRequestOf(interest: Interest) {
+  const { key, rangeEnd } = interest.span;
+  return { key, rangeEnd, prevKv: interest.prevKv, filters: filtersOf(interest) };
+}

@@ -1,6 +1,7 @@
 // Proves: watches have the IDs that their client chose, and progress is reported only once the cluster has confirmed it
 // for all of them.
 import { deepEqual, equal } from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
 import { type TestContext, test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { utf8 } from '../../../base/bytes.js';
@@ -10,9 +11,9 @@ import { WatchRequest, WatchResponse } from '../../../gen/api.js';
 import { WatchRequestSchema, WatchResponseSchema } from '../../../gen/etcdserverpb/rpc_pb.js';
 import { RecordingCall } from '../../../server/fixtures/recording-call.js';
 import { decode, encode } from '../../../wire/proto/table-codec.js';
-import { Span } from '../span.js';
 import { filtersOf } from './client-watcher.js';
-import { JoiningWatchMethod } from './watch-method.js';
+import { respond, testedMethod } from './fixtures/tested-method.js';
+import type { JoiningWatchMethod } from './watch-method.js';
 
 const revision = 9;
 const header = { clusterId: 0n, memberId: 0n, revision, raftTerm: 1 };
@@ -38,7 +39,7 @@ class Upstream {
   }
 
   say(response: Init<WatchResponse>): void {
-    this.events.message(decode(WatchResponse, encode(WatchResponse, response)));
+    respond(this.events, response);
   }
 
   put(watchId: number, key: string, modRevision: number): void {
@@ -77,7 +78,7 @@ const turn = () => new Promise(setImmediate);
 
 function connected(t: TestContext) {
   const cluster = new Cluster();
-  const method = new JoiningWatchMethod(cluster, () => {});
+  const { method } = testedMethod(cluster);
   t.after(() => method.close());
   const client = new RecordingCall(method);
   const ask = (request: Init<WatchRequest>) => {
@@ -161,77 +162,12 @@ test('a client that does not read pauses its replay, and not the feeds', async (
   equal(own.isPaused, false);
 });
 
-test('a replay asks for fragments only after a response of large events', async (t) => {
-  const { cluster, ask } = connected(t);
-  await ask({ createRequest: { key: utf8('a'), startRevision: 2 } });
-  const asked = () => cluster.last.requests.findLast(({ createRequest }) => createRequest)?.createRequest;
-  equal(asked()?.fragment, false);
-  const watchId = cluster.last.confirm();
-  const say = (modRevision: number, count: number, bytes: number) => {
-    const events = Array(count).fill({ kv: { key: utf8('a'), modRevision, value: new Uint8Array(bytes) } });
-    cluster.last.say({ header, watchId, events });
-    return [asked()?.fragment, asked()?.startRevision];
-  };
-  deepEqual(say(2, 6000, 400), [undefined, undefined], 'nothing is asked again');
-  deepEqual(say(3, 3, 1 << 20), [true, 4]);
-});
-
-test('a replay passes on only the whole revisions of a fragment', async (t) => {
-  const { cluster, client, ask } = connected(t);
-  await ask({ createRequest: { key: utf8('a'), startRevision: 2 } });
-  const watchId = cluster.last.confirm();
-  const say = (fragment: boolean, ...revisions: number[]) => {
-    client.sent.length = 0;
-    const events = revisions.map((modRevision) => ({ kv: { key: utf8('a'), modRevision } }));
-    cluster.last.say({ header, watchId, fragment, events });
-    return client.sent.map((bytes) => decode(WatchResponse, bytes).events.map(({ kv }) => kv?.modRevision));
-  };
-  deepEqual(
-    [say(true, 2, 3, 4), say(true, 4), say(true, 4, 5), say(false, 5, 6)],
-    [[[2, 3]], [], [[4, 4, 4]], [[5, 5, 6]]],
-  );
-});
-
-test('clients take turns with a revision of many fragments', async (t) => {
-  const cluster = new Cluster();
-  const method = new JoiningWatchMethod(cluster, () => {});
-  t.after(() => method.close());
-  const events = [{ kv: { key: utf8('a'), modRevision: 2 } }];
-  const begin = async () => {
-    await watching(method, { key: utf8('a'), startRevision: 2 });
-    const upstream = cluster.last;
-    const watchId = upstream.confirm();
-    for (let i = 0; i < 2; i++) upstream.say({ header, watchId, fragment: true, events });
-    return { upstream, watchId };
-  };
-  const [first, second] = [await begin(), await begin()];
-  method.tick(performance.now());
-  deepEqual([first.upstream.isCanceled, second.upstream.isCanceled, cluster.last], [false, true, second.upstream]);
-  first.upstream.say({ header, watchId: first.watchId, events });
-  method.tick(performance.now());
-  equal(cluster.last.requests.find(({ createRequest }) => createRequest)?.createRequest?.startRevision, 2);
-});
-
-test('a replay gives up its stream while its client stalls, and resumes with the revision that was cut', async (t) => {
-  const { cluster, method, client, ask, answers } = connected(t);
-  await ask({ createRequest: { key: utf8('a'), startRevision: 2 } });
-  const first = cluster.last;
-  const events = [2, 3].map((modRevision) => ({ kv: { key: utf8('a'), modRevision } }));
-  client.writable = false;
-  first.say({ header, watchId: first.confirm(), fragment: true, events });
-  method.tick(performance.now() + 29_000);
-  equal(first.isCanceled, false, 'a slow reader keeps its stream');
-  method.tick(performance.now() + 30_000);
-  deepEqual([first.isCanceled, answers()], [true, ['created at 9', 'event at 9']]);
-
-  client.drain();
-  equal(cluster.last.requests.at(-1)?.createRequest?.startRevision, 3);
-  cluster.last.put(cluster.last.confirm(), 'a', 3);
-  deepEqual(
-    client.sent.map((bytes) => decode(WatchResponse, bytes).events.length),
-    [1],
-  );
-});
+for (const fragment of [false, true])
+  test(`a replay asks for fragments only if its client does: ${fragment}`, async (t) => {
+    const { cluster, ask } = connected(t);
+    await ask({ createRequest: { key: utf8('a'), startRevision: 2, fragment } });
+    equal(cluster.last.requests.at(-1)?.createRequest?.fragment, fragment);
+  });
 
 test('a compacted watch is canceled upstream, because etcd would report no more progress', async (t) => {
   const { cluster, ask } = connected(t);
@@ -244,7 +180,7 @@ test('a compacted watch is canceled upstream, because etcd would report no more 
 });
 
 test('an id may be any number of 64 bits', async () => {
-  const method = new JoiningWatchMethod(new Cluster(), () => {});
+  const { method } = testedMethod(new Cluster());
   const client = new RecordingCall(method);
   for (const watchId of [2n ** 62n + 1n, -(2n ** 63n), 5n]) {
     const request = {
@@ -268,23 +204,23 @@ async function watching(method: JoiningWatchMethod, ...requests: Init<WatchReque
 
 test('a watcher that resumes from the events in the proxy gets up to a thousand revisions in one response', async () => {
   const cluster = new Cluster();
-  const method = new JoiningWatchMethod(cluster, () => {});
+  const { method } = testedMethod(cluster);
   await watching(method, prefix('a'));
   const id = cluster.last.confirm();
   await turn();
-  for (let at = 10; at < 2410; at++) cluster.last.put(id, at % 2 === 0 ? 'a/even' : 'a/odd', at);
-  const { sent } = await watching(method, { key: utf8('a/even'), startRevision: 10 });
+  for (let at = 10; at < 2410; at++) cluster.last.put(id, 'a/key', at);
+  const { sent } = await watching(method, { ...prefix('a'), startRevision: 10 });
   const responses = sent.slice(1).map((bytes) => decode(WatchResponse, bytes));
   deepEqual(
     responses.map(({ events, header }) => `${events.length} up to ${header?.revision}`),
-    ['1000 up to 2009', '200 up to 2409'],
+    ['1000 up to 1009', '1000 up to 2009', '400 up to 2409'],
   );
   method.close();
 });
 
 test('a feed whose events are too large for the member ends only the watchers that want all of them', async (t) => {
   const cluster = new Cluster();
-  const method = new JoiningWatchMethod(cluster, () => {});
+  const { method } = testedMethod(cluster);
   t.after(() => method.close());
   const wide = { ...prefix('a'), prevKv: true };
   const clients = [await watching(method, wide)];
@@ -294,8 +230,10 @@ test('a feed whose events are too large for the member ends only the watchers th
     { key: utf8('a/config') },
     prefix('a'),
     { ...wide, filters: filtersOf({ noPut: false, noDelete: true }) },
-  ])
+  ]) {
     clients.push(await watching(method, other));
+    cluster.last.confirm();
+  }
   cluster.last.say({ header, watchId, canceled: true, compactRevision: 11 });
   deepEqual(
     clients.map(({ sent }) => sent.some((bytes) => decode(WatchResponse, bytes).canceled)),
@@ -304,18 +242,35 @@ test('a feed whose events are too large for the member ends only the watchers th
   equal(method.stats().watchers, 3);
 });
 
-test('an event is not compared with the ranges of other watchers', async (t) => {
-  for (const isCovered of [false, true]) {
-    const cluster = new Cluster();
-    const method = new JoiningWatchMethod(cluster, () => {});
-    const { sent } = await watching(method, prefix('a'));
-    const id = cluster.last.confirm();
-    await turn();
-    await watching(method, ...Array.from({ length: 200 }, (_, i) => prefix(isCovered ? `a/${i}` : `b${i}`)));
-    const spies = [t.mock.method(Span.prototype, 'has'), t.mock.method(Span.prototype, 'covers')];
-    cluster.last.put(id, 'a/key', 10);
-    deepEqual([sent.length, ...spies.map(({ mock }) => mock.callCount())], [2, 0, 0]);
-    t.mock.restoreAll();
-    method.close();
+test('watchers share an upstream watch only if they want the same events, and an unused one is closed', async () => {
+  const cluster = new Cluster();
+  const { method, pass } = testedMethod(cluster);
+  const clients: RecordingCall[] = [];
+  const counts: number[] = [];
+  for (const request of [
+    prefix('a'),
+    { ...prefix('a'), progressNotify: true, fragment: true },
+    { key: utf8('a/config') },
+    { ...prefix('a'), prevKv: true },
+  ]) {
+    clients.push(await watching(method, request));
+    if (cluster.last.requests.some(({ createRequest }) => createRequest)) cluster.last.confirm();
+    counts.push(method.stats().feeds);
   }
+  for (const client of clients.slice(0, 2)) client.cancel();
+  for (const ms of [29_000, 1000]) {
+    pass(ms);
+    counts.push(method.stats().feeds);
+  }
+  deepEqual(counts, [1, 1, 2, 3, 3, 2]);
+});
+
+test('the logic of the watches has no clock and no timer of its own', () => {
+  const folder = new URL('../../../../src/proxy/grpc/watch/', import.meta.url);
+  const modules = readdirSync(folder).filter((name) => /(?<!\.test)\.ts$/.test(name));
+  const clock = /\b(performance|Date|setTimeout|setInterval|setImmediate)\b/;
+  deepEqual(
+    modules.filter((name) => clock.test(readFileSync(new URL(name, folder), 'utf8'))),
+    [],
+  );
 });

@@ -1,44 +1,49 @@
-/** One client's watch stream. It owns the client's watchers, and answers requests in order. */
-import type { Bytes } from '../../../base/bytes.js';
+/** One client's watch stream. It owns the client's watchers, responds to requests in order, and paces their events. */
 import { EtcdError } from '../../../client/errors.js';
 import { isTransient } from '../../../client/retry.js';
 import type { ResponseHeader } from '../../../gen/api.js';
 import { errors, statusText } from '../../../wire/errors.js';
-import { type Call, grpcCode } from '../../../wire/grpc/service.js';
+import { type Call, type GrpcCode, grpcCode } from '../../../wire/grpc/service.js';
 import type { WatchCreateRequest } from '../../../wire/messages/watch-request.js';
 import type { Int64 } from '../../../wire/proto/int64.js';
-import { encode } from '../../../wire/proto/table-codec.js';
 import { requiresLeader } from '../identity.js';
 import { Span } from '../span.js';
-import { ClientWatcher, type WatcherStream, type WatchSpec } from './client-watcher.js';
+import { ClientWatcher, type WatchSpec } from './client-watcher.js';
+import type { EventBatch } from './event-batch.js';
 import type { JoinedWatches } from './joined-watches.js';
-import { WatchAnswer } from './watch-answer.js';
+import { Outbox } from './outbox.js';
+import { Replay } from './replay.js';
 
-/** Larger responses are split for watchers that accept fragments, as a member would split them. */
-const fragmentBytes = 2 << 20;
+/** The limits of a member's responses: to a watcher that accepts fragments, and to one that resumes. */
+const responseLimits = { fragmentBytes: 2 << 20, bytes: 32 << 20, revisions: 1000 };
 /** A client is paused when it has more queued requests than this. */
 const stepsMax = 1_000;
 /** The watch ID in responses that concern no watcher, or the whole stream. */
 const noWatch = -1;
 
-/** A queued request. It is answered once it is ready and all earlier requests have been answered. */
+/** A queued request. `respond` is set once it is ready, and called after those of all earlier requests. */
 interface Step {
-  isReady: boolean;
-  answer: () => void;
+  respond: (() => void) | undefined;
 }
 
-export class ClientWatches implements WatcherStream {
-  readonly #call: Call;
-  readonly #joined: JoinedWatches;
-  readonly #watchers = new Map<Int64, ClientWatcher>();
+export class ClientWatches {
+  readonly watchers = new Map<Int64, ClientWatcher>();
+  readonly outbox: Outbox;
+  isClosed = false;
+  /** Undefined until a watcher needs it. */
+  replay: Replay | undefined;
+  /** The watchers that are behind, longest waiting first. */
   readonly #behind = new Set<ClientWatcher>();
   #steps: Step[] = [];
   #nextId = 0;
-  isClosed = false;
+  #isPumping = false;
+  #isDue = false;
 
-  constructor(call: Call, joined: JoinedWatches) {
-    this.#call = call;
-    this.#joined = joined;
+  constructor(
+    readonly call: Call,
+    readonly joined: JoinedWatches,
+  ) {
+    this.outbox = new Outbox(call, joined.scheduler.budget);
     joined.clients.add(this);
   }
 
@@ -46,174 +51,221 @@ export class ClientWatches implements WatcherStream {
 
   create(request: WatchCreateRequest): void {
     const step = this.#step();
-    const { startRevision, noPut, noDelete, prevKv, progressNotify, fragment } = request;
-    if (startRevision < 0) return this.#ready(step, () => this.#refuse(errors.compacted.text));
-    const question: WatchSpec = {
-      id: request.watchId,
-      span: new Span(request.key.slice(), request.rangeEnd.slice()),
-      from: startRevision,
-      bytesMax: fragment ? fragmentBytes : Number.POSITIVE_INFINITY,
-      ...{ noPut, noDelete, prevKv, progressNotify },
+    const { watchId: id, startRevision, noPut, noDelete, prevKv, progressNotify, fragment } = request;
+    if (startRevision < 0) return this.#ready(step, () => this.#reject(errors.compacted.text));
+    const span = new Span(request.key.slice(), request.rangeEnd.slice());
+    const spec = { id, span, startRevision, noPut, noDelete, prevKv, progressNotify, fragment };
+    const admitted = (header: ResponseHeader | undefined) => {
+      const ready = () => this.#ready(step, () => this.#begin(spec, header));
+      // A watch from now on starts no earlier than its feed, so that it needs no replay.
+      if (startRevision === 0 && !span.isEmpty && !this.isClosed) this.joined.afterStart(spec, ready);
+      else ready();
     };
-    this.#admit(question).then(
-      (header) => this.#ready(step, () => this.#begin(question, header)),
-      (cause: unknown) => this.#ready(step, () => this.#refused(cause)),
-    );
+    const denied = (cause: unknown) => this.#ready(step, () => this.#denied(cause));
+    this.joined.admission.ask(span, startRevision === 0).then(admitted, denied);
   }
 
-  /** Resolves to a header with the current revision. A watch without a revision starts after it. */
-  async #admit(question: WatchSpec): Promise<ResponseHeader | undefined> {
-    const header = await this.#joined.admission.ask(question.span, question.from === 0);
-    if (header === undefined || question.from !== 0 || question.span.isEmpty || this.isClosed) return header;
-    // It starts no earlier than its feed, so that it needs no replay.
-    return { ...header, revision: Math.max(header.revision, (await this.#joined.firstRevision(question)) - 1) };
+  /** Starts a watcher that has passed the permission check. `admitted` has the revision of that check. */
+  #begin(spec: WatchSpec, admitted: ResponseHeader | undefined): void {
+    const cachedFrom = spec.startRevision === 0 ? (this.joined.feedOf(spec)?.from ?? 0) : 0;
+    const revision = Math.max(admitted?.revision ?? 0, cachedFrom - 1);
+    const header = admitted && { ...admitted, revision };
+    this.joined.header = header;
+    if (spec.span.isEmpty) return this.#reject(errors.watchRangeEmpty.text);
+    const id = this.#idFor(spec.id);
+    if (id === undefined) return this.#reject(errors.watchIdDuplicate.text);
+    const watcher = new ClientWatcher(this, { ...spec, id }, spec.startRevision || revision + 1);
+    this.watchers.set(id, watcher);
+    this.outbox.control({ header, watchId: id, created: true });
+    this.joined.place(watcher);
   }
 
-  /** Starts a watcher that has passed the permission check. `header` has the current revision. */
-  #begin(question: WatchSpec, header: ResponseHeader | undefined): void {
-    this.#joined.header = header;
-    if (question.span.isEmpty) return this.#refuse(errors.watchRangeEmpty.text, header);
-    const id = this.#idFor(question.id);
-    if (id === undefined) return this.#refuse(errors.watchIdDuplicate.text, header);
-    const from = question.from || (header?.revision ?? 0) + 1;
-    const watcher = new ClientWatcher(this, { ...question, id, from });
-    this.#watchers.set(id, watcher);
-    this.#control({ header, watchId: id, created: true });
-    this.#joined.add(watcher);
-  }
-
-  #refused(cause: unknown): void {
+  #denied(cause: unknown): void {
     if (!(cause instanceof EtcdError)) throw cause;
-    if (!isTransient(cause)) return this.#refuse(statusText(cause));
     // The client will retry, possibly through another proxy.
-    this.interrupt(cause.text);
-  }
-
-  interrupt(reason: string): void {
-    this.close();
-    if (!this.#call.ended) this.#call.fail(grpcCode.unavailable, reason);
+    if (isTransient(cause)) this.interrupt(cause.text);
+    else this.#reject(statusText(cause));
   }
 
   /** Assigns a watch ID. Returns undefined if the requested ID is in use. */
   #idFor(wanted: Int64): Int64 | undefined {
-    if (wanted !== 0) return this.#watchers.has(wanted) ? undefined : wanted;
-    while (this.#watchers.has(this.#nextId)) this.#nextId++;
+    if (wanted !== 0) return this.watchers.has(wanted) ? undefined : wanted;
+    while (this.watchers.has(this.#nextId)) this.#nextId++;
     return this.#nextId++;
   }
 
-  #refuse(cancelReason: string, header = this.#joined.header): void {
-    this.#control({ header: header ?? {}, watchId: noWatch, created: true, canceled: true, cancelReason });
+  #reject(cancelReason: string): void {
+    const header = this.joined.header ?? {};
+    this.outbox.control({ header, watchId: noWatch, created: true, canceled: true, cancelReason });
   }
 
   cancel(id: Int64): void {
     this.#ready(this.#step(), () => {
-      const watcher = this.#watchers.get(id);
-      if (watcher === undefined) return;
-      this.#forget(watcher);
-      this.#control({ header: this.#joined.header ?? {}, watchId: id, canceled: true });
+      const watcher = this.watchers.get(id);
+      if (watcher !== undefined) this.canceled(watcher, {});
     });
   }
 
   askProgress(): void {
     this.#ready(this.#step(), () => {
-      if (this.#watchers.size > 0) this.#joined.askProgress(this);
+      if (this.watchers.size > 0) this.joined.progress.add(this);
+      if (this.replay?.isEmpty === false) this.replay.stream.askProgress();
     });
   }
 
   #step(): Step {
-    const step = { isReady: false, answer: () => {} };
-    this.#steps.push(step);
-    if (this.#steps.length >= stepsMax) this.#call.pause();
+    const step = { respond: undefined };
+    if (this.#steps.push(step) >= stepsMax) this.call.pause();
     return step;
   }
 
-  #ready(step: Step, answer: () => void): void {
-    if (this.isClosed) return;
-    step.isReady = true;
-    step.answer = answer;
-    while (this.#steps[0]?.isReady === true && !this.#call.ended) this.#steps.shift()?.answer();
-    if (this.#steps.length < stepsMax && this.#call.writable) this.#call.resume();
-  }
-
-  #forget(watcher: ClientWatcher): void {
-    this.#watchers.delete(watcher.id);
-    this.#behind.delete(watcher);
-    this.#joined.remove(watcher);
+  #ready(step: Step, respond: () => void): void {
+    step.respond = respond;
+    this.pump();
   }
 
   // Responses
 
-  get writable(): boolean {
-    return this.#call.writable;
-  }
-
-  #control(response: Partial<Omit<WatchAnswer, 'header'>> & { readonly header: Partial<ResponseHeader> | undefined }) {
-    const bytes = encode(WatchAnswer, response);
-    this.#call.send(bytes, 0, bytes.length, true);
-    // Pause a slow client's requests, because their responses cannot be held back.
-    if (!this.#call.writable) this.#call.pause();
-  }
-
-  send(response: Bytes): void {
-    this.#call.send(response, 0, response.length, true);
-  }
-
-  sendParts(parts: readonly Bytes[]): void {
-    this.#call.beginMessage(parts.reduce((bytes, { length }) => bytes + length, 0));
-    for (const part of parts) this.#call.sendPart(part);
-  }
-
-  fellBehind(watcher: ClientWatcher): void {
-    this.#behind.add(watcher);
-  }
-
-  canceled(
-    watcher: ClientWatcher,
-    why: { readonly cancelReason: string } | { readonly compactRevision: number },
-  ): void {
-    this.#forget(watcher);
-    this.#control({ header: this.#joined.header ?? {}, watchId: watcher.id, canceled: true, ...why });
-  }
-
-  reached({ id: watchId }: ClientWatcher, revision: number): void {
-    this.#control({ header: { ...this.#joined.header, revision }, watchId });
-  }
-
-  progressed(revision: number): boolean {
-    if (this.#watchers.size === 0) return true;
-    for (const watcher of this.#watchers.values()) {
-      watcher.feed?.flush(watcher);
-      if (!watcher.isAt(revision)) return false;
+  /** Sends what is due, as far as the client takes it. */
+  pump(): void {
+    this.#isDue = true;
+    // Sending and resuming can call back into this method.
+    if (this.#isPumping) return;
+    this.#isPumping = true;
+    while (this.#isDue && !this.isClosed) {
+      this.#isDue = false;
+      this.#sendDue();
     }
-    this.#control({ header: { ...this.#joined.header, revision }, watchId: noWatch });
+    this.#isPumping = false;
+    this.joined.scheduler.pumped(this);
+  }
+
+  #sendDue(): void {
+    const { outbox } = this;
+    outbox.flush();
+    // The replay gets a turn even if the other watchers fill the stream again.
+    const { isDrained } = outbox;
+    while (outbox.isIdle && this.#steps[0]?.respond !== undefined) this.#steps.shift()?.respond?.();
+    for (const watcher of this.#behind) {
+      if (!outbox.isIdle) break;
+      this.#behind.delete(watcher);
+      if (watcher.state === 'behind') this.#catchUp(watcher);
+      outbox.flush();
+    }
+    this.replay?.pace(isDrained);
+    if (this.#steps.length < stepsMax && !this.isClosed) this.call.resume();
+  }
+
+  /** Queues the watcher's next response from its feed's cache. */
+  #catchUp(watcher: ClientWatcher): void {
+    const { feed, next, spec } = watcher;
+    if (feed === undefined || next < feed.from) return this.joined.replay(watcher);
+    const bytesMax = spec.fragment ? responseLimits.fragmentBytes : responseLimits.bytes;
+    const cached = feed.since(next, watcher.isResuming ? responseLimits.revisions : 1);
+    const batches = fitting(cached, bytesMax).map((batch) => batch.since(next));
+    const parts = spec.fragment && batches.length === 1 ? batches[0]?.fragments(bytesMax) : undefined;
+    for (const part of parts ?? []) this.outbox.add(watcher, [part], part !== parts?.at(-1));
+    if (parts === undefined && batches.length > 0) this.outbox.add(watcher, batches, false);
+    if (feed.since(watcher.next, 1).length > 0) return void this.#behind.add(watcher);
+    watcher.state = 'live';
+    watcher.isResuming = false;
+  }
+
+  /** Called when a watcher's feed has events for it. */
+  fellBehind(watcher: ClientWatcher): void {
+    watcher.state = 'behind';
+    this.#behind.add(watcher);
+    this.joined.scheduler.wake(this);
+  }
+
+  startReplay(watcher: ClientWatcher): void {
+    this.replay ??= new Replay(this);
+    this.replay.add(watcher);
+    this.joined.scheduler.replays.add(this.replay);
+    this.pump();
+  }
+
+  /** Sends a progress notification, if the watcher wants one and it is true. */
+  notify({ spec, next }: ClientWatcher, revision: number): void {
+    if (spec.progressNotify && next === revision + 1 && this.outbox.isIdle)
+      this.outbox.control({ header: { ...this.joined.header, revision }, watchId: spec.id });
+  }
+
+  /** Responds to a progress request, if all watchers are at this revision. */
+  progressed(revision: number): boolean {
+    this.pump();
+    if (this.watchers.size === 0) return true;
+    if (!this.outbox.isIdle) return false;
+    for (const { next } of this.watchers.values()) if (next !== revision + 1) return false;
+    this.outbox.control({ header: { ...this.joined.header, revision }, watchId: noWatch });
     return true;
   }
 
-  lostLeader(): void {
-    if (!requiresLeader(this.#call)) return;
-    this.close();
-    this.#call.fail(errors.noLeader.code, errors.noLeader.text);
+  canceled(watcher: ClientWatcher, why: { readonly cancelReason?: string; readonly compactRevision?: number }): void {
+    // Its response cannot be completed. The client learns the reason when it resumes.
+    if (this.outbox.awaited === watcher) return this.interrupt('a watch has ended while its events were being sent');
+    this.watchers.delete(watcher.spec.id);
+    this.#behind.delete(watcher);
+    this.joined.detach(watcher, 'ended');
+    this.outbox.control({ header: this.joined.header ?? {}, watchId: watcher.spec.id, canceled: true, ...why });
   }
 
-  /** Called when the client resumes reading. */
-  drained(): void {
-    const behind = [...this.#behind];
-    this.#behind.clear();
-    for (const watcher of behind) {
-      if (this.#call.writable) this.#joined.catchUp(watcher);
-      else this.#behind.add(watcher);
+  /**
+   * Gives up the upstream stream and the events that are held, until the client reads again. Returns false if it had
+   * neither. Only the end of a JSON call frees its events, which `mayEnd` allows.
+   */
+  release(mayEnd: boolean): boolean {
+    const wasOpen = this.replay?.close() ?? false;
+    const { isHeldByCall, isHolding } = this.outbox;
+    if (isHeldByCall && !mayEnd) return wasOpen;
+    const movedBack = this.outbox.discard();
+    const { awaited } = this.outbox;
+    if (isHeldByCall || awaited?.state === 'ended') this.interrupt('the client does not read, and memory is short');
+    for (const watcher of movedBack) {
+      if (watcher.state !== 'live' && watcher.state !== 'behind') continue;
+      this.fellBehind(watcher);
+      if (watcher === awaited) this.joined.replay(watcher);
     }
-    // Replays get a turn even if the other watchers have filled the stream again.
-    this.#joined.drained(this);
-    if (this.#call.writable) this.#call.resume();
+    this.joined.scheduler.pumped(this);
+    return wasOpen || isHolding;
+  }
+
+  // The end
+
+  /** Ends the stream like a member that is shutting down, so that the client resumes its watches on a new one. */
+  interrupt(reason: string): void {
+    this.fail({ code: grpcCode.unavailable, text: reason });
+  }
+
+  lostLeader(): void {
+    if (requiresLeader(this.call)) this.fail(errors.noLeader);
+  }
+
+  fail({ code, text }: { readonly code: GrpcCode; readonly text: string }): void {
+    const { isInMessage } = this.outbox;
+    this.close();
+    if (isInMessage) this.call.refuse?.();
+    if (!this.call.ended) this.call.fail(code, text);
   }
 
   close(): void {
     this.isClosed = true;
-    this.#behind.clear();
-    for (const watcher of this.#watchers.values()) this.#joined.remove(watcher);
-    this.#watchers.clear();
     this.#steps = [];
-    this.#joined.leave(this);
+    this.#behind.clear();
+    this.outbox.discard();
+    this.replay?.close();
+    for (const watcher of this.watchers.values()) this.joined.detach(watcher, 'ended');
+    this.watchers.clear();
+    this.joined.leave(this);
   }
+}
+
+/** The first batches that fit into one response, and at least one. */
+function fitting(batches: readonly EventBatch[], bytesMax: number): readonly EventBatch[] {
+  let [revisions, bytes] = [0, 0];
+  return batches.filter((batch, at) => {
+    revisions += batch.revisions;
+    bytes += batch.bytes.length;
+    return at === 0 || (revisions <= responseLimits.revisions && bytes <= bytesMax);
+  });
 }

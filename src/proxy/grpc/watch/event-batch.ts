@@ -1,117 +1,140 @@
 /**
- * The events of one upstream response: whole revisions, in order.
+ * Consecutive events of one upstream response, as the member has encoded them.
  *
- * Most watchers have the same filter and watch ID. They share one encoded response, which also saves memory in the
- * queues of slow clients.
+ * They are never decoded as a whole, because objects take twenty times the memory of small events. All watchers are sent
+ * the same bytes.
  */
-import type { Bytes } from '../../../base/bytes.js';
-import { type Event, EventEventType, type ResponseHeader } from '../../../gen/api.js';
-import type { Int64 } from '../../../wire/proto/int64.js';
-import { encode } from '../../../wire/proto/table-codec.js';
-import type { Span } from '../span.js';
-import { WatchAnswer } from './watch-answer.js';
+import { type Bytes, concatBytes } from '../../../base/bytes.js';
+import { type ResponseHeader, WatchResponse } from '../../../gen/api.js';
+import { decodeFailure } from '../../../wire/proto/failure.js';
+import { Reader } from '../../../wire/proto/reader.js';
+import { decode, encode, Undecodable } from '../../../wire/proto/table-codec.js';
+import type { Namespace } from '../namespace.js';
 
-/** Selects the events of a feed that a watcher receives. */
-export interface EventFilter {
-  readonly id: Int64;
-  /** The watcher's range, or undefined if it covers the whole feed. */
-  readonly within: Span | undefined;
-  readonly noPut: boolean;
-  readonly noDelete: boolean;
-  readonly prevKv: boolean;
+const tags = { events: 0x5a, kv: 0x12, key: 0x0a, modRevision: 0x18 };
+
+/** An upstream response. `events` has only the first event, and `batch` has all. */
+export interface UpstreamResponse extends WatchResponse {
+  readonly batch?: EventBatch;
 }
 
-/** The memory overhead of an event, excluding its keys and values. */
-const eventBytes = 300;
-const encodedMax = 16;
-
 export class EventBatch {
-  readonly first: number;
-  readonly last: number;
-  readonly sizeBytes: number;
-  readonly #events: readonly Event[];
+  readonly count: number = 0;
   /** The number of revisions with events. */
-  readonly revisions: number;
-  readonly header: ResponseHeader | undefined;
-  readonly #encoded = new Map<string, readonly Bytes[]>();
+  readonly revisions: number = 0;
+  readonly first: number = 0;
+  readonly last: number = 0;
 
-  /** `events` must not be empty. */
-  constructor(events: readonly Event[], header: ResponseHeader | undefined) {
-    this.#events = events;
-    this.header = header;
-    this.revisions = events.filter((event, at) => revisionOf(event) !== revisionOf(events[at - 1])).length;
-    this.first = revisionOf(events[0]);
-    this.last = revisionOf(events.at(-1));
-    this.sizeBytes = events.reduce((sum, event) => sum + sizeOf(event), 0);
+  /** `bytes` are `events` fields of a `WatchResponse`. Throws `Undecodable`. */
+  constructor(
+    readonly bytes: Bytes,
+    readonly header: ResponseHeader | undefined,
+  ) {
+    for (const event = new EventCursor(bytes); event.next(); this.count++) {
+      if (event.revision !== this.last) this.revisions++;
+      this.first ||= event.revision;
+      this.last = event.revision;
+    }
   }
 
   *keys(): Iterable<Bytes> {
-    for (const { kv } of this.#events) if (kv !== undefined) yield kv.key;
+    for (const event = new EventCursor(this.bytes); event.next(); ) yield event.key;
   }
 
-  /**
-   * Encodes the matching events from revision `from` on. Returns no response if none match, and several if one would
-   * exceed `bytesMax`. With `isBare`, they have only their events, so that several batches can follow one head.
-   */
-  responsesFor(wanted: EventFilter, from: number, bytesMax: number, isBare = false): readonly Bytes[] {
-    const { id, within, noPut, noDelete, prevKv } = wanted;
-    const since = from > this.first ? from : 0;
-    const name = `${isBare ? '' : id} ${since} ${noPut} ${noDelete} ${prevKv} ${bytesMax} ${within?.name ?? ''}`;
-    let responses = this.#encoded.get(name);
-    if (responses === undefined) {
-      responses = this.#encode(wanted, since, bytesMax, isBare);
-      if (this.#encoded.size >= encodedMax) this.#encoded.clear();
-      this.#encoded.set(name, responses);
-    }
-    return responses;
+  /** The events from this revision on. */
+  since(revision: number): EventBatch {
+    return revision <= this.first ? this : this.#splitAt((event) => event.revision >= revision)[1];
   }
 
-  #encode(
-    { id: watchId, within, noPut, noDelete, prevKv }: EventFilter,
-    from: number,
-    bytesMax: number,
-    isBare: boolean,
-  ): readonly Bytes[] {
-    const events: Event[] = [];
-    for (const event of this.#events) {
-      if (revisionOf(event) < from || (event.type === EventEventType.DELETE ? noDelete : noPut)) continue;
-      if (within !== undefined && !within.has(event.kv?.key ?? within.key)) continue;
-      events.push(prevKv || event.prevKv === undefined ? event : { type: event.type, kv: event.kv });
-    }
-    if (isBare) return events.length === 0 ? [] : [encode(WatchAnswer, { events })];
-    const { header } = this;
-    return fragmentsOf(events, bytesMax).map((part, at, { length }) =>
-      encode(WatchAnswer, { header, watchId, fragment: at < length - 1, events: part }),
-    );
+  /** The first `count` events, and the others. */
+  split(count: number): readonly [EventBatch, EventBatch] {
+    let index = 0;
+    return this.#splitAt(() => index++ === count);
   }
 
-  /** Drops the cached encodings. */
-  forget(): void {
-    this.#encoded.clear();
+  #splitAt(isSecond: (event: EventCursor) => boolean): readonly [EventBatch, EventBatch] {
+    const event = new EventCursor(this.bytes);
+    while (event.next() && !isSecond(event));
+    return [this.#slice(0, event.start), this.#slice(event.start, this.bytes.length)];
+  }
+
+  /** Splits it into parts of up to `bytesMax`, each with at least one event. */
+  fragments(bytesMax: number): readonly EventBatch[] {
+    if (this.bytes.length <= bytesMax) return [this];
+    const starts = [0];
+    for (const event = new EventCursor(this.bytes); event.next(); )
+      if (event.start > 0 && event.end - (starts.at(-1) ?? 0) > bytesMax) starts.push(event.start);
+    return starts.map((start, at) => this.#slice(start, starts[at + 1] ?? this.bytes.length));
+  }
+
+  #slice(start: number, end: number): EventBatch {
+    return new EventBatch(this.bytes.subarray(start, end), this.header);
   }
 }
 
-/** Splits events into fragments of up to `bytesMax`, each with at least one event. */
-function fragmentsOf(events: readonly Event[], bytesMax: number): readonly (readonly Event[])[] {
-  const parts: Event[][] = [];
-  let roomBytes = 0;
-  for (const event of events) {
-    const sizeBytes = sizeOf(event);
-    if (parts.length === 0 || sizeBytes > roomBytes) {
-      parts.push([]);
-      roomBytes = bytesMax;
-    }
-    parts.at(-1)?.push(event);
-    roomBytes -= sizeBytes;
+/** Steps through encoded events. After the last one, `start` is the end of the bytes. */
+class EventCursor {
+  start = 0;
+  end = 0;
+  revision = 0;
+  #keyStart = 0;
+  #keyEnd = 0;
+  readonly #reader = new Reader();
+
+  constructor(bytes: Bytes) {
+    this.#reader.open(bytes, 0, bytes.length);
   }
-  return parts;
+
+  get key(): Bytes {
+    return this.#reader.bytes.subarray(this.#keyStart, this.#keyEnd);
+  }
+
+  next(): boolean {
+    const reader = this.#reader;
+    this.start = this.end;
+    if (this.start === reader.bytes.length) return false;
+    if (reader.tag() === tags.events) this.#readMessage(false);
+    else reader.fail(decodeFailure.malformed);
+    if (reader.failure !== decodeFailure.none) throw new Undecodable('mvccpb.Event: malformed');
+    this.end = reader.at;
+    return true;
+  }
+
+  #readMessage(isKv: boolean): void {
+    const reader = this.#reader;
+    const outer = reader.enter();
+    for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+      if (!isKv && tag === tags.kv) this.#readMessage(true);
+      else if (isKv && tag === tags.modRevision) this.revision = reader.int64();
+      else if (isKv && tag === tags.key) {
+        this.#keyEnd = reader.bytesField();
+        this.#keyStart = reader.fieldStart;
+      } else reader.skip(tag);
+    }
+    reader.leave(outer);
+  }
 }
 
-const revisionOf = (event: Event | undefined): number => event?.kv?.modRevision ?? 0;
+/** Decodes all but the events, which keep `bytes` alive. Throws `Undecodable`. */
+export function decodeUpstream(bytes: Bytes, namespace?: Namespace): UpstreamResponse {
+  const reader = new Reader();
+  reader.open(bytes, 0, bytes.length);
+  let [start, firstEnd] = [0, 0];
+  for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
+    reader.skip(tag);
+    if (tag === tags.events) firstEnd ||= reader.at;
+    else if (firstEnd === 0) start = reader.at;
+    // Protobuf allows any order of fields, and our encoder puts the events last.
+    else return decodeUpstream(encode(WatchResponse, decode(WatchResponse, bytes)).slice(), namespace);
+  }
+  if (firstEnd === 0 || reader.failure !== decodeFailure.none) return decode(WatchResponse, bytes);
+  const response = decode(WatchResponse, bytes, 0, firstEnd);
+  const events = bytes.subarray(start);
+  return { ...response, batch: new EventBatch(namespace ? withoutPrefix(events, namespace) : events, response.header) };
+}
 
-const sizeOf = ({ kv, prevKv }: Event): number =>
-  eventBytes +
-  (kv?.key.length ?? 0) +
-  (kv?.value.length ?? 0) +
-  (prevKv?.key.length ?? 0) +
-  (prevKv?.value.length ?? 0);
+/** Decodes only a few events at a time. */
+function withoutPrefix(events: Bytes, namespace: Namespace): Bytes {
+  const parts = new EventBatch(events, undefined).fragments(1 << 16);
+  return concatBytes(parts.map(({ bytes }) => encode(WatchResponse, namespace.response(decode(WatchResponse, bytes)))));
+}

@@ -1,12 +1,11 @@
 /**
- * The watches of all clients with the same token.
+ * The watches of all clients with the same token. It decides which upstream watch serves each.
  *
  * The contract: whatever other clients do, a watcher gets what it would get at a member. That is the same events as
  * promptly, progress that is true and keeps coming, and no compaction that a direct watch would be spared.
  *
  * So clients share only what none of them can hold up: feeds of current events, on one stream that is never paused. A
- * watcher joins a live feed that covers its keys and still has its next revision. Any other is one of its client's
- * `Replays` until then.
+ * watcher joins the feed of its interest if that still has its next revision. Until then it is in its client's `Replay`.
  *
  *     feed, from 900           [900 . . . . . 1000]--------->   most clients
  *     replay, from 12     12 . . . 700 ------>                  one client, at its own pace
@@ -16,357 +15,280 @@
  * Upstream reconnects are hidden from clients, unless they must act: if their token is no longer valid, or if the
  * cluster has been restored. Then their streams end, as they would at a member.
  */
-import type { Bytes } from '../../../base/bytes.js';
 import type { Caller } from '../../../client/caller.js';
 import type { EtcdError } from '../../../client/errors.js';
 import { WatchCompactedError } from '../../../client/watch/compacted.js';
-import type { ResponseHeader, WatchResponse } from '../../../gen/api.js';
+import type { ResponseHeader } from '../../../gen/api.js';
 import { statusText } from '../../../wire/errors.js';
 import type { Shared } from '../by-token.js';
 import { requiresLogin } from '../identity.js';
-import { SpanIndex } from '../span-index.js';
 import { WatchAdmission } from './admission.js';
-import type { ClientWatcher, WatcherStream } from './client-watcher.js';
-import { Feed, type FeedEvents, type Interest } from './feed.js';
-import type { IdleFeeds } from './idle-feeds.js';
+import { type ClientWatcher, type Interest, nameOf } from './client-watcher.js';
+import type { ClientWatches } from './client-watches.js';
+import { Feed } from './feed.js';
 import { ProgressRequests } from './progress-requests.js';
-import { ProgressTimer } from './progress-timer.js';
-import { ReplayQueue } from './replay-queue.js';
-import { type ReplayHost, Replays } from './replays.js';
 import { ResumingStream } from './resuming-stream.js';
-import type { Windows } from './window.js';
+import type { Scheduler } from './scheduler.js';
 
-const restoredReason = 'the cluster has been restored from a backup';
+/** A member may count an upstream watch this long after its end, because a request on another connection can overtake. */
+const freeingMsMax = 250;
+/** How long a watcher waits for the room of other tokens' watches, which may not belong to its user. */
+const foreignWaitMsMax = 5_000;
 
-export interface Callers {
-  readonly shared: Caller;
-  readonly replays: Caller;
-}
-
-export class JoinedWatches implements FeedEvents, ReplayHost, Shared {
+export class JoinedWatches implements Shared {
   readonly admission: WatchAdmission;
-  readonly #replayCaller: Caller;
-  readonly #windows: Windows;
-  readonly #changed: (key: Bytes) => void;
-  readonly #idleFeeds: IdleFeeds;
-  /** Feeds by span name. */
-  readonly #feeds = new Map<string, Set<Feed>>();
-  /** Feeds that cover more than one key. */
-  readonly #wide = new SpanIndex<Feed>();
-  readonly #stream: ResumingStream<Feed | ProgressTimer>;
-  readonly progress = new ProgressRequests(() => this.#askProgress());
-  readonly #timer = new ProgressTimer();
-  readonly #replays = new Map<WatcherStream, Replays>();
-  readonly #queue = new ReplayQueue();
-  /** It lasts until no replay is left. */
-  wantsFragments = false;
-  collector: ReplayHost['collector'];
-  readonly clients = new Set<WatcherStream>();
+  readonly progress: ProgressRequests;
+  readonly clients = new Set<ClientWatches>();
+  /** By the name of their interest. */
+  readonly feeds = new Map<string, Feed>();
+  /** The watchers that wait for room in a quota, longest first. */
+  readonly waiting = new Set<ClientWatcher>();
   /** The latest response header from the cluster. */
   header: ResponseHeader | undefined;
+  /** When a replay of this token was last running. */
+  #replayedMs = Number.NEGATIVE_INFINITY;
+  readonly #stream: ResumingStream<Feed>;
 
-  constructor(callers: Callers, windows: Windows, changed: (key: Bytes) => void, idleFeeds: IdleFeeds) {
-    this.#replayCaller = callers.replays;
-    this.#idleFeeds = idleFeeds;
+  constructor(
+    readonly callers: { readonly shared: Caller; readonly replays: Caller },
+    readonly scheduler: Scheduler,
+  ) {
+    const { nowMs } = scheduler.deps;
     this.admission = new WatchAdmission(callers.shared);
-    this.#windows = windows;
-    this.#changed = changed;
+    this.progress = new ProgressRequests(() => this.#stream.askProgress(), nowMs);
     this.#stream = new ResumingStream(callers.shared, {
-      refused: (watch, cause) => (watch instanceof Feed ? this.#refusedFeed(watch, cause) : this.#stopTimer()),
+      nowMs,
+      rejected: (feed, cause) => this.#feedRejected(feed, cause),
       lost: () => this.#lost(),
       leaderless: () => {
         for (const client of this.clients) client.lostLeader();
       },
       progressed: (revision) => {
-        for (const feed of this.feeds) feed.progressed(revision);
-        this.progress.answered(revision);
+        for (const feed of this.feeds.values()) feed.progressed(revision);
+        this.progress.responded(revision);
       },
     });
   }
 
   get isUnused(): boolean {
-    return this.#feeds.size === 0 && this.clients.size === 0;
-  }
-
-  get feeds(): readonly Feed[] {
-    return [...this.#feeds.values()].flatMap((feeds) => [...feeds]);
-  }
-
-  /** The number of watchers that are on no feed, and so have an upstream watch each. */
-  get replaysByClient(): readonly Replays[] {
-    return [...this.#replays.values()];
-  }
-
-  get replays(): number {
-    return [...this.#replays.values()].reduce((sum, { size }) => sum + size, 0);
-  }
-
-  /** The number of upstream watches. */
-  get upstreamWatches(): number {
-    return this.feeds.length + this.replays + Number(this.#timer.isRunning);
+    return this.feeds.size === 0 && this.clients.size === 0;
   }
 
   // Watchers
 
-  /** Resolves to the first revision that a feed has for a watcher that starts now, or to 0 if the feed was refused. */
-  async firstRevision(interest: Interest): Promise<number> {
-    const feed = this.prepare(interest);
-    await feed.start();
-    return feed.window.from;
+  /** Serves the watcher from its position on. Returns true if that needs another upstream watch. */
+  place(watcher: ClientWatcher): boolean {
+    if (this.join(watcher)) return false;
+    const feed = this.feedOf(watcher.spec);
+    const isOld = watcher.next <= (this.header?.revision ?? 0) || watcher.client.outbox.awaited === watcher;
+    if (isOld || feed?.hasStarted) {
+      this.replay(watcher);
+      return watcher.client.outbox.isDrained;
+    }
+    this.detach(watcher, 'live');
+    this.#attach(watcher, feed ?? this.#openFeed(watcher.spec));
+    return feed === undefined;
   }
 
-  /** Serves the watcher, starting at its next revision. */
-  add(watcher: ClientWatcher): void {
-    watcher.isBesideIdleFeeds = this.#idleFeeds.mayFillQuota;
-    if (this.adopt(watcher)) return;
-    if (watcher.next <= (this.header?.revision ?? 0)) return this.#replay(watcher);
-    const feed = this.prepare(watcher);
-    if (feed.hasStarted) this.#replay(watcher);
-    else this.#subscribe(watcher, feed);
-  }
-
-  adopt(watcher: ClientWatcher, leave?: () => void): boolean {
-    const feed = this.#find(watcher, ({ isLive, window }) => isLive && window.from <= watcher.next);
-    if (feed === undefined) return false;
-    leave?.();
-    this.#subscribe(watcher, feed);
+  /** Moves the watcher to its feed, if that has its next revision. */
+  join(watcher: ClientWatcher): boolean {
+    const { client, state } = watcher;
+    const feed = this.feedOf(watcher.spec);
+    if (!feed?.hasStarted || watcher.next < feed.from || client.outbox.awaited === watcher) return false;
+    watcher.isResuming = feed.since(watcher.next, 1).length > 0;
+    this.detach(watcher, 'live');
+    this.#attach(watcher, feed);
+    watcher.served();
+    if (watcher.isResuming) client.fellBehind(watcher);
+    client.pump();
+    if (state === 'replaying') this.#retryWaiting();
     return true;
   }
 
-  #subscribe(watcher: ClientWatcher, feed: Feed): void {
-    this.#idleFeeds.delete(feed);
-    this.#queue.delete(watcher);
-    feed.add(watcher);
-    if (!watcher.progressNotify || (watcher.within === undefined && !watcher.noPut && !watcher.noDelete)) return;
-    if (this.#timer.watchers.add(watcher).size === 1) this.#startTimer();
+  replay(watcher: ClientWatcher): void {
+    this.detach(watcher, 'replaying');
+    watcher.client.startReplay(watcher);
   }
 
-  #unsubscribe(watcher: ClientWatcher): void {
-    watcher.feed?.delete(watcher);
-    if (this.#timer.watchers.delete(watcher) && this.#timer.watchers.size === 0) this.#stopTimer();
+  /** Called when a watcher's replay has caught up, so that it has a feed to join. */
+  prepareFeed(watcher: ClientWatcher): void {
+    if (watcher.feed === undefined) this.#attach(watcher, this.feedOf(watcher.spec) ?? this.#openFeed(watcher.spec));
   }
 
-  #replay(watcher: ClientWatcher): void {
-    const { stream } = watcher;
-    watcher.isBehind = false;
-    if (!this.#queue.admit(watcher)) return;
-    // A replay that runs alone gets its events in the same responses as at a member.
-    this.wantsFragments &&= [...this.#replays.values()].some(({ isBusy }) => isBusy);
-    const replays = this.#replays.get(stream) ?? new Replays(this.#replayCaller, this, stream);
-    this.#replays.set(stream, replays);
-    replays.add(watcher);
+  #attach(watcher: ClientWatcher, feed: Feed): void {
+    watcher.feed = feed;
+    feed.watchers.add(watcher);
+    this.scheduler.idleFeeds.delete(feed);
   }
 
-  remove(watcher: ClientWatcher): void {
-    const { feed } = watcher;
-    this.#replays.get(watcher.stream)?.delete(watcher);
-    this.#queue.delete(watcher);
-    this.#unsubscribe(watcher);
-    if (feed !== undefined) this.#releaseIfIdle(feed);
-  }
-
-  /** Sends a watcher the events that it missed while its client was not reading. */
-  catchUp(watcher: ClientWatcher): void {
-    const { feed } = watcher;
-    if (feed !== undefined && feed.window.from <= watcher.next) return watcher.catchUp(feed.window.since(watcher.next));
-    this.remove(watcher);
-    this.add(watcher);
+  /** Takes the watcher from whatever serves it. It keeps its position. */
+  detach(watcher: ClientWatcher, state: ClientWatcher['state']): void {
+    const { feed, client } = watcher;
+    watcher.skipTo(watcher.next);
+    watcher.state = state;
+    watcher.feed = undefined;
+    client.replay?.delete(watcher);
+    this.waiting.delete(watcher);
+    if (feed?.watchers.delete(watcher) && feed.watchers.size === 0)
+      this.scheduler.idleFeeds.set(feed, this.scheduler.deps.nowMs());
   }
 
   // Feeds
 
-  #find(interest: Interest, fits: (feed: Feed) => boolean): Feed | undefined {
-    const { name, key } = interest.span;
-    for (const feed of this.#feeds.get(name) ?? []) if (fits(feed) && feed.covers(interest)) return feed;
-    return this.#wide.containing(key).find((feed) => fits(feed) && feed.covers(interest));
+  feedOf(interest: Interest): Feed | undefined {
+    return this.feeds.get(nameOf(interest));
   }
 
-  /** Returns a feed that is live, or will be once it has started. */
-  prepare(interest: Interest): Feed {
-    const found = this.#find(interest, ({ isLive, hasStarted }) => isLive || !hasStarted);
-    if (found !== undefined) return found;
-    const feed = new Feed(this, this.#windows, interest);
-    const { name, isOneKey } = feed.span;
-    this.#feeds.set(name, (this.#feeds.get(name) ?? new Set<Feed>()).add(feed));
-    if (!isOneKey) this.#wide.add(feed);
-    this.#idleFeeds.add(feed, () => this.#close(feed));
+  /** Calls `act` once the feed of this interest has started, or has been rejected. */
+  afterStart(interest: Interest, act: () => void): void {
+    const feed = this.feedOf(interest) ?? this.#openFeed(interest);
+    if (feed.hasStarted) act();
+    else feed.awaitingStart.push(act);
+  }
+
+  #openFeed(interest: Interest): Feed {
+    const feed = new Feed(this, interest);
+    this.feeds.set(nameOf(interest), feed);
     this.#stream.add(feed);
     return feed;
   }
 
-  prepareFor(replay: ClientWatcher): void {
-    if (!this.#idleFeeds.isGivingWay) this.prepare(replay);
-  }
-
-  started(feed: Feed, missed: readonly ClientWatcher[]): void {
-    if (missed.length > 0) this.#releaseIfIdle(feed);
-    for (const watcher of missed) {
-      this.#unsubscribe(watcher);
-      this.#replay(watcher);
+  /** `first` is the first revision that the feed has. */
+  started(feed: Feed, first: number): void {
+    const missed = [...feed.watchers].filter(({ next }) => next < first);
+    // They must not advance with the feed.
+    for (const watcher of missed) if (watcher.state === 'live') watcher.state = 'behind';
+    feed.from = feed.next = first;
+    if (feed.watchers.size === 0) this.scheduler.idleFeeds.set(feed, this.scheduler.deps.nowMs());
+    for (const watcher of [...feed.watchers]) {
+      if (watcher.state === 'live') watcher.served();
+      else if (watcher.state === 'behind') watcher.client.fellBehind(watcher);
+      else if (watcher.state === 'replaying' && !this.join(watcher)) watcher.client.replay?.stream.askProgress();
     }
+    for (const act of feed.awaitingStart.splice(0)) act();
+    this.scheduler.deliver();
   }
 
-  #releaseIfIdle(feed: Feed): void {
-    if (feed.watchers.size > 0) return;
-    if (this.#idleFeeds.areKept) this.#idleFeeds.add(feed, () => this.#close(feed));
-    else this.#close(feed);
-  }
-
-  /** Returns the feed's watchers, which keep their positions. */
-  #close(feed: Feed): readonly ClientWatcher[] {
-    const watchers = [...feed.watchers];
-    for (const watcher of watchers) this.#unsubscribe(watcher);
-    const others = this.#feeds.get(feed.span.name);
-    others?.delete(feed);
-    if (others?.size === 0) this.#feeds.delete(feed.span.name);
-    this.#wide.delete(feed);
-    this.#idleFeeds.delete(feed);
-    feed.close();
+  /** Its watchers must have been detached. */
+  closeFeed(feed: Feed): void {
+    this.feeds.delete(nameOf(feed.interest));
+    this.scheduler.idleFeeds.delete(feed);
     this.#stream.delete(feed);
-    return watchers;
-  }
-
-  received(response: WatchResponse): void {
-    this.invalidate(response);
-    this.header = response.header;
-  }
-
-  invalidate({ events }: WatchResponse): void {
-    for (const { kv } of events) if (kv !== undefined) this.#changed(kv.key);
-  }
-
-  /** Moves the feed's watchers to a better feed. Watchers that are behind move when their clients resume reading. */
-  settled(feed: Feed): void {
-    if (this.#find(feed, (other) => replaces(other, feed)) === undefined) return;
-    for (const watcher of this.#close(feed)) if (!watcher.isBehind) this.add(watcher);
+    feed.lost();
+    for (const act of feed.awaitingStart.splice(0)) act();
   }
 
   // Failures
 
   #lost(): void {
-    for (const feed of this.feeds) {
-      if (feed.watchers.size === 0) this.#close(feed);
+    this.scheduler.deliver();
+    for (const feed of this.feeds.values()) {
+      if (this.scheduler.idleFeeds.has(feed)) this.closeFeed(feed);
       else feed.lost();
     }
   }
 
-  /** Feeds that have not started continue, because they saw none of the discarded history. */
+  /** A watch goes on only if it has seen nothing of the discarded history, not even its start revision. */
   restored(): void {
     this.header = undefined;
-    for (const [client, { size }] of this.#replays) if (size > 0) client.interrupt(restoredReason);
-    for (const { stream } of this.#queue.waiting) stream.interrupt(restoredReason);
-    for (const feed of this.feeds.filter(({ hasStarted }) => hasStarted))
-      for (const { stream } of this.#close(feed)) stream.interrupt(restoredReason);
-    this.#stream.restart();
-  }
-
-  #refusedFeed(feed: Feed, cause: EtcdError): void {
-    const needsLogin = !feed.isLive && requiresLogin(cause);
-    if (cause.is('quotaExceeded')) this.#makeRoom();
-    for (const watcher of this.#close(feed)) {
-      // A watcher that is behind is served when its client resumes reading, and learns its own verdict then.
-      if (watcher.isBehind || watcher.stream.isClosed) continue;
-      if (needsLogin || wouldBeRefused(watcher, feed, cause)) this.#refuse(watcher, cause, needsLogin);
-      else this.add(watcher);
+    this.#stream.clear();
+    for (const client of this.clients) {
+      client.replay?.close();
+      if ([...client.watchers.values()].some(({ wasServed, spec }) => wasServed || spec.startRevision === 0))
+        client.interrupt('the cluster has been restored from a backup');
+    }
+    for (const feed of [...this.feeds.values()]) {
+      if (!feed.hasStarted) this.#stream.add(feed);
+      else for (const watcher of this.#takeWatchers(feed)) this.place(watcher);
     }
   }
 
-  useFragments(): void {
-    this.wantsFragments = true;
-    for (const replays of this.#replays.values()) replays.restart();
+  /** Closes the feed. Its replaying watchers go on, and the others are returned. */
+  #takeWatchers(feed: Feed): readonly ClientWatcher[] {
+    const served = [...feed.watchers].filter(({ state }) => state !== 'replaying');
+    for (const watcher of served) this.detach(watcher, 'waiting');
+    for (const watcher of feed.watchers) watcher.feed = undefined;
+    this.closeFeed(feed);
+    return served;
   }
 
-  refusedReplay(watcher: ClientWatcher, cause: EtcdError): void {
-    if (cause.is('quotaExceeded') && this.#makeRoom(watcher)) return;
-    this.#refuse(watcher, cause, requiresLogin(cause));
-  }
-
-  /** Stops some replays after a quota's refusal. Returns false if they are not the cause. */
-  #makeRoom(refused?: ClientWatcher): boolean {
-    const stopped = this.#queue.makeRoom(refused);
-    for (const watcher of stopped ?? []) this.#replays.get(watcher.stream)?.delete(watcher);
-    return stopped !== undefined;
-  }
-
-  #refuse(watcher: ClientWatcher, cause: EtcdError, needsLogin: boolean): void {
-    const { stream } = watcher;
+  #feedRejected(feed: Feed, cause: EtcdError): void {
+    const isNew = !feed.isConfirmed;
     const isOverQuota = cause.is('quotaExceeded');
-    if (isOverQuota) this.#idleFeeds.giveWay();
+    this.scheduler.idleFeeds.delete(feed);
+    if (isOverQuota) this.scheduler.closeIdleFeeds();
+    const live = new Set([...feed.watchers].filter(({ state }) => state === 'live'));
+    const joining = [...feed.watchers].filter(({ state }) => state === 'replaying');
+    const served = this.#takeWatchers(feed);
+    // Replays that have caught up make room for their feed, unless that would help nobody.
+    if (isOverQuota && (joining.length > 1 || this.waiting.size > 0))
+      for (const watcher of joining) if (watcher.state === 'replaying') this.#wait(watcher);
+    for (const watcher of served) {
+      if (watcher.state !== 'waiting') continue;
+      const isSpared = cause instanceof WatchCompactedError && watcher.next >= cause.revision;
+      // A watcher that is behind gets the member's decision on its own position.
+      if (live.has(watcher) && !isSpared) this.rejected(watcher, cause, isNew);
+      else this.place(watcher);
+    }
+  }
+
+  /** Called when the member rejects the watcher's upstream watch. With `isNew`, that was at its creation. */
+  rejected(watcher: ClientWatcher, cause: EtcdError, isNew: boolean): void {
+    const { client } = watcher;
+    if (cause.is('quotaExceeded') && this.#expectsRoom(watcher)) this.#wait(watcher);
+    // The client resumes the watch, and meets the limit as it would at a member.
+    else if (cause.is('quotaExceeded') && watcher.wasServed) client.interrupt('a quota has refused to resume a watch');
     // The watch was admitted earlier, so the token has become invalid. Only the client can log in again.
-    if (needsLogin) stream.interrupt('the auth token is no longer valid: log in again to resume the watches');
-    else if (cause instanceof WatchCompactedError) stream.canceled(watcher, { compactRevision: cause.revision });
-    else if (isOverQuota && watcher.isBesideIdleFeeds) this.#retry(watcher);
-    // Its client resumes the watch, and meets the limit as it would at a member.
-    else if (isOverQuota && watcher.wasServed) stream.interrupt('a quota has refused to resume a watch');
-    else stream.canceled(watcher, { cancelReason: statusText(cause) });
+    else if (isNew && requiresLogin(cause))
+      client.interrupt('the auth token is no longer valid: log in again to resume the watches');
+    else if (cause instanceof WatchCompactedError) client.canceled(watcher, { compactRevision: cause.revision });
+    else client.canceled(watcher, { cancelReason: statusText(cause) });
+    if (watcher.state === 'ended') this.#retryWaiting();
   }
 
-  #retry(watcher: ClientWatcher): void {
-    if (!this.#queue.postpone(watcher)) this.add(watcher);
+  // Quotas
+
+  /** Whether the quota may be full only because of idle feeds or of replays, which a direct client would not need. */
+  #expectsRoom(watcher: ClientWatcher): boolean {
+    const nowMs = this.scheduler.deps.nowMs();
+    this.scheduler.closeIdleFeeds();
+    watcher.rejectedMs ??= nowMs;
+    if (nowMs - this.#replayedMs < freeingMsMax) return true;
+    return nowMs - this.scheduler.freeingMs < freeingMsMax && nowMs - watcher.rejectedMs < foreignWaitMsMax;
   }
 
-  // Progress
-
-  #askProgress(): void {
-    this.#startTimer();
-    this.#stream.askProgress();
+  /** Called while a replay of this token takes room in a quota. */
+  replayed(): void {
+    this.#replayedMs = this.scheduler.freeingMs = this.scheduler.deps.nowMs();
   }
 
-  #startTimer(): void {
-    if (this.#timer.isRunning || this.#timer.watchers.size === 0) return;
-    this.#timer.isRunning = true;
-    this.#stream.add(this.#timer);
+  #wait(watcher: ClientWatcher): void {
+    this.detach(watcher, 'waiting');
+    this.waiting.add(watcher);
   }
 
-  #stopTimer(): void {
-    this.#timer.isRunning = false;
-    this.#stream.delete(this.#timer);
+  /** Tries one more upstream watch. */
+  #retryWaiting(): void {
+    for (const watcher of this.waiting) if (this.place(watcher)) return;
   }
 
   // Clients
 
-  askProgress(client: WatcherStream): void {
-    this.progress.add(client);
-    this.#replays.get(client)?.askProgress();
-  }
-
-  drained(client: WatcherStream): void {
-    this.#replays.get(client)?.resume();
-  }
-
-  /** The client's watchers must have been removed. */
-  leave(client: WatcherStream): void {
+  /** The client's watchers must have ended. */
+  leave(client: ClientWatches): void {
     this.clients.delete(client);
-    this.#replays.delete(client);
     this.progress.delete(client);
+    this.scheduler.pumped(client);
   }
 
   tick(nowMs: number): void {
-    if (this.#feeds.size > 0) this.progress.tick(nowMs);
-    for (const watcher of this.#queue.takeDue(nowMs)) this.add(watcher);
-    for (const [client, replays] of this.#replays) {
-      if (replays.size === 0) this.#replays.delete(client);
-      else replays.tick(nowMs);
-    }
-    this.wantsFragments &&= this.#replays.size > 0;
+    this.#stream.tick();
+    if (this.feeds.size > 0) this.progress.tick(nowMs);
+    this.#retryWaiting();
   }
 
   close(): void {
     for (const client of this.clients) client.close();
-    for (const feed of this.feeds) this.#close(feed);
+    for (const feed of this.feeds.values()) this.closeFeed(feed);
   }
-}
-
-/** Whether the refusal of a feed is also the member's verdict on this watcher. Any other must ask for its own. */
-function wouldBeRefused(watcher: ClientWatcher, feed: Feed, cause: EtcdError): boolean {
-  if (watcher.span.name !== feed.span.name) return false;
-  if (!(cause instanceof WatchCompactedError)) return true;
-  // A member also reports a compaction if the events of one revision are too large, and a watcher may want fewer.
-  return watcher.next < cause.revision && watcher.prevKv === feed.prevKv && !watcher.noPut && !watcher.noDelete;
-}
-
-/** Whether all watchers of `feed` should move to `other`, if that covers it. If the feeds are equivalent, the older one is kept. */
-function replaces(other: Feed, feed: Feed): boolean {
-  if (other === feed || !other.isLive || other.window.from > feed.next) return false;
-  return !feed.covers(other) || other.number < feed.number;
 }

@@ -1,12 +1,12 @@
 /**
  * Decides when to request progress on the shared stream.
  *
- * Clients share requests. One that asks while a request is in flight waits for the next, because the answer in flight may
+ * Clients share requests. One that asks while a request is in flight waits for the next, because the response in flight may
  * predate its last write. The proxy also asks for itself, so that a quiet feed can resume after a compaction.
  */
 
 export interface ProgressListener {
-  /** Returns false if the listener needs a later answer. */
+  /** Returns false if the listener needs a later response. */
   progressed(revision: number): boolean;
 }
 
@@ -17,13 +17,16 @@ const retryMs = 200;
 
 export class ProgressRequests {
   readonly #send: () => void;
+  readonly #nowMs: () => number;
   readonly #asked = new Set<ProgressListener>();
   readonly #queued = new Set<ProgressListener>();
   #isInFlight = false;
-  #sentMs = performance.now();
+  #sentMs: number;
 
-  constructor(send: () => void) {
+  constructor(send: () => void, nowMs: () => number) {
     this.#send = send;
+    this.#nowMs = nowMs;
+    this.#sentMs = nowMs();
   }
 
   add(listener: ProgressListener): void {
@@ -36,14 +39,14 @@ export class ProgressRequests {
     this.#queued.delete(listener);
   }
 
-  answered(revision: number): void {
+  responded(revision: number): void {
     this.#isInFlight = false;
     for (const listener of this.#asked) if (listener.progressed(revision)) this.#asked.delete(listener);
     if (this.#queued.size > 0) this.#ask();
   }
 
-  /** Takes an answer on a stream that only this listener uses. */
-  answeredApart(listener: ProgressListener, revision: number): void {
+  /** Takes a response on a stream that only this listener uses. */
+  respondedApart(listener: ProgressListener, revision: number): void {
     const isWaiting = this.#asked.has(listener) || this.#queued.has(listener);
     if (isWaiting && listener.progressed(revision)) this.delete(listener);
   }
@@ -57,7 +60,7 @@ export class ProgressRequests {
     for (const listener of this.#queued) this.#asked.add(listener);
     this.#queued.clear();
     this.#isInFlight = true;
-    this.#sentMs = performance.now();
+    this.#sentMs = this.#nowMs();
     this.#send();
   }
 }

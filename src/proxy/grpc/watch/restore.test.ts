@@ -11,7 +11,7 @@ import { RecordingCall } from '../../../server/fixtures/recording-call.js';
 import { errors } from '../../../wire/errors.js';
 import { grpcCode } from '../../../wire/grpc/service.js';
 import { decode, encode } from '../../../wire/proto/table-codec.js';
-import { JoiningWatchMethod } from './watch-method.js';
+import { respond, testedMethod } from './fixtures/tested-method.js';
 
 const key = utf8('key');
 
@@ -51,7 +51,7 @@ class Cluster implements Caller {
   }
 
   #send(events: StreamEvents<WatchResponse>, response: Init<WatchResponse>): void {
-    events.message(decode(WatchResponse, encode(WatchResponse, { header: this.#header(), ...response })));
+    respond(events, { header: this.#header(), ...response });
   }
 
   put(...values: readonly string[]): void {
@@ -74,12 +74,11 @@ class Cluster implements Caller {
 }
 
 async function watched(t: TestContext) {
-  t.mock.timers.enable({ apis: ['setTimeout'] });
   const cluster = new Cluster();
-  const method = new JoiningWatchMethod(cluster, () => {});
+  const { method, pass } = testedMethod(cluster);
   t.after(() => method.close());
   const settle = async () => {
-    t.mock.timers.tick(1_000);
+    pass(1_000);
     await new Promise(setImmediate);
   };
   const watch = async (startRevision: number) => {

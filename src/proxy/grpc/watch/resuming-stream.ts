@@ -5,12 +5,13 @@ import { Backoff } from '../../../client/retry.js';
 import { resumeDelayMs, type StreamWatch, WatchStream } from '../../../client/watch/stream.js';
 
 export interface ResumingStreamEvents<Watch> {
+  nowMs(): number;
   /** The watch has ended, and has been removed from the stream. */
-  refused(watch: Watch, cause: EtcdError): void;
+  rejected(watch: Watch, cause: EtcdError): void;
   /** The stream has ended. Its watches will be created again. */
-  lost?(): void;
+  lost(): void;
   leaderless(): void;
-  /** An answer to `askProgress`. It may be to any earlier request, even one that preceded a watch that is confirmed. */
+  /** A response to `askProgress`. It may be to any earlier request, even one that preceded a watch that is confirmed. */
   progressed(revision: number): void;
 }
 
@@ -23,10 +24,8 @@ export class ResumingStream<Watch extends StreamWatch> {
   readonly #watches = new Set<Watch>();
   readonly #backoff = new Backoff();
   #stream: WatchStream<Watch> | undefined;
-  #retry: NodeJS.Timeout | undefined;
+  #retryAtMs = Number.NEGATIVE_INFINITY;
   #leaderless = 0;
-  /** When it was paused, if it is. */
-  #pausedMs: number | undefined;
   /** Progress can be requested only once the member has accepted a watch, so a request may be `deferred` until then. */
   #progress: 'tooEarly' | 'deferred' | 'possible' | 'asked' = 'tooEarly';
 
@@ -42,14 +41,20 @@ export class ResumingStream<Watch extends StreamWatch> {
 
   add(watch: Watch): void {
     this.#watches.add(watch);
-    if (this.#stream !== undefined) this.#stream.create(watch);
-    else if (this.#retry === undefined) this.restart();
+    if (this.#stream === undefined) this.tick();
+    else this.#stream.create(watch);
   }
 
   delete(watch: Watch): void {
     if (!this.#watches.delete(watch)) return;
     if (this.#watches.size === 0) this.#end();
     else this.#stream?.cancel(watch);
+  }
+
+  /** Removes all watches. */
+  clear(): void {
+    this.#watches.clear();
+    this.#end();
   }
 
   /** A member ignores the request while any watch of the stream is behind, or starts at a future revision. */
@@ -59,45 +64,28 @@ export class ResumingStream<Watch extends StreamWatch> {
   }
 
   pause(): void {
-    this.#pausedMs ??= performance.now();
     this.#stream?.pause();
   }
 
   resume(): void {
-    this.#pausedMs = undefined;
-    if (this.#stream !== undefined) this.#stream.resume();
-    else if (this.#retry === undefined) this.restart();
+    this.#stream?.resume();
   }
 
-  /** Closes the stream if it was paused before this time. It holds memory here, and a share of its connection at the member. */
-  releaseIfPausedBefore(ms: number): void {
-    if (this.#pausedMs !== undefined && this.#pausedMs <= ms) this.#end();
-  }
-
-  /** Closes the stream until it is restarted or resumed, or gets another watch. */
-  release(): void {
-    this.#end();
-  }
-
-  /** Creates all watches again, on a new stream. */
-  restart(): void {
-    this.#end();
-    if (this.#watches.size === 0) return;
+  /** Opens the stream, if it is needed and its backoff has passed. */
+  tick(): void {
+    if (this.#stream !== undefined || this.#watches.size === 0 || this.#events.nowMs() < this.#retryAtMs) return;
     const stream = new WatchStream<Watch>(this.#caller, {
       served: () => this.#served(),
-      refused: (watch, cause) => this.#refused(watch, cause),
+      refused: (watch, cause) => this.#rejected(watch, cause),
       lost: (cause) => this.#lost(cause),
       progressed: (revision) => this.#events.progressed(revision),
     });
     this.#stream = stream;
-    if (this.#pausedMs !== undefined) stream.pause();
     stream.examine();
     for (const watch of this.#watches) stream.create(watch);
   }
 
   #end(): void {
-    clearTimeout(this.#retry);
-    this.#retry = undefined;
     this.#stream?.close();
     this.#stream = undefined;
     if (this.#progress !== 'deferred') this.#progress = 'tooEarly';
@@ -112,19 +100,20 @@ export class ResumingStream<Watch extends StreamWatch> {
     if (isDeferred) this.askProgress();
   }
 
-  #refused(watch: Watch, cause: EtcdError): void {
+  #rejected(watch: Watch, cause: EtcdError): void {
+    if (!this.#watches.has(watch)) return;
     this.delete(watch);
-    this.#events.refused(watch, cause);
+    this.#events.rejected(watch, cause);
   }
 
   #lost(cause: EtcdError | undefined): void {
     this.#end();
-    if (isClientClosed(cause)) return;
     const delayMs = resumeDelayMs(cause, this.#backoff);
-    if (delayMs !== undefined) this.#retry = setTimeout(() => this.restart(), delayMs);
-    this.#events.lost?.();
-    if (cause === undefined) return;
-    if (delayMs === undefined) for (const watch of [...this.#watches]) this.#refused(watch, cause);
-    else if (cause.is('noLeader') && ++this.#leaderless >= leaderlessMax) this.#events.leaderless();
+    // It is never opened again at once, so that the watches cannot be rejected in a loop.
+    this.#retryAtMs = this.#events.nowMs() + Math.max(1, delayMs ?? 0);
+    if (cause !== undefined && delayMs === undefined && !isClientClosed(cause))
+      for (const watch of [...this.#watches]) this.#rejected(watch, cause);
+    this.#events.lost();
+    if (cause?.is('noLeader') && ++this.#leaderless >= leaderlessMax) this.#events.leaderless();
   }
 }

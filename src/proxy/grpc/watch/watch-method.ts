@@ -1,18 +1,15 @@
 /** The proxy's `Watch`. It coalesces the watches of all clients into a few upstream watches. */
 import type { Bytes } from '../../../base/bytes.js';
-import type { Caller } from '../../../client/caller.js';
 import type { Call, Method } from '../../../wire/grpc/service.js';
 import { WatchRequest } from '../../../wire/messages/watch-request.js';
 import { decodeFailure, streamRefusal } from '../../../wire/proto/failure.js';
 import { ByToken, TokenCaller } from '../by-token.js';
 import { tokenOf } from '../identity.js';
+import type { Namespace } from '../namespace.js';
 import { ClientWatches } from './client-watches.js';
-import { IdleFeeds } from './idle-feeds.js';
 import { JoinedWatches } from './joined-watches.js';
-import { Windows } from './window.js';
-
-/** The memory limit for recent events that clients may still need. */
-const windowBytesMax = 64 << 20;
+import { Scheduler, type WatchDeps } from './scheduler.js';
+import { WatchCaller } from './watch-caller.js';
 
 export interface WatchStats {
   /** The number of client watches. */
@@ -23,24 +20,22 @@ export interface WatchStats {
   readonly joinedWatchers: number;
   /** The number of client responses that reused an upstream response. */
   readonly joinedResponses: number;
-  /** The memory used by recent events. */
+  /** The memory used by the cache, and by the events that are held for clients. */
   readonly windowBytes: number;
 }
 
 export class JoiningWatchMethod implements Method {
   readonly kind = 'bidi';
   readonly isLongLived = true;
-  readonly #windows: Windows;
-  readonly #idleFeeds = new IdleFeeds();
+  readonly #scheduler: Scheduler;
   readonly #joined: ByToken<JoinedWatches>;
   readonly #request = new WatchRequest();
 
-  /** `changed` is called with the key of each event, before clients are sent the event. */
-  constructor(caller: Caller, changed: (key: Bytes) => void, bytesMax = windowBytesMax, replayCaller = caller) {
-    this.#windows = new Windows(bytesMax);
-    this.#joined = new ByToken(caller, (shared, token) => {
-      const callers = { shared, replays: new TokenCaller(replayCaller, token) };
-      return new JoinedWatches(callers, this.#windows, changed, this.#idleFeeds);
+  constructor(callers: JoinedWatches['callers'], deps: WatchDeps, namespace?: Namespace) {
+    this.#scheduler = new Scheduler(deps);
+    this.#joined = new ByToken(new WatchCaller(callers.shared, namespace), (shared, token) => {
+      const replays = new TokenCaller(new WatchCaller(callers.replays, namespace), token);
+      return new JoinedWatches({ shared, replays }, this.#scheduler);
     });
   }
 
@@ -52,12 +47,7 @@ export class JoiningWatchMethod implements Method {
     const client = call.state;
     if (!(client instanceof ClientWatches)) return;
     const failure = this.#request.decode(bytes, start, end);
-    if (failure !== decodeFailure.none) {
-      client.close();
-      const { code, text } = streamRefusal(failure);
-      call.fail(code, text);
-      return;
-    }
+    if (failure !== decodeFailure.none) return client.fail(streamRefusal(failure));
     const { union } = this.#request;
     if (union.kind === 'create') client.create(union);
     else if (union.kind === 'cancel') client.cancel(union.watchId);
@@ -69,7 +59,9 @@ export class JoiningWatchMethod implements Method {
   }
 
   drained(call: Call): void {
-    if (call.state instanceof ClientWatches) call.state.drained();
+    if (!(call.state instanceof ClientWatches)) return;
+    this.#scheduler.hasRead(call.state);
+    call.state.pump();
   }
 
   /** Called when the cluster has been restored from a backup. */
@@ -78,24 +70,23 @@ export class JoiningWatchMethod implements Method {
   }
 
   tick(nowMs: number): void {
-    this.#idleFeeds.tick(nowMs);
     this.#joined.tick(nowMs);
-    // The replays of all tokens share one connection.
-    const replays = [...this.#joined.all()].flatMap(({ replaysByClient }) => replaysByClient);
-    const isAnyStarved = replays.some((each) => each.isStarved(nowMs));
-    for (const each of replays) each.releaseIfStalled(nowMs, isAnyStarved);
-    this.#windows.tick();
+    const isAnyWaiting = [...this.#joined.all()].some(({ waiting }) => waiting.size > 0);
+    this.#scheduler.tick(nowMs, isAnyWaiting);
   }
 
   stats(): WatchStats {
+    const { replays, joinedResponses, budget } = this.#scheduler;
     const all = [...this.#joined.all()];
-    const sizes = all.flatMap(({ feeds }) => feeds.map((feed) => feed.watchers.size));
+    const feeds = all.flatMap((joined) => [...joined.feeds.values()]);
+    const sum = (counts: readonly number[]) => counts.reduce((total, count) => total + count, 0);
+    const served = feeds.map(({ watchers }) => [...watchers].filter(({ state }) => state !== 'replaying').length);
     return {
-      watchers: [...sizes, ...all.map(({ replays }) => replays)].reduce((sum, size) => sum + size, 0),
-      feeds: all.reduce((sum, { upstreamWatches }) => sum + upstreamWatches, 0),
-      joinedWatchers: sizes.reduce((sum, size) => sum + Math.max(0, size - 1), 0),
-      joinedResponses: this.#windows.joinedResponses,
-      windowBytes: this.#windows.sizeBytes,
+      watchers: sum(all.flatMap(({ clients }) => [...clients].map(({ watchers }) => watchers.size))),
+      feeds: feeds.length + sum([...replays].map(({ upstreamWatches }) => upstreamWatches)),
+      joinedWatchers: sum(served.map((count) => Math.max(0, count - 1))),
+      joinedResponses,
+      windowBytes: budget.cachedBytes + budget.heldBytes,
     };
   }
 

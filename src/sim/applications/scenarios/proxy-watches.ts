@@ -5,6 +5,7 @@ import { CheckedWatch, type WatchWish } from '../checked-watch.js';
 import { orderAsEtcd } from '../etcd-order.js';
 import { Program, sleep } from '../runtime.js';
 import { sharedWatches } from '../workloads/proxy.js';
+import { limit } from './quotas.js';
 import type { ClientScenario, Script } from './script.js';
 
 const large = 'x'.repeat(100_000);
@@ -57,7 +58,7 @@ export const proxyWatchScenarios: readonly ClientScenario[] = [
     }),
   ),
   {
-    holds: 'quiet watches behind the proxy are notified as often as at a member, whatever their feed gets',
+    holds: 'quiet watches behind the proxy are notified as often as at a member, whatever other watches get',
     progressNotifyMs: 1000,
     async play(script) {
       const { watch, writer } = setUp(script);
@@ -145,7 +146,7 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
       const [count, value] = [3000, 'x'.repeat(1500)];
       for (let at = 0; at < count; at += 100)
         await Promise.all(Array.from({ length: 100 }, () => writer.put('log/old', value)));
-      const [live, slow] = [watch({ key: 'log/live' }), watch({ key: 'log/', startRevision: 1 })];
+      const [live, slow] = [watch({ key: 'log/' }), watch({ key: 'log/', startRevision: 1 })];
       slow.stream.pause();
       await sleep(500);
       await writer.put('log/live', '');
@@ -167,7 +168,7 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
       const { etcd, watch, writer, upstreamBytes } = setUp(script);
       for (let at = 0; at < 80; at++) await writer.put('log/old', large);
       const { revision } = await writer.put('late', '');
-      const stalled = Array.from({ length: 4 }, () => watch({ key: 'log/', startRevision: 1 }));
+      const stalled = Array.from({ length: 4 }, () => watch({ key: 'log/', startRevision: 1, fragment: true }));
       for (const { stream } of stalled) stream.pause();
       await sleep(500);
       script.atMost('ms for a put', await script.timeMs(etcd.put('other', '')), 50);
@@ -197,4 +198,44 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
       script.atMost('unanswered requests', slow.askedMs !== undefined, 0);
     },
   },
+  {
+    holds: 'readers that stall in a large response keep their streams, and keep no other replay waiting',
+    async play(script) {
+      const { proxy, watch, writer } = setUp(script, script.members, 1_000_000);
+      for (let at = 0; at < 30; at++) await writer.put('log/old', large);
+      const stalled = Array.from({ length: 3 }, () => watch({ key: 'log/', startRevision: 1 }));
+      for (const { stream } of stalled) stream.pause();
+      await sleep(100);
+      const reader = watch({ key: 'log/', startRevision: 1 });
+      await sleep(5000);
+      script.atMost('late replays', failures([reader]), 0);
+      script.atMost('MB held', proxy.watches().windowBytes / 1e6, 1);
+      await script.fault('killed', script.follower, 500);
+      for (const { stream } of stalled) stream.resume();
+      await sleep(3000);
+      script.atMost('failed watches', failures(stalled), 0);
+    },
+  },
+  ...[1, 50].map(
+    (logins): ClientScenario => ({
+      holds: `a new proxy brings back 1,000 watches of 100 ranges and ${logins} logins, in a quota of 110`,
+      hasQuotas: true,
+      tokenLifetimeMs: 300_000,
+      async play(script) {
+        const { deployment } = script;
+        const { proxy, watch, writer } = setUp(script);
+        const clients = Array.from({ length: logins }, () => deployment.client([proxy]).etcd);
+        const keyOf = (at: number) => `app/${at % 100}/`;
+        await Promise.all(clients.map((client) => client.get('login')));
+        const { revision: startRevision } = await writer.put('start', '');
+        await Promise.all(Array.from({ length: 100 }, (_, at) => writer.put(keyOf(at), '')));
+        await limit(script, { watches: 110 });
+        const resume = (_: unknown, at: number) => watch({ key: keyOf(at), startRevision }, clients[at % logins]);
+        const watches = Array.from({ length: 1000 }, resume);
+        for (let at = 0; at < 100; at++, await sleep(100)) await writer.put(keyOf(at), '');
+        script.atMost('failed watches', failures(watches), 0);
+        script.atMost('upstream watches', proxy.watches().feeds, 100);
+      },
+    }),
+  ),
 ];

@@ -9,7 +9,7 @@ import { type ClientScenario, type Script, type Way, ways } from './script.js';
 
 const withUsers = { hasQuotas: true, tokenLifetimeMs: 300_000 };
 
-function limit({ deployment }: Script, limits: Partial<typeof noLimits>): Promise<void> {
+export function limit({ deployment }: Script, limits: Partial<typeof noLimits>): Promise<void> {
   deployment.quotas.rules = [
     { number: 1, subject: 'user', name: 'root', warnOnly: false, exemptUpdates: [], ...noLimits, ...limits },
   ];

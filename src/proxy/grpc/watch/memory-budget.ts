@@ -1,0 +1,99 @@
+/**
+ * The memory of all watches: the cache of recent events, and the responses that are held for clients.
+ *
+ * The cache gets what the clients leave, and drops its oldest events first. It keeps a quarter of the budget in any case,
+ * so that stalled clients cannot push out the events that the others are about to read.
+ */
+import type { EventBatch } from './event-batch.js';
+
+/** What a batch takes beside its bytes: its objects, its header and its entries in the indexes. A test measures it. */
+const batchOverheadBytes = 640;
+const budgetBytesMax = 128 << 20;
+
+/** The rest of the limit is for Node, the connections, garbage, and a response that exceeds the budget. */
+export const budgetOf = (memoryLimitBytes: number): number => Math.min(memoryLimitBytes / 8, budgetBytesMax);
+
+/** A part of a response keeps all of it in memory. */
+const sizeOf = ({ byteLength }: ArrayBufferLike): number => byteLength + batchOverheadBytes;
+
+export interface CacheOwner {
+  dropOldest(count: number): void;
+}
+
+export class MemoryBudget {
+  cachedBytes = 0;
+  heldBytes = 0;
+  /** What waits in the streams of stalled clients, and cannot be taken back. */
+  queuedBytes = 0;
+  readonly #bytesMax: () => number;
+  /** Oldest first. */
+  readonly #cached = new Map<EventBatch, CacheOwner>();
+  /** The number of holders of each response. */
+  readonly #held = new Map<ArrayBufferLike, number>();
+  #largestBytes = 0;
+
+  constructor(bytesMax: () => number) {
+    this.#bytesMax = bytesMax;
+  }
+
+  get cacheBytesMax(): number {
+    const bytesMax = this.#bytesMax();
+    return Math.max(bytesMax / 4, bytesMax - this.heldBytes - this.queuedBytes);
+  }
+
+  /** Whether no further response may be fetched for a client. The other half is for one that is already arriving. */
+  get isFull(): boolean {
+    return this.heldBytes > this.#bytesMax() / 2;
+  }
+
+  /** One response may exceed the budget, because it could not be delivered otherwise. */
+  get isExceeded(): boolean {
+    return this.heldBytes - this.#largestBytes > this.#bytesMax();
+  }
+
+  hold({ bytes: { buffer } }: EventBatch): void {
+    const holders = this.#held.get(buffer) ?? 0;
+    this.#held.set(buffer, holders + 1);
+    if (holders === 0) this.heldBytes += sizeOf(buffer);
+    this.#largestBytes = Math.max(this.#largestBytes, sizeOf(buffer));
+  }
+
+  release({ bytes: { buffer } }: EventBatch): void {
+    const holders = this.#held.get(buffer) ?? 0;
+    if (holders > 1) this.#held.set(buffer, holders - 1);
+    else if (this.#held.delete(buffer)) this.heldBytes -= sizeOf(buffer);
+  }
+
+  /** Returns the memory that the batch takes. */
+  cache(batch: EventBatch, owner: CacheOwner): number {
+    this.#cached.set(batch, owner);
+    this.cachedBytes += sizeOf(batch.bytes.buffer);
+    return sizeOf(batch.bytes.buffer);
+  }
+
+  uncache(batch: EventBatch): void {
+    if (this.#cached.delete(batch)) this.cachedBytes -= sizeOf(batch.bytes.buffer);
+  }
+
+  /** The size to which `trim` reduces the cache. It drops many batches at once, because it shifts arrays. */
+  get trimmedBytes(): number {
+    return this.cacheBytesMax * (15 / 16);
+  }
+
+  trim(): void {
+    if (this.cachedBytes <= this.cacheBytesMax) return;
+    const counts = new Map<CacheOwner, number>();
+    for (const [batch, owner] of this.#cached) {
+      if (this.cachedBytes <= this.trimmedBytes) break;
+      this.uncache(batch);
+      counts.set(owner, (counts.get(owner) ?? 0) + 1);
+    }
+    for (const [owner, count] of counts) owner.dropOldest(count);
+  }
+
+  /** Forgets the size of a large response that has been released. */
+  tick(): void {
+    this.#largestBytes = 0;
+    for (const buffer of this.#held.keys()) this.#largestBytes = Math.max(this.#largestBytes, sizeOf(buffer));
+  }
+}

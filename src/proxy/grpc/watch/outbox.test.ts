@@ -1,0 +1,301 @@
+// Proves: whenever the proxy discards what it holds for a client, or loses its member, the client still gets each event
+// once, in intact responses and on the same stream. The memory for that stays within the budget.
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { test } from 'node:test';
+import { type Bytes, concatBytes, text, utf8 } from '../../../base/bytes.js';
+import type { Init } from '../../../base/message-table.js';
+import { Random } from '../../../base/random.js';
+import type { Caller, Stream, StreamEvents } from '../../../client/caller.js';
+import { EtcdError } from '../../../client/errors.js';
+import { type Event, type WatchCreateRequest, WatchRequest, WatchResponse } from '../../../gen/api.js';
+import { RecordingCall } from '../../../server/fixtures/recording-call.js';
+import { grpcCode } from '../../../wire/grpc/service.js';
+import { decode, encode } from '../../../wire/proto/table-codec.js';
+import { respond, testedMethod } from './fixtures/tested-method.js';
+
+const turn = () => new Promise(setImmediate);
+
+class MemberStream {
+  readonly requests: Init<WatchRequest>[] = [];
+  readonly watches = new Map<number, Init<WatchCreateRequest> & { next: number }>();
+  readonly responses: Init<WatchResponse>[] = [];
+  isPaused = false;
+
+  constructor(readonly events: StreamEvents<WatchResponse>) {}
+}
+
+/** Cuts its history into responses and fragments at random, so a second fetch is framed differently. */
+class Member implements Caller {
+  readonly history: Init<Event>[][] = [[], []];
+  readonly streams = new Set<MemberStream>();
+  sentBytes = 0;
+
+  constructor(
+    readonly random: Random,
+    readonly revisionsOf = () => 1 + random.below(4),
+  ) {}
+
+  get header() {
+    return { revision: this.history.length - 1 };
+  }
+
+  write(key: string, ...sizes: number[]): void {
+    const modRevision = this.history.length;
+    const filled = (size: number, at: number) => new Uint8Array(size).fill(modRevision + at);
+    this.history.push(sizes.map((size, at) => ({ kv: { key: utf8(key), modRevision, value: filled(size, at) } })));
+  }
+
+  eventsOf(key: string, from: number, to?: number): Init<Event>[] {
+    return this.history.slice(from, to).flatMap((events) => events.filter(({ kv }) => kv?.key && text(kv.key) === key));
+  }
+
+  call<_, Response>(): Promise<Response> {
+    return Promise.resolve({ header: this.header } as Response);
+  }
+
+  open<Request, Response>(_method: unknown, events: StreamEvents<Response>): Stream<Request> {
+    const stream = new MemberStream(events as unknown as StreamEvents<WatchResponse>);
+    this.streams.add(stream);
+    const pausing = (isPaused: boolean) => () => void Object.assign(stream, { isPaused });
+    const send = (request: unknown) => void stream.requests.push(request as Init<WatchRequest>);
+    return {
+      send,
+      halfClose() {},
+      cancel: () => this.streams.delete(stream),
+      pause: pausing(true),
+      resume: pausing(false),
+    };
+  }
+
+  /** Sends at most one response on each stream. */
+  step(): void {
+    for (const stream of [...this.streams]) {
+      if (stream.isPaused || !this.streams.has(stream)) continue;
+      if (stream.responses.length === 0) this.#prepare(stream);
+      const response = stream.responses.shift();
+      this.sentBytes += response?.events?.reduce((sum, { kv }) => sum + (kv?.value?.length ?? 0), 0) ?? 0;
+      if (response !== undefined) respond(stream.events, response);
+    }
+  }
+
+  #prepare({ requests, watches, responses }: MemberStream): void {
+    const { header } = this;
+    const isSynced = () => watches.size > 0 && [...watches.values()].every(({ next }) => next === header.revision + 1);
+    for (const { createRequest: create, cancelRequest, progressRequest } of requests.splice(0)) {
+      if (create) watches.set(create.watchId ?? 0, { ...create, next: create.startRevision || header.revision + 1 });
+      if (create) responses.push({ header, watchId: create.watchId ?? 0, created: true });
+      if (cancelRequest) watches.delete(cancelRequest.watchId ?? 0);
+      if (progressRequest && isSynced()) responses.push({ header, watchId: -1 });
+    }
+    for (const [watchId, watch] of watches) {
+      const to = Math.max(watch.next, Math.min(watch.next + this.revisionsOf(), header.revision + 1));
+      const left = this.eventsOf(text(watch.key ?? utf8('')), watch.next, to);
+      watch.next = to;
+      while (left.length > 0) {
+        const events = left.splice(0, watch.fragment ? 1 + this.random.below(3) : left.length);
+        responses.push({ header, watchId, events, fragment: left.length > 0 });
+      }
+    }
+  }
+
+  fail(): void {
+    const streams = [...this.streams];
+    this.streams.clear();
+    for (const { events } of streams) events.ended(new EtcdError(grpcCode.unavailable, 'connection lost'));
+  }
+}
+
+/** A JSON call: it takes each message whole. */
+class WholeCall extends RecordingCall {
+  override send(message: Bytes): void {
+    super.send(message);
+    this.writable = message.length < 1000;
+  }
+}
+
+/** A gRPC call with flow control. */
+class PacedCall extends RecordingCall {
+  wasReset = false;
+  #lackingBytes = 0;
+  #parts: Bytes[] = [];
+
+  override send(message: Bytes): void {
+    this.beginMessage(message.length);
+    this.sendPart(message.slice());
+  }
+
+  override beginMessage(length: number): void {
+    equal(this.#lackingBytes, 0, 'a message begins inside another');
+    this.#lackingBytes = length;
+  }
+
+  override sendPart(part: Bytes): void {
+    ok(part.buffer.byteLength <= 1 << 17, 'a part keeps a whole response in memory');
+    this.#parts.push(part);
+    this.#lackingBytes -= part.length;
+    if (this.#lackingBytes === 0) this.sent.push(concatBytes(this.#parts.splice(0)));
+    this.queuedBytes += part.length;
+    this.writable = this.queuedBytes < 1 << 16;
+  }
+
+  refuse(): void {
+    this.ended = this.wasReset = true;
+  }
+
+  read(count = 1): void {
+    for (let left = count; left > 0; left--) {
+      this.queuedBytes = 0;
+      this.drain();
+    }
+  }
+
+  watch(createRequest: Init<WatchCreateRequest>): this {
+    this.write(encode(WatchRequest, { createRequest }));
+    return this;
+  }
+
+  /** Checks that the fragments of a response are adjacent, and that a response has whole revisions. */
+  eventsOf(id: number): readonly Event[] {
+    const responses = this.sent.map((bytes) => decode(WatchResponse, bytes));
+    for (const [at, { fragment, watchId }] of responses.entries())
+      if (fragment) deepEqual([responses[at + 1]?.watchId, responses[at + 1]?.events.length !== 0], [watchId, true]);
+    const own = responses.filter(({ watchId, events }) => watchId === id && events.length > 0);
+    for (const [at, { fragment, events }] of own.entries())
+      if (!fragment) ok(events.at(-1)?.kv?.modRevision !== own[at + 1]?.events[0]?.kv?.modRevision);
+    return own.flatMap(({ events }) => events);
+  }
+}
+
+function equalEvents(got: readonly Init<Event>[], wanted: readonly Init<Event>[], message = 'the events differ'): void {
+  const outline = (events: readonly Init<Event>[]) => events.map(({ kv }) => `${kv?.modRevision}:${kv?.value?.length}`);
+  deepEqual(outline(got), outline(wanted), message);
+  equal(Buffer.compare(encode(WatchResponse, { events: got }), encode(WatchResponse, { events: wanted })), 0, message);
+}
+
+test('clients that stall at random get their events under a small budget, while the member fails', async () => {
+  // With seed 74, a live watcher loses its fragments, and then its replay.
+  for (const seed of [1, 2, 3, 4, 5, 6, 7, 8, 74]) {
+    const random = new Random(seed);
+    const member = new Member(random);
+    const { method, pass } = testedMethod(member, random.pick([1000, 300_000]));
+    const clients = Array.from({ length: 4 }, () => new PacedCall(method));
+    const watches: { client: PacedCall; watchId: number; key: string; from: number }[] = [];
+    const sizes = seed % 6 === 0 ? [10, 10, 10, 800_000] : [10, 10, 70_000];
+    for (let step = 0; step < 200; step++) {
+      const [client, key] = [random.pick(clients), random.pick(['a', 'b'])];
+      if (random.oneIn(8)) member.write(key, ...Array.from({ length: 1 + random.below(6) }, () => random.pick(sizes)));
+      if (random.oneIn(15)) {
+        const watch = { client, watchId: watches.length + 1, key, from: 1 + random.below(member.history.length) };
+        watches.push(watch);
+        client.watch({ key: utf8(key), watchId: watch.watchId, startRevision: watch.from, fragment: random.oneIn(2) });
+        await turn();
+      }
+      if (random.oneIn(3)) client.read(1 + random.below(3));
+      if (random.oneIn(40)) member.fail();
+      if (random.oneIn(4)) pass(random.pick([100, 100, 1500]));
+      member.step();
+    }
+    for (let quietSteps = 0; quietSteps < 100; quietSteps++, pass(100)) {
+      const { sentBytes } = member;
+      member.step();
+      for (const client of clients) client.read(20);
+      if (member.sentBytes > sentBytes) quietSteps = 0;
+    }
+    for (const { client, watchId, key, from } of watches)
+      equalEvents(client.eventsOf(watchId), member.eventsOf(key, from), `seed ${seed}, watch ${watchId}`);
+    equal(method.stats().feeds, new Set(watches.map(({ key }) => key)).size, `seed ${seed}`);
+    method.close();
+    equal(method.stats().windowBytes, 0, `seed ${seed}`);
+  }
+});
+
+/** Clients resume before one revision of a megabyte, in a budget that has room for one. */
+async function resuming(count: number) {
+  const member = new Member(new Random(1));
+  member.write('a', 500_000, 500_000);
+  const { method, pass } = testedMethod(member, 1_500_000);
+  const clients = Array.from({ length: count }, () =>
+    new PacedCall(method).watch({ key: utf8('a'), startRevision: 2 }),
+  );
+  await turn();
+  let peakBytes = 0;
+  const run = (ms: number, readers: readonly PacedCall[]) => {
+    for (let left = ms; left > 0; left -= 100, pass(100)) {
+      member.step();
+      peakBytes = Math.max(peakBytes, method.stats().windowBytes);
+      for (const client of readers) client.read();
+    }
+    return peakBytes;
+  };
+  return { member, method, clients, run };
+}
+
+test('clients that read slowly fetch a large revision once each, and within the budget', async () => {
+  const { member, clients, run } = await resuming(10);
+  ok(run(24_000, clients) < 1_100_000);
+  for (const client of clients) equalEvents(client.eventsOf(0), member.eventsOf('a', 2));
+  equal(member.sentBytes, 10_000_000);
+});
+
+test('clients that stall give way to one that reads, and go on in the middle of their messages', async () => {
+  const { member, clients, run } = await resuming(10);
+  ok(run(24_000, clients.slice(-1)) < 1_100_000);
+  deepEqual(
+    clients.map((client) => client.eventsOf(0).length),
+    [0, 0, 0, 0, 0, 0, 0, 0, 0, 2],
+  );
+  run(24_000, clients);
+  for (const client of clients) equalEvents(client.eventsOf(0), member.eventsOf('a', 2));
+});
+
+test('a client that stalls keeps its events while nobody needs the room', async () => {
+  const { member, clients, run } = await resuming(1);
+  run(60_000, []);
+  run(3000, clients);
+  deepEqual([clients.map((client) => client.eventsOf(0).length), member.sentBytes], [[2], 1_000_000]);
+});
+
+test('a message is never completed with events that have changed', async () => {
+  for (const size of [499_999, 500_001]) {
+    const { member, clients, run } = await resuming(3);
+    const [stalled, ...others] = clients as [PacedCall];
+    run(2000, []);
+    run(5000, others);
+    member.history.pop();
+    member.write('a', size, 500_000);
+    run(3000, clients);
+    deepEqual([stalled.wasReset, stalled.eventsOf(0).length], [true, 0]);
+  }
+});
+
+test('live clients that stall at different events stay within the budget', async () => {
+  const member = new Member(new Random(1));
+  const { method } = testedMethod(member, 1_000_000);
+  const clients = Array.from({ length: 20 }, () => new PacedCall(method).watch({ key: utf8('a') }));
+  await turn();
+  member.step();
+  for (const at of clients.keys()) {
+    member.write('a', 300_000);
+    member.step();
+    for (const client of clients.slice(at + 1)) client.read(10);
+    ok(method.stats().windowBytes < 1_600_000);
+  }
+  equal(member.sentBytes, 20 * 300_000, 'those that read need no replay');
+  equal(clients.at(-1)?.eventsOf(0).length, 19);
+});
+
+test('a JSON client that stalls is ended only if others wait for its memory', async () => {
+  const member = new Member(new Random(1));
+  member.write('a', 1_000_000);
+  const { method, pass } = testedMethod(member, 500_000);
+  const run = async (client: RecordingCall) => {
+    client.write(encode(WatchRequest, { createRequest: { key: utf8('a'), startRevision: 2 } }));
+    await turn();
+    for (let step = 0; step < 30; step++, pass(100)) member.step();
+    return client;
+  };
+  const first = await run(new WholeCall(method));
+  equal(first.ended, false);
+  const second = await run(new WholeCall(method));
+  deepEqual([first.status?.code, second.sent.length, second.ended], [grpcCode.unavailable, 2, false]);
+});

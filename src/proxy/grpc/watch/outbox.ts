@@ -1,0 +1,208 @@
+/**
+ * Sends the responses of one client's stream, as fast as the client reads.
+ *
+ * A large message goes out in parts, so its events can be discarded at any time. The watcher then fetches them again, and
+ * the message continues at the byte where it stopped. So a client keeps its stream and loses no progress.
+ *
+ * Invariant: nothing comes between the parts of a message, or between the fragments of a response, which Go's client
+ * would lose otherwise.
+ */
+import { type Bytes, concatBytes } from '../../../base/bytes.js';
+import type { Init, Table } from '../../../base/message-table.js';
+import { WatchResponse } from '../../../gen/api.js';
+import type { Call } from '../../../wire/grpc/service.js';
+import { chunkBytes } from '../../../wire/http2/output.js';
+import type { Int64 } from '../../../wire/proto/int64.js';
+import { encode } from '../../../wire/proto/table-codec.js';
+import type { ClientWatcher, Position } from './client-watcher.js';
+import type { EventBatch } from './event-batch.js';
+import type { MemoryBudget } from './memory-budget.js';
+
+/** Clients can choose their watch IDs, so the ID may be any 64-bit number. */
+interface ClientResponse extends Omit<WatchResponse, 'watchId'> {
+  readonly watchId: Int64;
+}
+const ClientResponse: Table<ClientResponse> = WatchResponse;
+
+/** A response with events, or a fragment of one. */
+interface Message {
+  readonly watcher: ClientWatcher;
+  /** The watcher's position before it. */
+  readonly from: Position;
+  /** All fields but the events. Undefined once it has been sent. */
+  head: Bytes | undefined;
+  /** The number and the size of its events, and how much of them has been sent. */
+  readonly count: number;
+  readonly sizeBytes: number;
+  sentBytes: number;
+  /** The events that are held. They begin `offset` bytes into the message's events. */
+  batches: EventBatch[];
+  offset: number;
+  /** The number of events at its end that were discarded, and have not been fetched again. */
+  missing: number;
+}
+
+const sizeOf = (batches: readonly EventBatch[]): number => batches.reduce((sum, { bytes }) => sum + bytes.length, 0);
+
+export class Outbox {
+  readonly #call: Call;
+  readonly #budget: MemoryBudget;
+  #messages: Message[] = [];
+  /** Responses without events, which wait for the messages. */
+  readonly #controls: Bytes[] = [];
+  /** The watcher whose last message is a fragment. */
+  #fragmenting: ClientWatcher | undefined;
+
+  constructor(call: Call, budget: MemoryBudget) {
+    this.#call = call;
+    this.#budget = budget;
+  }
+
+  /** The watcher that must fetch more events before anything else can be sent. */
+  get awaited(): ClientWatcher | undefined {
+    return this.#incomplete?.watcher ?? this.#fragmenting;
+  }
+
+  get #incomplete(): Message | undefined {
+    return this.#messages[0]?.missing ? this.#messages[0] : undefined;
+  }
+
+  get isHolding(): boolean {
+    return (this.#messages[0]?.batches.length ?? 0) > 0;
+  }
+
+  /** Whether the client has taken everything that is held for it, and can take more. */
+  get isDrained(): boolean {
+    return this.#call.writable && !this.isHolding;
+  }
+
+  /** Whether any response could be sent now. */
+  get isIdle(): boolean {
+    return this.isDrained && this.awaited === undefined;
+  }
+
+  get isInMessage(): boolean {
+    const [message] = this.#messages;
+    return message !== undefined && message.head === undefined && message.sentBytes < message.sizeBytes;
+  }
+
+  /** A JSON call takes a message whole, and holds it until its client has read it. */
+  get isHeldByCall(): boolean {
+    return this.#call.refuse === undefined && this.#messages.length > 0 && this.#messages[0]?.head === undefined;
+  }
+
+  /** Where a new upstream watch for this watcher must begin. */
+  resumesAt(watcher: ClientWatcher): Position {
+    const message = this.#incomplete;
+    if (message?.watcher !== watcher) return watcher.position;
+    return { next: message.from.next, events: message.from.events + message.count - message.missing };
+  }
+
+  control(response: Init<ClientResponse>): void {
+    const bytes = encode(ClientResponse, response);
+    if (this.#messages.length > 0 || this.#fragmenting !== undefined) this.#controls.push(bytes.slice());
+    else this.#call.send(bytes);
+  }
+
+  /** Queues the watcher's next events as one message. */
+  add(watcher: ClientWatcher, batches: EventBatch[], fragment: boolean): void {
+    // A later start is less likely to be compacted.
+    if (watcher.position.events === 0) watcher.skipTo(batches[0]?.first ?? 0);
+    const from = watcher.position;
+    const { header, last } = batches.at(-1) as EventBatch;
+    const count = batches.reduce((sum, batch) => sum + batch.count, 0);
+    const head = encode(ClientResponse, { header, watchId: watcher.spec.id, fragment });
+    const sizeBytes = sizeOf(batches);
+    for (const batch of batches) this.#budget.hold(batch);
+    this.#messages.push({ watcher, from, head, count, sizeBytes, sentBytes: 0, batches, offset: 0, missing: 0 });
+    watcher.position = fragment ? { next: from.next, events: from.events + count } : { next: last + 1, events: 0 };
+    this.#fragmenting = fragment ? watcher : undefined;
+  }
+
+  /**
+   * Takes the events that a message is missing, and returns the others. Returns undefined if they have changed, as when a
+   * compaction has removed their previous values.
+   */
+  refill(batch: EventBatch): EventBatch | undefined {
+    const message = this.#incomplete;
+    if (message === undefined || batch.count === 0) return batch;
+    const [taken, others] = batch.split(message.missing);
+    const lackingBytes = message.sizeBytes - message.offset - sizeOf([...message.batches, taken]);
+    if (Math.sign(lackingBytes) !== Math.sign(message.missing - taken.count)) return undefined;
+    this.#budget.hold(taken);
+    message.batches.push(taken);
+    message.missing -= taken.count;
+    return others;
+  }
+
+  /** Sends what the client can take. */
+  flush(): void {
+    while (this.#call.writable && this.isHolding) {
+      const [message] = this.#messages as [Message];
+      this.#sendNext(message);
+      if (message.batches.length === 0 && message.missing === 0 && this.#messages[0] === message)
+        this.#messages.shift();
+    }
+    if (this.#controls.length === 0 || this.#messages.length > 0 || this.#fragmenting !== undefined) return;
+    for (const bytes of this.#controls.splice(0)) this.#call.send(bytes);
+  }
+
+  #sendNext(message: Message): void {
+    const { head, batches, sizeBytes } = message;
+    const { bytes } = batches[0] as EventBatch;
+    const start = message.sentBytes - message.offset;
+    message.head = undefined;
+    if (head !== undefined && sizeBytes < chunkBytes) {
+      message.sentBytes = sizeBytes;
+      this.#call.send(joined([head, ...batches.map((batch) => batch.bytes)]));
+      this.#release(batches.splice(0));
+    } else if (head !== undefined) {
+      this.#call.beginMessage(head.length + sizeBytes);
+      this.#call.sendPart(head.slice());
+    } else if (start >= bytes.length) {
+      message.offset += bytes.length;
+      this.#release(batches.splice(0, 1));
+    } else {
+      const part = this.isHeldByCall ? bytes : this.#copy(bytes.subarray(start, start + chunkBytes));
+      message.sentBytes += part.length;
+      this.#call.sendPart(part);
+    }
+  }
+
+  /** A view would keep the whole response in memory. */
+  #copy(bytes: Bytes): Bytes {
+    if (bytes.length < chunkBytes) return bytes.slice();
+    const part = this.#call.takePart();
+    part.set(bytes);
+    return part;
+  }
+
+  #release(batches: readonly EventBatch[]): void {
+    for (const batch of batches) this.#budget.release(batch);
+  }
+
+  /** Drops all events that are held. Returns the watchers that need them again, and have been moved back. */
+  discard(): readonly ClientWatcher[] {
+    const [first] = this.#messages;
+    if (first === undefined) return [];
+    for (const { batches } of this.#messages) this.#release(batches.splice(0));
+    const unsent = this.#messages.filter(({ head }) => head !== undefined);
+    for (const { watcher, from } of unsent.toReversed()) watcher.position = from;
+    this.#fragmenting = first.watcher.position.events > 0 ? first.watcher : undefined;
+    this.#messages = this.isInMessage ? [Object.assign(first, { missing: first.count, offset: 0 })] : [];
+    return [...this.#messages, ...unsent].map(({ watcher }) => watcher);
+  }
+}
+
+const scratch = new Uint8Array(chunkBytes);
+
+/** The result is valid until the next call. */
+function joined(parts: readonly Bytes[]): Bytes {
+  let length = 0;
+  for (const part of parts) {
+    if (length + part.length > scratch.length) return concatBytes(parts);
+    scratch.set(part, length);
+    length += part.length;
+  }
+  return scratch.subarray(0, length);
+}

@@ -1,0 +1,204 @@
+/**
+ * The upstream stream of one client, for its watchers that need older events than their feeds have.
+ *
+ * The stream is paused while the client has not taken the last response. So these watchers are served as at a member: they
+ * delay nobody else, and fetch their history once. Each joins its feed as soon as that has its next revision.
+ */
+import type { StreamWatch } from '../../../client/watch/stream.js';
+import type { WatchResponse } from '../../../gen/api.js';
+import { type ClientWatcher, createRequestOf } from './client-watcher.js';
+import type { ClientWatches } from './client-watches.js';
+import type { EventBatch, UpstreamResponse } from './event-batch.js';
+import { progressEveryMs } from './progress-requests.js';
+import { ResumingStream } from './resuming-stream.js';
+
+/** The upstream watch of one watcher. It ends with its stream. */
+class ReplayWatch implements StreamWatch {
+  readonly waitsForRoom = false;
+  /** The member's revision when it confirmed the watch. Infinite until then. */
+  createdAt = Number.POSITIVE_INFINITY;
+  /** Whether a progress request preceded the watch on its stream. */
+  isLate = false;
+  /** The number of events that will arrive although the watcher has them. */
+  repeated = 0;
+
+  constructor(
+    readonly watcher: ClientWatcher,
+    readonly replay: Replay,
+  ) {}
+
+  get resumesAt() {
+    return { key: this.watcher.spec.span.key, revision: this.watcher.client.outbox.resumesAt(this.watcher).next };
+  }
+
+  get hasCaughtUp(): boolean {
+    return this.watcher.next > this.createdAt && this.watcher.client.outbox.awaited !== this.watcher;
+  }
+
+  request(watchId: number) {
+    const { spec, client } = this.watcher;
+    const { next, events } = client.outbox.resumesAt(this.watcher);
+    this.repeated = events;
+    this.isLate = this.replay.stream.hasAskedProgress;
+    const { progressNotify, fragment } = spec;
+    return { ...createRequestOf(spec), startRevision: next, progressNotify, fragment, watchId };
+  }
+
+  created({ header }: WatchResponse): void {
+    this.createdAt = header?.revision ?? 0;
+    this.watcher.served();
+    this.watcher.client.joined.replayed();
+  }
+
+  receive(response: UpstreamResponse): void {
+    this.replay.received(this, response);
+  }
+}
+
+export class Replay {
+  readonly stream: ResumingStream<ReplayWatch>;
+  readonly client: ClientWatches;
+  readonly #watches = new Map<ClientWatcher, ReplayWatch>();
+  /** The watchers that have no upstream watch yet. */
+  readonly #unsent = new Set<ClientWatcher>();
+  /** The stream is paused only between responses, because one that is arriving keeps the others on the connection waiting. */
+  #isUnread = false;
+  /** When it last heard from the member, or was not waiting for it. */
+  #heardMs = 0;
+  /** When a watcher was last added, and when it was last checked whether they have caught up. */
+  #addedMs = 0;
+  #checkedMs = 0;
+
+  constructor(client: ClientWatches) {
+    const { joined } = client;
+    this.client = client;
+    this.stream = new ResumingStream(joined.callers.replays, {
+      nowMs: () => this.#nowMs,
+      rejected: ({ watcher }, cause) => joined.rejected(watcher, cause, true),
+      lost: () => this.close(),
+      leaderless: () => client.lostLeader(),
+      progressed: (revision) => this.#progressed(revision),
+    });
+  }
+
+  get #nowMs(): number {
+    return this.client.joined.scheduler.deps.nowMs();
+  }
+
+  get upstreamWatches(): number {
+    return this.#watches.size;
+  }
+
+  get isEmpty(): boolean {
+    return this.#watches.size + this.#unsent.size === 0;
+  }
+
+  /** For how long its client has been ready for events that it cannot get. */
+  get starvedMs(): number {
+    const isBehind = this.#unsent.size > 0 || [...this.#watches.values()].some(({ hasCaughtUp }) => !hasCaughtUp);
+    const isDue = isBehind || (!this.isEmpty && this.client.joined.scheduler.budget.isFull);
+    return isDue && this.client.outbox.isDrained ? this.#nowMs - this.#heardMs : 0;
+  }
+
+  add(watcher: ClientWatcher): void {
+    if (this.isEmpty) this.#heardMs = this.#nowMs;
+    this.#unsent.add(watcher);
+    this.#addedMs = this.#nowMs;
+  }
+
+  delete(watcher: ClientWatcher): void {
+    const watch = this.#watches.get(watcher);
+    this.#unsent.delete(watcher);
+    this.#watches.delete(watcher);
+    if (watch !== undefined) this.stream.delete(watch);
+  }
+
+  /** Closes the stream until its client reads. Returns false if it was closed. */
+  close(): boolean {
+    const wasOpen = this.#watches.size > 0;
+    for (const watcher of this.#watches.keys()) this.#unsent.add(watcher);
+    this.#watches.clear();
+    this.stream.clear();
+    return wasOpen;
+  }
+
+  /** `isDrained` says that the client has taken all that was held for it. */
+  pace(isDrained: boolean): void {
+    if (isDrained) this.#isUnread = false;
+    if (this.#isUnread || this.client.joined.scheduler.budget.isFull) return this.stream.pause();
+    if (isDrained) this.#createWatches();
+    this.stream.resume();
+  }
+
+  #createWatches(): void {
+    const { outbox, joined } = this.client;
+    for (const watcher of outbox.awaited === undefined ? this.#unsent : [outbox.awaited]) {
+      if (!this.#unsent.has(watcher) || joined.join(watcher)) continue;
+      const watch = new ReplayWatch(watcher, this);
+      this.#unsent.delete(watcher);
+      this.#watches.set(watcher, watch);
+      this.stream.add(watch);
+    }
+  }
+
+  received(watch: ReplayWatch, { header, batch, fragment }: UpstreamResponse): void {
+    const { watcher } = watch;
+    const { outbox } = this.client;
+    this.#heardMs = this.#nowMs;
+    if (batch === undefined) {
+      if (outbox.awaited !== watcher) watcher.skipTo((header?.revision ?? 0) + 1);
+      this.client.notify(watcher, header?.revision ?? 0);
+    } else if ((outbox.awaited ?? watcher) === watcher) this.#pass(watch, batch, fragment);
+    else this.close();
+    if (watcher.state === 'replaying') this.client.joined.join(watcher);
+    this.client.pump();
+  }
+
+  #pass(watch: ReplayWatch, batch: EventBatch, isFragment: boolean): void {
+    const { outbox, joined } = this.client;
+    this.#isUnread = true;
+    this.stream.pause();
+    const unseen = watch.repeated === 0 ? batch : batch.split(watch.repeated)[1];
+    watch.repeated -= batch.count - unseen.count;
+    joined.scheduler.deps.changed(unseen.keys());
+    const fresh = outbox.refill(unseen);
+    if (fresh === undefined) this.client.interrupt('the events have changed while they were being sent');
+    else if (fresh.count > 0) outbox.add(watch.watcher, [fresh], isFragment);
+  }
+
+  /**
+   * etcd can confirm a watch before it sends the response to an earlier request, which says nothing about that watch. Such
+   * a response has at most the revision of the confirmation. On a new stream, no request is earlier.
+   */
+  #progressed(revision: number): void {
+    const confirmed = [...this.#watches.values()].filter(({ createdAt }) => Number.isFinite(createdAt));
+    const covered = confirmed.filter(({ isLate, createdAt }) => !isLate || revision > createdAt);
+    const { outbox, joined } = this.client;
+    this.#heardMs = this.#nowMs;
+    for (const { watcher } of covered) if (outbox.awaited !== watcher) watcher.skipTo(revision + 1);
+    joined.progress.respondedApart(this.client, revision);
+    for (const watch of covered) this.#advanced(watch);
+    if (covered.length < confirmed.length) this.close();
+    this.client.pump();
+  }
+
+  #advanced(watch: ReplayWatch): void {
+    const { watcher } = watch;
+    const { joined } = this.client;
+    if (this.#watches.get(watcher) !== watch || joined.join(watcher)) return;
+    if (watch.hasCaughtUp) joined.prepareFeed(watcher);
+  }
+
+  tick(nowMs: number): void {
+    this.stream.tick();
+    if ([...this.#watches.values()].some(({ createdAt }) => Number.isFinite(createdAt))) this.client.joined.replayed();
+    if (!this.client.outbox.isDrained) this.#heardMs = nowMs;
+    // Only a progress response shows that a quiet watcher has caught up. The checks get rarer, as with a backoff.
+    else if (nowMs - this.#checkedMs >= Math.min((nowMs - this.#addedMs) / 4, progressEveryMs)) {
+      this.#checkedMs = nowMs;
+      for (const watch of this.#watches.values()) this.#advanced(watch);
+      this.stream.askProgress();
+    }
+    this.client.pump();
+  }
+}

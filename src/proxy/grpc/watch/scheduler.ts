@@ -1,0 +1,157 @@
+/**
+ * Shares the proxy's time and memory among the watches of all tokens.
+ *
+ * One rule frees memory, and room on the connection for replays: the client that has been stalled longest loses its
+ * upstream stream and the events that are held for it. It fetches them again when it reads.
+ */
+import type { Bytes } from '../../../base/bytes.js';
+import type { ClientWatches } from './client-watches.js';
+import type { EventBatch } from './event-batch.js';
+import type { Feed } from './feed.js';
+import { MemoryBudget } from './memory-budget.js';
+import type { Replay } from './replay.js';
+
+/** All that the watches ask of the outside, apart from their calls. */
+export interface WatchDeps {
+  nowMs(): number;
+  /** Calls `act` in the next turn. */
+  defer(act: () => void): void;
+  budgetBytes(): number;
+  /** Called with the keys of events, before clients are sent the events. */
+  changed(keys: Iterable<Bytes>): void;
+}
+
+/** Otherwise one event would fill thousands of buffers at once. Matches the size of the connections' buffer pool. */
+const clientsEachTurn = 64;
+/** A client is stalled once it has read nothing for this long. A replay may wait half as long before that matters. */
+const stalledMs = 1_000;
+/** How long a feed without watchers waits for a client to reconnect, unless there are too many. */
+const idleMs = 30_000;
+const idleFeedsMax = 1_000;
+
+export class Scheduler {
+  readonly budget: MemoryBudget;
+  /** The replays that have watchers. */
+  readonly replays = new Set<Replay>();
+  /** Since when each feed has had no watchers, longest first. */
+  readonly idleFeeds = new Map<Feed, number>();
+  /** When an upstream watch last existed that was about to end, and so to free room in some user's quota. */
+  freeingMs = Number.NEGATIVE_INFINITY;
+  /** The number of client responses that reused an upstream response. */
+  joinedResponses = 0;
+  /** Clients with something to send, longest waiting first. */
+  readonly #due = new Set<ClientWatches>();
+  /** The size of the events that were cached since no client was due. */
+  #dueBytes = 0;
+  #isScheduled = false;
+  /** When each client that cannot take more has last read, and what it had yet to read. Longest stalled first. */
+  readonly #blocked = new Map<ClientWatches, { readonly readMs: number; queuedBytes: number }>();
+  #wasFull = false;
+
+  constructor(readonly deps: WatchDeps) {
+    this.budget = new MemoryBudget(deps.budgetBytes);
+  }
+
+  cache(batch: EventBatch, feed: Feed): void {
+    this.joinedResponses += Math.max(0, feed.watchers.size - 1);
+    this.#dueBytes += this.budget.cache(batch, feed);
+    if (!this.#isScheduled) this.deliver(clientsEachTurn);
+    this.#fitBudget();
+  }
+
+  #fitBudget(): void {
+    // No event leaves the cache before the clients that are reading have had their turn.
+    if (this.#dueBytes > this.budget.trimmedBytes) this.deliver();
+    for (const [client, { readMs }] of this.#blocked) {
+      if (!this.budget.isExceeded) break;
+      client.release(this.deps.nowMs() - readMs >= stalledMs);
+    }
+    this.budget.trim();
+  }
+
+  /** Gives the client a turn soon. */
+  wake(client: ClientWatches): void {
+    this.#due.add(client);
+  }
+
+  /** Gives up to `count` clients their turn now, and the others later. */
+  deliver(count = this.#due.size): void {
+    let left = count;
+    for (const client of this.#due) {
+      if (left-- === 0) break;
+      this.#due.delete(client);
+      client.pump();
+    }
+    if (this.#due.size === 0) this.#dueBytes = 0;
+    else this.#schedule();
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return;
+    this.#isScheduled = true;
+    this.deps.defer(() => {
+      this.#isScheduled = false;
+      this.deliver(clientsEachTurn);
+    });
+  }
+
+  /** Called when a client has read something. */
+  hasRead(client: ClientWatches): void {
+    this.#blocked.delete(client);
+  }
+
+  /** Called after each turn of a client. All replays are paused while the budget is full. */
+  pumped(client: ClientWatches): void {
+    if (client.isClosed || client.outbox.isDrained) this.#blocked.delete(client);
+    else if (!this.#blocked.has(client))
+      this.#blocked.set(client, { readMs: this.deps.nowMs(), queuedBytes: client.call.queuedBytes });
+    if (this.budget.isFull === this.#wasFull) return;
+    this.#wasFull = this.budget.isFull;
+    for (const replay of this.replays) {
+      if (this.#wasFull) replay.stream.pause();
+      else this.wake(replay.client);
+    }
+    this.#schedule();
+  }
+
+  /** Closes the feeds that nobody uses, because they count against their users' quotas. */
+  closeIdleFeeds(): void {
+    for (const feed of this.idleFeeds.keys()) {
+      this.freeingMs = this.deps.nowMs();
+      feed.joined.closeFeed(feed);
+    }
+  }
+
+  /** `isAnyWaiting` says that a watcher waits for room in a quota. */
+  tick(nowMs: number, isAnyWaiting: boolean): void {
+    for (const [feed, sinceMs] of this.idleFeeds) {
+      if (nowMs - sinceMs < (this.idleFeeds.size > idleFeedsMax ? stalledMs : idleMs)) break;
+      feed.joined.closeFeed(feed);
+    }
+    this.#measureBlocked(nowMs);
+    let starved = Number(isAnyWaiting);
+    for (const replay of this.replays) {
+      if (replay.isEmpty) this.replays.delete(replay);
+      else replay.tick(nowMs);
+      if (replay.starvedMs >= stalledMs / 2) starved++;
+    }
+    for (const [client, { readMs }] of this.#blocked) {
+      if (starved === 0 || nowMs - readMs < stalledMs) break;
+      if (client.release(this.budget.isFull) && !this.budget.isFull) starved--;
+    }
+    this.#fitBudget();
+    if (this.#due.size > 0) this.#schedule();
+  }
+
+  #measureBlocked(nowMs: number): void {
+    this.budget.tick();
+    this.budget.queuedBytes = 0;
+    for (const [client, blocked] of [...this.#blocked]) {
+      const { queuedBytes } = client.call;
+      if (!client.outbox.isHeldByCall) this.budget.queuedBytes += queuedBytes;
+      if (queuedBytes < blocked.queuedBytes && this.#blocked.delete(client))
+        this.#blocked.set(client, { readMs: nowMs, queuedBytes });
+      blocked.queuedBytes = queuedBytes;
+    }
+  }
+}

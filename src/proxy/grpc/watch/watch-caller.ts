@@ -1,0 +1,39 @@
+/** Makes the upstream calls for watches: within the proxy's namespace, and with events that stay encoded. */
+import type { Bytes } from '../../../base/bytes.js';
+import type { Init, Method } from '../../../base/message-table.js';
+import type { Caller, CallOptions, Stream, StreamEvents } from '../../../client/caller.js';
+import type { Namespace } from '../namespace.js';
+import { decodeUpstream } from './event-batch.js';
+
+export class WatchCaller implements Caller {
+  constructor(
+    readonly caller: Caller,
+    readonly namespace?: Namespace,
+  ) {}
+
+  /** Only for counts, whose responses have no keys. */
+  call<Request, Response>(method: Method<Request, Response>, request: Init<Request>, options?: CallOptions) {
+    return this.caller.call(method, this.#confined(request), options);
+  }
+
+  /** Only for `Watch`. Each message is an `UpstreamResponse`. */
+  open<Request, Response>(
+    method: Method<Request, Response>,
+    events: StreamEvents<Response>,
+    options?: CallOptions,
+  ): Stream<Request> {
+    const decoding = { ...method, decodeResponse: (bytes: Bytes) => decodeUpstream(bytes, this.namespace) };
+    const stream = this.caller.open(decoding, events, options);
+    return {
+      send: (request) => stream.send(this.#confined(request)),
+      halfClose: () => stream.halfClose(),
+      cancel: (why) => stream.cancel(why),
+      pause: () => stream.pause(),
+      resume: () => stream.resume(),
+    };
+  }
+
+  #confined<Request>(request: Init<Request>): Init<Request> {
+    return (this.namespace?.request(request as object) ?? request) as Init<Request>;
+  }
+}

@@ -186,3 +186,14 @@ test('after any changes its records hold all of it, and root can still manage', 
     for (const name of store.roles) deepEqual(again.permissionsOf(name), store.permissionsOf(name));
   });
 });
+
+test('a user that is added again has none of the logins of one that a snapshot has skipped', () => {
+  const lagging = new AuthStore(values, noTokens);
+  store.addUser('eve', hash);
+  const issued = store.revision;
+  store.deleteUser('eve');
+  lagging.restore();
+  lagging.addUser('eve', utf8('$2a$10$another.hash'));
+  deepEqual([lagging.isLoggedIn('eve', issued), lagging.keepsCalls('eve', issued)], [false, false]);
+  deepEqual([lagging.isLoggedIn('eve', lagging.revision), lagging.keepsCalls('eve', lagging.revision)], [true, true]);
+});

@@ -153,6 +153,12 @@ export class AuthModel {
     return this.#states.findLast((state) => state.index <= index) ?? this.now;
   }
 
+  /** The last state up to `index` in which a user could log in with another password than it has at `index`. */
+  lastWithOtherPassword(name: string, index: number): AuthState | undefined {
+    const hash = this.at(index).users.get(name)?.hash;
+    return this.#states.findLast((state) => state.index <= index && (state.users.get(name)?.hash ?? hash) !== hash);
+  }
+
   /** The state after the entry at `index`, and all later ones. */
   since(index: number): AuthState[] {
     return this.#states.slice(this.#states.findLastIndex((state) => state.index <= index));

@@ -29,7 +29,7 @@ import { hardStateText, keepsHardState, type PromisedLog } from './durable-log.j
 import { checkVoters, ExpectedState } from './member-state.js';
 
 /** How many images of a run are opened. */
-const imagesMax = 16;
+const imagesMax = 20;
 const readingCalls: ReadonlySet<string> = new Set(['read', 'list', 'work']);
 
 interface Image {

@@ -90,6 +90,17 @@ export class ExpectedState {
     this.checkRecorded(what, state);
     this.#checkAttachedKeys(what, leases);
     this.#checkV2(what, v2);
+    this.#checkLogins(what, state.auth);
+  }
+
+  /** A signed token cannot be revoked, so the member must know from which auth revision on it accepts each user's. */
+  #checkLogins(what: string, auth: AuthStore): void {
+    const model = this.#model.auth;
+    for (const name of model.at(this.#index).users.keys()) {
+      const { revision } = model.lastWithOtherPassword(name, this.#index) ?? {};
+      const isAccepted = revision !== undefined && (auth.isLoggedIn(name, revision) || auth.keepsCalls(name, revision));
+      rule(!isAccepted, () => `${what}: the logins of ${name} with the password of auth revision ${revision} go on`);
+    }
   }
 
   checkRecorded(what: string, { leases, auth, alarms, members }: RecordedState): void {

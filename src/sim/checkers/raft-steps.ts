@@ -6,6 +6,7 @@
  *     leading              a quorum has sent its votes of this term
  *     acknowledging        the term is durable, and so are the leader's entries up to the index
  *     committing           the entry is of this term, and a quorum has acknowledged it in this term
+ *     a heartbeat          commits only entries that its receiver has acknowledged in this term
  *     confirming a read    a quorum has responded, in this term, to heartbeats that were sent after the request arrived
  *
  * Quorums are counted by Raft's configuration, which `cluster-checker.ts` compares with the model.
@@ -143,17 +144,22 @@ export class RaftSteps {
   }
 
   sends(message: Message): void {
-    const { type, term, context, reject } = message;
+    const { type, term, reject } = message;
     if (reject) return;
     if (type === messageType.appResp) this.#acknowledges(message);
-    else if (type === messageType.heartbeat && hasContext(context)) {
-      const { heartbeats } = this.#of(term);
-      if (!heartbeats.has(keyText(context))) heartbeats.set(keyText(context), this.#cluster.now());
-    } else if (type === messageType.readIndex) this.#asked.set(readName(message), this.#cluster.now());
+    else if (type === messageType.heartbeat) this.#heartbeat(message);
+    else if (type === messageType.readIndex) this.#asked.set(readName(message), this.#cluster.now());
     else if (type === messageType.readIndexResp) this.#confirms(message);
     else if (type === messageType.vote) this.#checkVote(term, this.#raft.id);
     else if (type === messageType.voteResp) this.#votes(message);
     else if (type === messageType.timeoutNow) this.#of(term).transfer ??= this.#cluster.now();
+  }
+
+  #heartbeat({ term, to, commit, context }: Message): void {
+    const { heartbeats, acknowledged } = this.#of(term);
+    const isKnown = commit <= (acknowledged.get(to) ?? 0);
+    rule(isKnown, () => `${this.#name} tells a follower to commit entry ${commit}, which that has not acknowledged`);
+    if (hasContext(context) && !heartbeats.has(keyText(context))) heartbeats.set(keyText(context), this.#cluster.now());
   }
 
   #votes({ term, to }: Message): void {

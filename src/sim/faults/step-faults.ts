@@ -97,6 +97,37 @@ export const stepFaults = {
     },
   },
 
+  /** A heartbeat carries the leader's commit index, whatever the follower's log has there. */
+  heartbeatCommitsTooMuch: {
+    profile: 'unstableLeaders',
+    violations: [/tells a follower to commit entry/],
+    plant({ assembled: { member } }) {
+      const { peerMessages } = member.loop;
+      const { add } = peerMessages;
+      peerMessages.add = (message) =>
+        add.call(
+          peerMessages,
+          message.type === messageType.heartbeat ? { ...message, commit: member.committed } : message,
+        );
+    },
+  },
+
+  /** A new leader commits the entries of earlier terms before one of its own. Thesis 3.6.2. */
+  earlierTermCommitted: {
+    profile: 'unstableLeaders',
+    violations: [/commits entry \d+ of an earlier term/],
+    plant({ assembled: { member } }) {
+      const { log } = member.node.raft;
+      const { maybeCommit } = log;
+      log.maybeCommit = (index, term) => {
+        const isFirstOfTerm = index > log.committed + 1 && log.term(index - 1) !== term;
+        return isFirstOfTerm
+          ? maybeCommit.call(log, index - 1, Number(log.term(index - 1)))
+          : maybeCommit.call(log, index, term);
+      };
+    },
+  },
+
   /** Any response to a heartbeat confirms all reads that wait, also those that arrived after that heartbeat. */
   oldHeartbeatConfirms: {
     profile: 'slowCommits',
@@ -238,6 +269,13 @@ export const stepFaults = {
         return error === 'permissionDenied' && permitted.has(asked) ? undefined : error;
       };
     },
+  },
+
+  /** A signed token outlives its password. */
+  oldLoginsAccepted: {
+    profile: 'authentication',
+    violations: [stateHas('the logins of')],
+    plant: ({ assembled: { auth } }) => fix(auth, 'isLoggedIn', () => true),
   },
 
   /** A member keeps the tokens of a user who has a new password. */

@@ -90,6 +90,26 @@ test('a power failure at any step leaves the entries or an abstention, and alway
   }
 });
 
+test('the old log stays until the new one is durable, whatever a power failure keeps', () => {
+  const entries = [1, 2, 3].map((index) => ({ type: 0, term: 4, index, data: noBytes }) as const);
+  const log = { ...emptied, entries, hardState: { term: 4, vote: noMember, commit: 3 } };
+  for (let seed = 1; seed <= 8; seed++) {
+    for (let call = 1, isDone = false; !isDone; call++) {
+      const disk = usedDisk(1000 * seed + call);
+      disk.crashAtCall = disk.calls + call;
+      try {
+        replaceFiles(filesOn(disk), own, log, seed % 2 === 0);
+        isDone = true;
+      } catch (cause) {
+        if (!(cause instanceof SimCrash)) throw cause;
+      }
+      disk.crash('tear');
+      const opening = openWal({ disk, directory: '/member/wal', checksum: crc32c });
+      ok(opening.ok && opening.wal.entries.length >= (isDone ? 3 : 2), `seed ${seed}, call ${call}`);
+    }
+  }
+});
+
 for (const name of ['identity', 'repair']) {
   test(`a member still abstains if member/${name} is damaged or lost`, () => {
     for (const harm of [

@@ -207,6 +207,28 @@ test('a member publishes itself again at once if its first announcement was part
   ok(few.nowMs - beganMs < 200, `it served after ${few.nowMs - beganMs} ms`);
 });
 
+for (const source of ['the log', 'a snapshot'])
+  test(`a learner serves as a voter once ${source} tells of its promotion`, () => {
+    const few = new MemoryCluster(3, options);
+    const leader = few.untilLed();
+    const change = (type: ConfChangeType, fields: object) => {
+      const context = utf8(JSON.stringify({ id: 4, peerURLs: ['http://4'], ...fields }));
+      leader.replica.proposeConfChange({ type, nodeId: 4n as never, context }, { applied() {}, failed() {} });
+      few.pass(1000);
+    };
+    few.settle();
+    const learner = few.join(4n as never);
+    change(confChangeType.addLearnerNode, { isLearner: true });
+    const roles: boolean[] = [];
+    learner.parts.events.whenRole((isLearner) => roles.push(isLearner));
+    if (source === 'a snapshot') few.isolate(4);
+    change(confChangeType.addNode, { isPromote: true });
+    for (let i = 0; i < 100; i++, few.pass(100)) leader.put('k');
+    few.heal();
+    few.settle();
+    deepEqual([learner.received.size > 0, roles], [source === 'a snapshot', [true, false]]);
+  });
+
 for (const [what, [first, second], before, after] of [
   ['demotes no voter', [confChangeType.addLearnerNode, confChangeType.addNode], '1,2,3 4', '1,2,3,4 '],
   ['brings no removed voter back', [confChangeType.addNode, confChangeType.removeNode], '1,2,3,4 ', '1,2,3 '],

@@ -1,7 +1,8 @@
 // Proves: once a member's folder has been replaced, no call changes anything by path. Its own renames and removals, and a
 // folder that is only missing, do not count as that.
 import { deepEqual, equal, rejects, throws } from 'node:assert/strict';
-import { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import fs, { cpSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -111,20 +112,34 @@ test('the member may replace its own values, and purge its segments', async (t) 
   deepEqual(own.check(), { state: 'incomplete', path: values });
 });
 
-test('a lost folder is recognized when it is back, but a new one in its place is not', (t) => {
-  const { at, own } = running(t);
-  renameSync(at('data/member'), at('aside'));
-  throws(
-    () => own.require(),
-    (lost: DirectoryLost) => {
-      own.close();
-      const seen = [lost.isBack()];
-      cpSync(at('aside'), at('data/member'), { recursive: true });
-      seen.push(lost.isBack());
-      rmSync(at('data/member'), { recursive: true });
-      renameSync(at('aside'), at('data/member'));
-      deepEqual([...seen, lost.isBack()], [false, false, true]);
-      return true;
-    },
-  );
-});
+for (const hasBirthTimes of [true, false])
+  test(`a folder that returns is ${hasBirthTimes ? 'told from a new one' : 'not trusted without birth times'}`, (t) => {
+    const { at, own } = running(t);
+    const birthTimeOf = ({ ino }: fs.BigIntStats) => (hasBirthTimes ? ino : 0n);
+    for (const name of ['statSync', 'fstatSync'] as const) {
+      const stat = fs[name] as (...args: unknown[]) => fs.BigIntStats;
+      t.mock.method(fs, name, (...args: unknown[]) => {
+        const stats = stat(...args);
+        return stats && Object.assign(stats, { birthtimeNs: birthTimeOf(stats) });
+      });
+    }
+    syncBuiltinESMExports();
+    t.after(() => {
+      t.mock.restoreAll();
+      syncBuiltinESMExports();
+    });
+    renameSync(at('data/member'), at('aside'));
+    throws(
+      () => own.require(),
+      (lost: DirectoryLost) => {
+        own.close();
+        const seen = [lost.isBack()];
+        cpSync(at('aside'), at('data/member'), { recursive: true });
+        seen.push(lost.isBack());
+        rmSync(at('data/member'), { recursive: true });
+        renameSync(at('aside'), at('data/member'));
+        deepEqual([...seen, lost.isBack()], [false, false, hasBirthTimes]);
+        return true;
+      },
+    );
+  });

@@ -18,7 +18,7 @@ export interface DiskSpace {
   readonly fullestPath: string;
   /** Whether old segments of the log have to go, which takes snapshots that come after them. */
   readonly wantsSnapshot: boolean;
-  /** How much the log may grow during the installation of the last received snapshot. It may be negative. */
+  /** How much the log may grow during the installation of the last received snapshot. */
   readonly logBytesDuringInstall: number;
   /** Whether there is room for a request that adds `bytes`. If so, they count as used until they are written. */
   admits(bytes: number): boolean;

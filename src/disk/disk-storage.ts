@@ -323,7 +323,7 @@ class DiskStorage implements Storage {
     const { snapFolder, faults, space } = this.#parts;
     const { io } = this.values;
     if (!io.exists(snapFolder)) faults.repairs(snapFolder, new DamagedFile(snapFolder, 'the folder is missing'));
-    const stored = (sizeBytes: number) => space.snapshotStored(sizeBytes);
+    const stored = space.snapshotStored.bind(space);
     const parts = {
       io,
       counters: this.#options.counters,

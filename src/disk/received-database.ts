@@ -20,6 +20,7 @@ import { snapDbName } from '../wire/wal/snap-file.js';
 import { DatabaseFile } from './database-file.js';
 import { type Io, type OpenFile, writeFully } from './io.js';
 import { reportProgress } from './progress-channel.js';
+import type { StoredSnapshot } from './space/member-space.js';
 import { type DiskReserve, noSpaceError } from './space/room.js';
 import type { DatabaseIntake } from './storage.js';
 import { IncomingFiles } from './transfer/incoming-files.js';
@@ -40,7 +41,7 @@ export interface ReceivedDatabaseParts {
   readonly counters: DiskCounters;
   readonly room?: DiskReserve;
   /** Called when the database has its final name. */
-  readonly stored?: (sizeBytes: number) => void;
+  readonly stored?: (snapshot: StoredSnapshot) => void;
   /** Called if the folder cannot be synced. Unlike a file that has failed, it cannot be discarded. */
   readonly diskFailed?: (cause: unknown) => void;
 }
@@ -129,7 +130,7 @@ export class ReceivedDatabase implements DatabaseIntake {
         this.#diskFailed?.(cause);
         throw cause;
       });
-      this.#stored?.(this.#sizeBytes);
+      this.#stored?.({ databaseBytes: this.#sizeBytes, hasFiles: this.#transfer !== undefined });
       this.#counters.snapDbSaveSeconds.observe((this.#io.nowMs() - this.#beganMs) / 1000);
     }, kept);
   }

@@ -31,6 +31,8 @@ const inFlightMsMax = 1000;
 const updateBytesMax = 64 * mebibyte;
 const inspectMs = 30_000;
 const valueFileBytesMax = 64 * mebibyte;
+/** This fits into the part of the reserve that is kept for the log. */
+const logBytesDuringInstallMin = 256 << 10;
 
 export interface MemberSpaceOptions extends Pick<VolumeOptions, 'reserveBytes' | 'io'> {
   readonly dataDir: string;
@@ -38,6 +40,11 @@ export interface MemberSpaceOptions extends Pick<VolumeOptions, 'reserveBytes' |
   readonly walDir: string;
   readonly log: Logger;
   readonly counters: DiskCounters;
+}
+
+export interface StoredSnapshot {
+  readonly databaseBytes: number;
+  readonly hasFiles: boolean;
 }
 
 /** The components that consume disk space. */
@@ -149,12 +156,13 @@ export class MemberSpace implements DiskSpace {
   }
 
   /**
-   * Called when a snapshot has arrived, whose installation will copy `databaseBytes`, and perhaps a value file. Nothing can
-   * be freed before that ends. The log gets only half of the remaining space, because its limit is not exact.
+   * Called when a snapshot has arrived. Its installation will copy the database, and the last value file if it came with
+   * files. Nothing can be freed before that ends. The log gets only half of the remaining space, because its limit is not exact.
    */
-  snapshotStored(databaseBytes: number): void {
-    if (this.log === this.data)
-      this.logBytesDuringInstall = (this.data.spareBytes() - databaseBytes - this.valueFileBytes) / 2;
+  snapshotStored({ databaseBytes, hasFiles }: StoredSnapshot): void {
+    if (this.log !== this.data) return;
+    const leftBytes = this.data.spareBytes() - databaseBytes - (hasFiles ? this.valueFileBytes : 0);
+    this.logBytesDuringInstall = Math.max(leftBytes / 2, this.#io.scaled(logBytesDuringInstallMin));
   }
 
   /** Called when a snapshot did not fit, and its file has been removed. */

@@ -89,12 +89,16 @@ export const slowInstalls: readonly Scenario[] = [
     async play(cluster) {
       const follower = await LaggingFollower.of(cluster, 'etcd');
       const finish = await heldInstallation(cluster, cluster.hostOf(follower.machine));
+      const { member } = cluster.hostOf(follower.machine).assembled;
       for (let bytes = 0; bytes < follower.snapshotBytes; bytes += 1000) {
         cluster.clientOf(cluster.leader).put('later', 'v'.repeat(1000));
         await cluster.answered();
       }
-      const { member } = cluster.hostOf(follower.machine).assembled;
-      const { applied } = member;
+      await cluster.run(1000);
+      const { applied, missedBytes } = member;
+      const isDropping = member.node.raft.log.lastIndex() < cluster.checker.lastIndex;
+      // An etcd leader is told to stop keeping its log by this figure.
+      rule(!isDropping || missedBytes > 0, () => 'the member does not know how much it has missed');
       finish();
       const isInstalled = await cluster.schedule.run(20_000, () => member.applied > applied);
       rule(isInstalled, () => `the member has not caught up: ${follower.machine.describe()}`);

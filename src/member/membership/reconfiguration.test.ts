@@ -37,6 +37,14 @@ const remove = ({ parts }: TestMember, n: number) => toldOf((waiter) => parts.re
 const promote = ({ parts }: TestMember, n: number) =>
   toldOf((waiter) => parts.reconfiguration.promote(id(n), undefined, waiter));
 
+/** Collects the number of members that its peer port lists. */
+function listedBy({ server }: TestMember): number[] {
+  const listed: number[] = [];
+  const request = { method: 'GET', path: '/members', query: '', host: '', headers: {}, body: noBytes, secure: false };
+  ask(server.http.peer, request, ({ body }) => listed.push(JSON.parse(text(body as Bytes)).length));
+  return listed;
+}
+
 /** Connects all members to each other, since long ago. */
 function connect(few: MemoryCluster): void {
   for (const member of few.members)
@@ -91,9 +99,7 @@ test('a leader with a slow disk does not deny a member whose addition a follower
   few.until(() => added.length > 0, 'the addition');
   equal(leader.parts.members.member(id(4)), undefined);
   const [promoted, unknown] = [promote(leader, 4), promote(leader, 5)];
-  const listed: number[] = [];
-  const request = { method: 'GET', path: '/members', query: '', host: '', headers: {}, body: noBytes, secure: false };
-  ask(leader.server.http.peer, request, ({ body }) => listed.push(JSON.parse(text(body as Bytes)).length));
+  const listed = listedBy(leader);
   few.pass(300);
   leader.isStalled = false;
   few.settle();
@@ -401,4 +407,16 @@ test('a change that waits for another is refused if its caller loses permission,
   ];
   few.pass(leader.replica.requestTimeoutMs + 200);
   deepEqual(told, [[], ['contextDeadlineExceeded'], ['permissionDenied']]);
+});
+
+test('a member without a leader lists the members at once, although it has a change to apply', () => {
+  const few = new MemoryCluster(3);
+  const leader = ledBy(few, 1);
+  connect(few);
+  leader.isStalled = true;
+  const added = add(few.member(2), { id: id(4), peerUrls: [url(4)], isLearner: true });
+  few.until(() => added.length > 0, 'the addition');
+  few.isolate(1);
+  few.until(() => leader.replica.leader === 0n, 'the end of its leadership');
+  deepEqual(listedBy(leader), [3]);
 });

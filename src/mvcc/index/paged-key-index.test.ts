@@ -391,6 +391,21 @@ test('a saved index can be loaded again, even in the middle of a compaction, and
   });
 });
 
+/** Whether a file that was begun before `change` has the index from before it. */
+function isSavedAsBefore(index: PagedKeyIndex, change: () => void): boolean {
+  const marks = { revision: 1, compactRevision: 0 };
+  const contentOf = (each: PagedKeyIndex) => {
+    each.tree.pool.bytesOf(each.tree.scratchPage).fill(0);
+    return Buffer.concat([...writeSavedIndex(each, marks)].flat());
+  };
+  const before = contentOf(index);
+  const writing = writeSavedIndex(index, marks);
+  const header = writing.next().value;
+  change();
+  const loaded = readSavedIndex(reader(concatBytes([header, ...writing].flat())));
+  return loaded !== undefined && contentOf(loaded.index).equals(before);
+}
+
 test('an index that changes while it is saved is loaded as it was at the beginning', () => {
   forSeeds(12, (random) => {
     const twin = new Twin(random, random.pick(keyMakers));
@@ -400,17 +415,17 @@ test('an index that changes while it is saved is loaded as it was at the beginni
         else twin.write();
       }
     };
-    const marks = { revision: 1, compactRevision: 0 };
-    const contentOf = (index: PagedKeyIndex) => {
-      index.tree.pool.bytesOf(index.tree.scratchPage).fill(0);
-      return Buffer.concat([...writeSavedIndex(index, marks)].flat());
-    };
     change();
-    const before = contentOf(twin.index);
-    const writing = writeSavedIndex(twin.index, marks);
-    const header = writing.next().value;
-    change();
-    const loaded = readSavedIndex(reader(concatBytes([header, ...writing].flat())));
-    equal(loaded && contentOf(loaded.index).equals(before), true);
+    ok(isSavedAsBefore(twin.index, change));
+  });
+});
+
+test('so is one in which a compaction cuts a long history', () => {
+  forSeeds(4, (random) => {
+    const twin = new Twin(random, () => utf8('counter'));
+    const list = () => twin.plain.lists.get(hex(utf8('counter'))) ?? [];
+    while (list().length < 2000) twin.write();
+    const revision = list()[random.below(1000)]?.main ?? 0;
+    ok(isSavedAsBefore(twin.index, () => twin.index.compact(revision, undefined, 10_000, () => {})));
   });
 });

@@ -90,6 +90,22 @@ test('a power failure at any step leaves the entries or an abstention, and alway
   }
 });
 
+test('a start takes the later of the two copies of term and vote', () => {
+  const other = 3n as MemberId;
+  const starts = [
+    { term: 4, vote: other },
+    { term: 5, vote: noMember },
+    { term: 6, vote: noMember },
+    { term: 6, vote: other },
+  ].map((logged) => {
+    const disk = usedDisk();
+    replaceFiles(filesOn(disk), own, { ...emptied, hardState: { ...logged, commit: 0 } }, false);
+    const { term, vote } = start(disk).hardState ?? {};
+    return { term, vote };
+  });
+  deepEqual(starts, [voted, voted, { term: 6, vote: noMember }, { term: 6, vote: other }]);
+});
+
 test('the old log stays until the new one is durable, whatever a power failure keeps', () => {
   const entries = [1, 2, 3].map((index) => ({ type: 0, term: 4, index, data: noBytes }) as const);
   const log = { ...emptied, entries, hardState: { term: 4, vote: noMember, commit: 3 } };

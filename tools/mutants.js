@@ -23,8 +23,8 @@ import { isLong } from './test/tiers.js';
 /** @typedef {Outcome & { command: string }} Check */
 
 const mutatedFolders = ['member', 'mvcc', 'lease', 'auth', 'apply', 'disk/values'];
-/** These test the mutated folders through a whole member. */
-const otherFolders = ['server', 'rpc', 'sim/regressions', 'sim/etcd-issues'];
+/** Their tests cover code of the mutated folders that has no test of its own. */
+const otherFolders = ['server', 'rpc', 'disk/offline', 'sim/regressions', 'sim/etcd-issues'];
 const simulations = [
   ...[1, 5, 9, 13, 17, 21, 25, 29].map((seed) => `tools/sim.js cluster --seed ${seed} --seeds 4`),
   'tools/sim.js cluster --damage --seeds 10 --seconds 6',

@@ -192,6 +192,8 @@ export class Exchange {
     this.#asked.push({ host, call, name, answered: () => answered(call, position), ended, ...times });
     if (Number.isFinite(times.untilMs)) after?.(times.untilMs - times.sinceMs, () => call.ended || this.listen(host));
     if (number !== 0) checker.opened(number, host, call);
+    // Opening the call lets the process run, and it may have ended then.
+    if (!this.hosts.includes(host)) this.leave(host);
     call.write(number === 0 ? request : concatBytes([request, numbered(number)]));
     return call;
   }

@@ -35,6 +35,7 @@ export class Watches {
     try {
       watch.close();
       watch.open(host, exchange.open(host, 'Watch/Watch', metadata));
+      if (!exchange.hosts.includes(host)) watch.close(false);
     } finally {
       this.#isOpening = false;
     }

@@ -36,7 +36,7 @@ export type BlockDamage = 'flipped' | 'lost';
 export class StoredFiles {
   /** What the catalog listed before it was damaged. */
   beforeCatalogDamage: StoredState | undefined;
-  #damaged: (StoredBlock & { readonly how: BlockDamage; readonly bytes: Bytes })[] = [];
+  #damaged: (StoredBlock & { readonly how: BlockDamage; readonly bytes: Bytes; readonly file: unknown })[] = [];
 
   constructor(private readonly disk: SimDisk) {}
 
@@ -73,7 +73,12 @@ export class StoredFiles {
 
   /** The blocks that were damaged, as they were before. Those that were repaired or deleted since are left out. */
   get damagedBlocks(): readonly (StoredBlock & { readonly how: BlockDamage })[] {
-    this.#damaged = this.#damaged.filter((block) => equalBytes(this.#bytesOf(block), block.bytes));
+    // A lost block is all zeroes, and a new file of the same name may have those as padding.
+    this.#damaged = this.#damaged.filter(
+      (block) =>
+        equalBytes(this.#bytesOf(block), block.bytes) &&
+        (block.how === 'flipped' || this.disk.tree.find(block.path) === block.file),
+    );
     return this.#damaged;
   }
 
@@ -85,7 +90,7 @@ export class StoredFiles {
     const { path, offset } = block;
     if (how === 'flipped') this.disk.rot(path, offset + blockHeaderBytes + 4, 1);
     else for (const [at, byte] of this.#bytesOf(block).entries()) this.disk.rot(path, offset + at, byte);
-    this.#damaged.push({ ...block, how, bytes: this.#bytesOf(block) });
+    this.#damaged.push({ ...block, how, bytes: this.#bytesOf(block), file: this.disk.tree.find(path) });
   }
 
   /** Flips a bit in the synced part of the catalog, while no process runs. Returns false if it is not intact. */

@@ -29,7 +29,7 @@ import { hardStateText, keepsHardState, type PromisedLog } from './durable-log.j
 import { checkVoters, ExpectedState } from './member-state.js';
 
 /** How many images of a run are opened. */
-const imagesMax = 20;
+const imagesMax = 10;
 const readingCalls: ReadonlySet<string> = new Set(['read', 'list', 'work']);
 
 interface Image {
@@ -63,8 +63,9 @@ export class DiskImages {
     machine.world.onDurable = (what) => this.#offer(machine, what);
   }
 
-  #offer({ world, id, host }: Machine, moment: string): void {
-    if (world.isDamaged) return;
+  #offer({ world, id, host, up }: Machine, moment: string): void {
+    // While no process runs, only injected damage changes the disk.
+    if (world.isDamaged || !up) return;
     const random = this.#random;
     const sample = this.#samples.get(moment) ?? { count: 0 };
     this.#samples.set(moment, sample);

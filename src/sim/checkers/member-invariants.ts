@@ -20,11 +20,15 @@ import { rule } from './checker.js';
 const invariant = (holds: boolean, what: string, ...found: unknown[]): void =>
   rule(holds, () => `invariant: ${what}; found ${found.join(', ')}`);
 
+/** Counting the requests is slow, and a wrong count stays wrong, so it is done once in this many turns. */
+const requestsEvery = 8;
+
 const isAscending = (numbers: readonly number[]): boolean => numbers.every((each, i) => each >= (numbers[i - 1] ?? 0));
 
 export class MemberInvariants {
   readonly #server: Server;
   #positions: readonly number[] = [];
+  #turns = 0;
   #tickMs = Number.NEGATIVE_INFINITY;
 
   constructor(server: Server) {
@@ -40,7 +44,7 @@ export class MemberInvariants {
     if (mode.current === 'halted' || member.loop.isStopped) return;
     this.#log();
     this.#replica();
-    this.#requests();
+    if (this.#turns++ % requestsEvery === 0) this.#requests();
     if (mode.current === 'restoring') return;
     this.#store();
     this.#leases();

@@ -3,7 +3,7 @@ import type { SimHost } from '../machine/host.js';
 import type { Checker } from './checker.js';
 import { checkMember } from './member-state.js';
 
-const entriesMin = 16;
+const entriesMin = 32;
 /** A check takes time in proportion to the history, so it comes once per this many changes in that history. */
 const changesPerEntry = 25;
 

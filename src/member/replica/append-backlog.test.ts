@@ -1,42 +1,46 @@
-// Proves: a follower whose disk has stalled holds a bounded number of entries whatever its leader sends, costs the leader
-// one probe per heartbeat interval, and catches up afterwards.
+// Proves: during an installation, the log takes as many entries as fit on the disk, and what it misses is estimated from the
+// entries that were dropped.
 import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
-import { messageType } from '../../wire/raftpb/types.js';
+import { newMessage } from '../../raft/message.js';
+import { type Entry, entryType, messageType } from '../../wire/raftpb/types.js';
+import { AppendBacklog } from './append-backlog.js';
 
-function withStalledFollower() {
-  const cluster = new MemoryCluster(3);
-  const leader = cluster.untilLed();
-  const follower = cluster.member(3);
-  follower.crash();
-  follower.options = { ...follower.options, bufferScale: 1 / 64 };
-  follower.restart();
-  cluster.settle();
-  follower.isStalled = true;
-  return { cluster, leader, follower };
+function installing(logBytesDuringInstall: number) {
+  const entries: Entry[] = [];
+  const unstable = { snapshot: {}, slice: () => entries };
+  const log = { unstable, committed: 0, lastIndex: () => entries.length };
+  const backlog = new AppendBacklog(log as never, { durable: 0 } as never, 128 << 20, {
+    logBytesDuringInstall,
+  } as never);
+  /** Offers the committed entry at `index`. */
+  const offer = (index: number, bytes: number, commit = index) => {
+    const entry = { type: entryType.normal, term: 1, index, data: new Uint8Array(bytes) };
+    if (backlog.admits({ ...newMessage(messageType.app, 1n as never), entries: [entry], commit })) entries.push(entry);
+  };
+  return { backlog, entries, offer };
 }
 
-test('a small follower drops what a large leader sends beyond its memory', () => {
-  const { cluster, leader, follower } = withStalledFollower();
-  for (let i = 0; i < 20; i++) leader.put('key', `${i}`.padStart(1 << 19));
-  cluster.pass(500);
-  const held = follower.replica.node.raft.log.unstable.length;
-  ok(held >= 4 && held <= 6, `${held} entries`);
-  follower.isStalled = false;
-  cluster.settle();
-  equal(follower.get('key'), '9');
+test('small entries count with their size on disk, not in memory', () => {
+  const { backlog, entries, offer } = installing(100_000);
+  for (let index = 1; index <= 2000; index++) offer(index, 36);
+  equal(backlog.isFull, true);
+  ok(entries.length >= 1000 && entries.length <= 1250, `${entries.length} entries`);
 });
 
-test('reads do not multiply the probes to a follower that answers only heartbeats', () => {
-  const { cluster, leader, follower } = withStalledFollower();
-  leader.put('key');
-  leader.replica.loop.unreachable(follower.id);
-  let probes = 0;
-  cluster.lose = ({ type, to }) => type === messageType.app && to === follower.id && ++probes > 0;
-  for (let turn = 0; turn < 100; turn++) {
-    leader.read('key');
-    cluster.turn();
-  }
-  ok(probes >= 9 && probes <= 11, `${probes} probes in ten intervals`);
-});
+for (const [storedBytes, droppedBytes] of [
+  [500_000, 20],
+  [20, 500_000],
+] as const) {
+  test(`entries of ${droppedBytes} bytes are missed by their own size after those of ${storedBytes}`, () => {
+    const { backlog, entries, offer } = installing(50_000);
+    while (!backlog.isFull) {
+      offer(entries.length + 1, storedBytes);
+      backlog.measure();
+    }
+    const last = entries.length;
+    // The leader sends the first few again and again, and never the others.
+    for (let round = 0; round < 3; round++) for (let i = 1; i <= 10; i++) offer(last + i, droppedBytes, last + 1000);
+    equal(backlog.missedBytes, 1000 * (droppedBytes + 512));
+  });
+}

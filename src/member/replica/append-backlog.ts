@@ -19,6 +19,8 @@ const unmeasuredShare = 1 / 4;
 const valuesFactor = 2;
 /** What an entry takes beside its data. That matters during an installation, when entries wait for minutes. */
 const entryOverheadBytes = 512;
+/** The same in the log's file: the entry's record, and that of a hard state after it. */
+const recordOverheadBytes = 64;
 
 export class AppendBacklog {
   readonly #log: RaftLog;
@@ -27,7 +29,8 @@ export class AppendBacklog {
   readonly #space: DiskSpace | undefined;
   #unmeasuredBytes = 0;
   #isFull = false;
-  #entryBytes = 0;
+  /** The entries that were dropped since the backlog became full, each counted once. */
+  readonly #dropped = { count: 0, bytes: 0, lastIndex: 0 };
   #leaderCommit = 0;
 
   constructor(log: RaftLog, committer: StateCommitter, memoryBytesMax: number, space: DiskSpace | undefined) {
@@ -41,25 +44,35 @@ export class AppendBacklog {
     return this.#isFull;
   }
 
-  /** About how many bytes of committed entries were dropped, judged by the size of those that wait. */
+  /** About how many bytes of committed entries are missing. A leader soon stops sending, so most are never seen. */
   get missedBytes(): number {
-    return this.#isFull ? Math.max(0, this.#leaderCommit - this.#log.lastIndex()) * this.#entryBytes : 0;
+    const { count, bytes } = this.#dropped;
+    return count === 0 ? 0 : (Math.max(0, this.#leaderCommit - this.#log.lastIndex()) * bytes) / count;
   }
 
   admits({ entries, commit }: Message): boolean {
     this.#leaderCommit = commit;
-    if (this.#unmeasuredBytes > this.#bytesMax * unmeasuredShare) this.measure();
-    if (!this.#isFull) this.#unmeasuredBytes += this.#bytesOf(entries);
+    if (this.#unmeasuredBytes > Math.min(this.#memoryBytesMax, this.#diskBytesMax) * unmeasuredShare) this.measure();
+    if (this.#isFull) this.#countDropped(entries);
+    else this.#unmeasuredBytes += this.#bytesOf(entries);
     return !this.#isFull;
+  }
+
+  #countDropped(entries: readonly Entry[]): void {
+    const dropped = this.#dropped;
+    const unseen = entries.filter(({ index }) => index > dropped.lastIndex);
+    dropped.count += unseen.length;
+    dropped.bytes += this.#bytesOf(unseen);
+    dropped.lastIndex = unseen.at(-1)?.index ?? dropped.lastIndex;
   }
 
   get #isInstalling(): boolean {
     return this.#log.unstable.snapshot !== undefined;
   }
 
-  get #bytesMax(): number {
+  get #diskBytesMax(): number {
     const space = this.#isInstalling ? this.#space : undefined;
-    return Math.min(this.#memoryBytesMax, space?.logBytesDuringInstall ?? Number.POSITIVE_INFINITY);
+    return space?.logBytesDuringInstall ?? Number.POSITIVE_INFINITY;
   }
 
   #bytesOf(entries: readonly Entry[]): number {
@@ -68,13 +81,15 @@ export class AppendBacklog {
 
   measure(): void {
     const { unstable, committed } = this.#log;
-    const unwrittenBytes = this.#bytesOf(unstable.slice(unstable.offset, unstable.end));
+    const entries = unstable.slice(unstable.offset, unstable.end);
+    const unwrittenBytes = this.#bytesOf(entries);
     this.#unmeasuredBytes = 0;
-    this.#entryBytes = unwrittenBytes / Math.max(1, unstable.length);
     this.#isFull =
-      unwrittenBytes > this.#bytesMax ||
+      unwrittenBytes > this.#memoryBytesMax ||
+      (this.#isInstalling && payloadSizeOf(entries) + recordOverheadBytes * entries.length > this.#diskBytesMax) ||
       // Uncommitted entries alone must not count: it may take a new leader's entry to commit them.
       (committed > this.#committer.durable &&
         this.#committer.lagsBy(valuesFactor * this.#memoryBytesMax - unwrittenBytes));
+    if (!this.#isFull) Object.assign(this.#dropped, { count: 0, bytes: 0, lastIndex: 0 });
   }
 }

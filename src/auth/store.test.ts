@@ -187,12 +187,13 @@ test('after any changes its records hold all of it, and root can still manage', 
   });
 });
 
-test('a user that is added again has none of the logins of one that a snapshot has skipped', () => {
+test('the logins of a user that a snapshot has skipped have ended, also once the name is added again', () => {
   const lagging = new AuthStore(values, noTokens);
   store.addUser('eve', hash);
   const issued = store.revision;
   store.deleteUser('eve');
   lagging.restore();
+  deepEqual([lagging.isLoggedIn('eve', issued), lagging.keepsCalls('eve', issued)], [false, false]);
   lagging.addUser('eve', utf8('$2a$10$another.hash'));
   deepEqual([lagging.isLoggedIn('eve', issued), lagging.keepsCalls('eve', issued)], [false, false]);
   deepEqual([lagging.isLoggedIn('eve', lagging.revision), lagging.keepsCalls('eve', lagging.revision)], [true, true]);

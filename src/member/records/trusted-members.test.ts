@@ -44,14 +44,15 @@ function found(values: MemoryValues) {
   return { members: store.list(), voters, learners };
 }
 
-test('etcd 3.5 has its members in the snapshot and the log, whatever its database says', () => {
-  const values = database([{ ...member(1n), name: '' }, member(2n, true), member(9n)], [7n]);
-  const context = encodeContext({ member: member(2n), isPromote: true });
-  const promotion = encodeConfChange({ id: 0n, type: confChangeType.addNode, nodeId: 2n as MemberId, context });
-  const image = imageOf([member(1n), member(2n, true), member(3n, true)]);
-  trustMembers(values, { image, entries: [{ ...promotion, term: 2, index: 8 }] });
-  deepEqual(found(values), { members: [member(1n), member(2n), member(3n, true)], voters: [1n, 2n], learners: [3n] });
-});
+for (const version of [undefined, '3.5.0'])
+  test(`etcd 3.5 has its members in the snapshot and the log, whatever a database of version ${version} says`, () => {
+    const values = database([{ ...member(1n), name: '' }, member(2n, true), member(9n)], [7n], version);
+    const context = encodeContext({ member: member(2n), isPromote: true });
+    const promotion = encodeConfChange({ id: 0n, type: confChangeType.addNode, nodeId: 2n as MemberId, context });
+    const image = imageOf([member(1n), member(2n, true), member(3n, true)]);
+    trustMembers(values, { image, entries: [{ ...promotion, term: 2, index: 8 }] });
+    deepEqual(found(values), { members: [member(1n), member(2n), member(3n, true)], voters: [1n, 2n], learners: [3n] });
+  });
 
 test('a founder that has never started keeps its name, which only the database has', () => {
   const members = [member(1n), { ...member(2n), clientUrls: [] }];

@@ -71,13 +71,15 @@ export class DiskImages {
     this.#samples.set(moment, sample);
     if (!random.oneIn(++sample.count)) return;
     const mode = random.pick(['drop', 'drop', 'tear', 'tear', 'keep'] as const);
+    // The checker learns of a leader's commit only after this step, and then checks that a quorum has the entry.
+    const raft = host?.assembled.member.node.raft;
     sample.image = {
       world,
       root: world.disk.tree.root.afterCrash(random, mode),
       what: `disk of member ${id.toString(16)} at ${world.nowMs} ms (${moment}, ${mode})`,
       log: this.#checker.viewOf(id).durable.promised,
       durable: host?.assembled.committer.durable ?? 0,
-      committed: this.#checker.raft.committed,
+      committed: Math.max(this.#checker.committed, raft?.role === 'leader' ? raft.log.committed : 0),
     };
   }
 

@@ -124,7 +124,7 @@ class KeepAliveStream {
 export class KeepAliveMethod implements Method {
   readonly kind = 'bidi';
   readonly isLongLived = true;
-  readonly servesDuringInstall = true;
+  readonly duringInstall = 'serve';
   readonly #parts: LeaseParts;
   readonly #inFlight = { count: 0 };
   readonly #request = new LeaseKeepAliveRequest();

@@ -46,7 +46,8 @@ export function loginMethods(parts: LoginParts): [string, Method][] {
       else answers.member.readIndex(whenConfirmed(reply, () => login.checkPassword()));
     });
   return [
-    ['/etcdserverpb.Auth/Authenticate', method(false)],
+    // Go's client logs in before each stream of renewals, so a wait for an installation could cost its leases.
+    ['/etcdserverpb.Auth/Authenticate', Object.assign(method(false), { duringInstall: 'reject' } as const)],
     [localLoginPath, method(true)],
   ];
 }

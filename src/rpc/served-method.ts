@@ -61,15 +61,19 @@ export class ServedMethod implements Method {
   }
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {
-    const { guard } = this.#parts;
-    if (!this.#awaitsInstall && (guard.isOpen || !this.#isEarly(call))) {
+    const { mode, guard } = this.#parts;
+    const { duringInstall } = this.#method;
+    const isInstalling = mode.current === 'restoring';
+    if ((!isInstalling || duringInstall === 'serve') && (guard.isOpen || !this.#isEarly(call))) {
       return this.#begin(call, bytes, start, end);
     }
+    // No login is applied before the installation has ended.
+    if (isInstalling && duringInstall !== undefined) return refuse(call, 'readInterrupted');
     const { waiting, verdicts, leaders } = this.#parts;
     if (this.kind === 'unary' && leaders.refuses(call)) return;
     const held = end - start + messageBytes;
     if (waiting.bytes + held > waiting.bytesMax) return refuse(call, verdicts.refuse('queueFull', call.usage));
-    verdicts.record(this.#awaitsInstall ? 'restoring' : 'loginNotApplied', call.usage);
+    verdicts.record(isInstalling ? 'restoring' : 'loginNotApplied', call.usage);
     waiting.bytes += held;
     const kept = bytes.slice(start, end);
     this.#later(call, () => {
@@ -139,17 +143,15 @@ export class ServedMethod implements Method {
     if (!call.ended) refuse(call, this.#parts.verdicts.refuse('repair', call.usage));
   }
 
-  get #awaitsInstall(): boolean {
-    return this.#parts.mode.current === 'restoring' && this.#method.servesDuringInstall !== true;
-  }
-
   /** Another member may have applied the caller's login before this one. */
   #isEarly(call: Call): boolean {
     return this.#early.has(call) || this.#parts.guard.loginEntry(call) > this.#parts.member.applied;
   }
 
   #later(call: Call, deliver: () => void): void {
-    if (this.#awaitsInstall) return this.#parts.restoring.whenWhole(() => this.#later(call, deliver));
+    const { mode, restoring } = this.#parts;
+    if (mode.current === 'restoring' && this.#method.duringInstall === undefined)
+      return restoring.whenWhole(() => this.#later(call, deliver));
     const queue = this.#early.get(call);
     if (queue !== undefined) queue.push(deliver);
     else if (!call.ended && this.#isEarly(call)) this.#awaitLogin(call, deliver);

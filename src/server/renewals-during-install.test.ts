@@ -53,7 +53,7 @@ function installing(t: TestContext, hasUsers: boolean) {
     member.isStalled = false;
     servers.until(() => member.parts.restoring.phase === 'loading', 'the end of the import');
   };
-  return { servers, renew, untilLoading };
+  return { servers, leader, number, renew, untilLoading };
 }
 
 /** Returns root's token. */
@@ -90,4 +90,11 @@ test('permissions are checked while the old keys are there, and then only root s
   deepEqual(renew(), [900n, 900n, errors.permissionDenied.text]);
   untilLoading();
   deepEqual(renew(), [900n, errors.readInterrupted.text, errors.readInterrupted.text]);
+});
+
+test('a login, and a renewal with a token that the member does not know, are sent to another member at once', (t) => {
+  const { servers, leader, number } = installing(t, true);
+  const renewal = servers.call(number, Lease.method.leaseKeepAlive, { ID }, servers.login(leader, 'root'));
+  const login = servers.call(number, Auth.method.authenticate, { name: 'root', password: 'root' });
+  deepEqual([renewal.status, login.status], [errors.readInterrupted, errors.readInterrupted]);
 });

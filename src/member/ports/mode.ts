@@ -6,7 +6,7 @@
  *     a peer's message  `Server.received`, through `Boundary.run`    raft gets it, and applies none  it is dropped
  *     a scheduled task  `Scheduler`                                  held, with a few exceptions     it never runs
  *
- * Lease renewals do not wait. Code behind these places tests the mode only if it can have changed since the work began, and says so.
+ * Lease renewals and logins do not wait. Code behind these places tests the mode only if it can have changed since the work began, and says so.
  */
 export class Mode {
   /** `restoring`: a leader's snapshot is replacing the store. `halted` is final, because memory may hold half an entry. */

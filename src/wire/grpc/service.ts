@@ -121,8 +121,11 @@ export interface Method {
    * waiting for them.
    */
   readonly isLongLived?: boolean;
-  /** True if messages are delivered even while a snapshot replaces the member's state. The method then guards its own reads. */
-  readonly servesDuringInstall?: boolean;
+  /**
+   * What happens to a message while a snapshot replaces the member's state. By default it waits. A method that is served
+   * guards its own reads, and a rejection sends the client to another member.
+   */
+  readonly duringInstall?: 'serve' | 'reject';
   /** Called for streaming methods when the headers have arrived. */
   open?(call: Call): void;
   /**

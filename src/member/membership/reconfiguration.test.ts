@@ -9,7 +9,7 @@ import { jsonText } from '../../base/json.js';
 import { type Member, memberJson } from '../../cluster/member.js';
 import { ask } from '../../http/fixtures/value-exchange.js';
 import { MemoryCluster, recoveredFrom, type TestMember } from '../../server/fixtures/memory-cluster.js';
-import { messageType } from '../../wire/raftpb/types.js';
+import { confChangeType, messageType } from '../../wire/raftpb/types.js';
 import type { PeerAnswer } from '../ports/peers.js';
 import { repairPath } from '../repair/survey.js';
 import { progressJson } from './learner-progress.js';
@@ -419,4 +419,25 @@ test('a member without a leader lists the members at once, although it has a cha
   few.isolate(1);
   few.until(() => leader.replica.leader === 0n, 'the end of its leadership');
   deepEqual(listedBy(leader), [3]);
+});
+
+test('a leader that is left alone reads every write that the removed member has acknowledged', (t) => {
+  const few = new MemoryCluster(2, { sliceCost: 40 });
+  const leader = ledBy(few, 1);
+  const removed = few.member(2);
+  const { applyMore } = leader.replica;
+  const stall = t.mock.method(leader.replica, 'applyMore', () => false);
+  for (let i = 0; i < 50; i++) leader.put(`k${i}`);
+  few.pass(100);
+  const removal = { type: confChangeType.removeNode, nodeId: removed.id, context: undefined };
+  leader.replica.proposeConfChange(removal, { applied() {}, failed() {} });
+  few.pass(100);
+  const puts = [...'abcdefghijklmnopqrstuvwxyz'].map((value) => removed.put('late', value));
+  few.until(() => puts.every(({ length }) => length > 0), 'the writes');
+  deepEqual([puts.at(-1), leader.parts.members.list().length], [['put'], 2]);
+  while (leader.parts.members.list().length > 1) applyMore.call(leader.replica);
+  const read = leader.read('late');
+  stall.mock.restore();
+  few.until(() => read.length > 0, 'the read');
+  deepEqual(read, ['z']);
 });

@@ -67,8 +67,9 @@ export class ServedMethod implements Method {
     if ((!isInstalling || duringInstall === 'serve') && (guard.isOpen || !this.#isEarly(call))) {
       return this.#begin(call, bytes, start, end);
     }
-    // No login is applied before the installation has ended.
-    if (isInstalling && duringInstall !== undefined) return refuse(call, 'readInterrupted');
+    // No login is applied before the installation has ended. Go's client repeats a login only after a deadline error.
+    if (isInstalling && duringInstall !== undefined)
+      return refuse(call, this.kind === 'unary' ? 'contextDeadlineExceeded' : 'readInterrupted');
     const { waiting, verdicts, leaders } = this.#parts;
     if (this.kind === 'unary' && leaders.refuses(call)) return;
     const held = end - start + messageBytes;

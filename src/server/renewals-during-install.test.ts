@@ -96,5 +96,5 @@ test('a login, and a renewal with a token that the member does not know, are sen
   const { servers, leader, number } = installing(t, true);
   const renewal = servers.call(number, Lease.method.leaseKeepAlive, { ID }, servers.login(leader, 'root'));
   const login = servers.call(number, Auth.method.authenticate, { name: 'root', password: 'root' });
-  deepEqual([renewal.status, login.status], [errors.readInterrupted, errors.readInterrupted]);
+  deepEqual([renewal.status, login.status], [errors.readInterrupted, errors.contextDeadlineExceeded]);
 });

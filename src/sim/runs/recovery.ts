@@ -90,13 +90,14 @@ export class Recovery {
       await new Inspection(host, checker, this.#cluster.random, { until, settle, reach, revisionsMax }).run();
       await this.#cluster.v2?.inspect(host, until);
     }
-    for (const { host, world } of this.#members()) {
-      const debt = () => host && debtOf(host, world);
+    for (const machine of this.#members()) {
+      // A removal that was still pending may end the process meanwhile.
+      const debt = () => machine.host && debtOf(machine.host, machine.world);
       rule(
         await this.#cluster.schedule.run(restWithinMs, () => debt() === undefined),
         () => `debt is left at rest: ${debt()}`,
       );
-      const left = () => host?.invariants.leftover;
+      const left = () => machine.host?.invariants.leftover;
       // A membership change that was lost waits until the operator gives up.
       const isDrained = () => this.#cluster.operator.tidy() && left() === undefined;
       rule(await this.#cluster.schedule.run(restWithinMs, isDrained), () => `invariant: ${left()} are left at rest`);

@@ -30,6 +30,7 @@ import { commonNameIn } from '../../net/tls/certificate-files.js';
 import { SecureDialing } from '../../net/tls/secure-dialing.js';
 import type { TlsSettings } from '../../net/tls/tls-settings.js';
 import { GrpcProxy } from '../../proxy/grpc/grpc-proxy.js';
+import { upstreamLimits } from '../../proxy/grpc/upstream.js';
 import { OwnAddress } from '../../proxy/tcp/own-address.js';
 import type { FlagValues, Output } from '../command-tree.js';
 import { defaultLogSettings } from '../server/settings/log-settings.js';
@@ -66,7 +67,7 @@ async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
     nowMs: () => performance.now(),
   });
   const watch = new ProcessWatch({ clientConnections: () => connections.count, waitingPasswords: () => 0 });
-  const channel = new Channel({ ...(await endpointsOf(settings, log)), ...upstreamOf(settings, log) });
+  const channel = new Channel({ ...(await endpointsOf(settings, log)), ...upstreamOf(settings, log) }, upstreamLimits);
   await Promise.all(channel.endpoints.map((endpoint) => refuseLoop(endpoint, listenAddr)));
   const { minTimeMs, intervalMs, timeoutMs, streamsMax } = ofClients;
   const memoryLimitBytes = followedMemoryLimit();

@@ -18,7 +18,7 @@ const nothing = () => {};
 function hedgedRead(t: TestContext, kind: 'unary' | 'serverStream', path: string = kvService.range.path) {
   const attempts: never[] = [];
   const connection = {
-    http2: { open: true },
+    http2: { open: true, grantOwed: nothing },
     call: () => attempts[attempts.push({ connection, partBytesLeft: 0, cancel: nothing } as never) - 1],
   };
   const links = new Links(() => new Promise(nothing), {} as never);

@@ -5,6 +5,7 @@
  * hedged to a second member, and the first response wins. Backpressure in both directions keeps memory use low, however
  * large the messages are.
  */
+
 import type { Bytes } from '../../base/bytes.js';
 import { Slab } from '../../base/slab.js';
 import type { CallSettings } from '../../client/channel/call.js';
@@ -19,6 +20,7 @@ import { repeatable } from '../../wire/grpc/repeatable.js';
 import { type Call as ClientSide, type GrpcCode, grpcCode, type Method } from '../../wire/grpc/service.js';
 import type { Answer } from './cache/range-cache.js';
 import type { Mapping } from './mapping.js';
+import { extraWindowBytes } from './upstream.js';
 
 /** Holds responses until their status arrives, which is usually immediately. */
 const received = new Slab();
@@ -119,6 +121,7 @@ export class ForwardedCall extends RequestCall {
     if (!this.#isInMessage) {
       const lengthBytes = call.partBytesLeft + end - start;
       if (this.#isTooLong(lengthBytes)) return;
+      if (!this.#isAnswered) call.connection.http2.grantOwed(call, extraWindowBytes);
       this.#client.beginMessage(lengthBytes);
       this.#isAnswered = true;
     }

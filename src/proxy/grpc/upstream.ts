@@ -19,3 +19,11 @@ export const callOptionsOf = (call: Call): CallOptions => ({
   requireLeader: requiresLeader(call),
   timeoutMs: 0,
 });
+
+/**
+ * The limits of the main connection. Each token has its own watch stream, so one large event arrives once for each token.
+ * Those that exceed the window arrive in turn.
+ */
+export const upstreamLimits = { streamWindowBytes: 256 << 10, loanBytesMax: 8 << 20 };
+/** A response that is forwarded in parts is not held, so it gets a window of 1 MiB in all. */
+export const extraWindowBytes = 768 << 10;

@@ -19,6 +19,7 @@ import { type ConnectOptions, connect, type Etcd, retry } from '../../client/ind
 import { MachineSocket } from '../../net/sockets.js';
 import { Turn } from '../../net/turn.js';
 import { proxyServices } from '../../proxy/grpc/services.js';
+import { upstreamLimits } from '../../proxy/grpc/upstream.js';
 import type { Rule } from '../../quotas/rules.js';
 import { createGrpcServer } from '../../wire/grpc/server.js';
 import { ChunkPool } from '../../wire/http2/output.js';
@@ -157,7 +158,7 @@ export class Deployment {
   proxy(servers: readonly Server[] = this.members, settings: { readonly windowBytesMax?: number } = {}) {
     const paths = this.#pathsTo(servers);
     const upstream = { order: 'given', detectsHistoryReset: true, keepaliveTimeoutMs: 20_000 } as const;
-    const channel = new Channel({ ...upstream, endpoints: urlsOf(paths) });
+    const channel = new Channel({ ...upstream, endpoints: urlsOf(paths) }, upstreamLimits);
     const options = { channel, namespace: '', advertised: '', sentBytesMax: 1 << 21, receivedBytesMax: 1 << 30 };
     const { methods, watch, replayChannel, keepAlive } = proxyServices({ ...options, ...settings }, undefined);
     const [grpc, turn] = [createGrpcServer(methods, {}), new Turn()];

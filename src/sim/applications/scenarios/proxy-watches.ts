@@ -216,6 +216,22 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
       script.atMost('failed watches', failures(stalled), 0);
     },
   },
+  {
+    holds: 'the proxy receives a large event for many tokens in turn',
+    tokenLifetimeMs: 300_000,
+    async play(script) {
+      const { proxy, watch, writer, upstreamBytes } = setUp(script, [script.follower]);
+      const clients = Array.from({ length: 40 }, () => script.deployment.client([proxy]).etcd);
+      await Promise.all(clients.map((client) => client.get('login')));
+      const watches = clients.map((client) => watch({ key: 'large' }, client));
+      await sleep(500);
+      const put = writer.put('large', large.repeat(10));
+      while (proxy.watches().windowBytes === 0) await sleep(1);
+      script.atMost('MB received before one event is complete', upstreamBytes() / 1e6, 25);
+      await put.then(() => sleep(3000));
+      script.atMost('failed watches', failures(watches), 0);
+    },
+  },
   ...[1, 50].map(
     (logins): ClientScenario => ({
       holds: `a new proxy brings back 1,000 watches of 100 ranges and ${logins} logins, in a quota of 110`,

@@ -51,6 +51,8 @@ export class ClientWatcher {
   wasServed = false;
   /** When a quota first rejected it, since it was last served. */
   rejectedMs: number | undefined = undefined;
+  /** Its latest upstream watch was requested no earlier than this. */
+  requestedMs: number;
 
   constructor(
     readonly client: ClientWatches,
@@ -58,6 +60,7 @@ export class ClientWatcher {
     next: number,
   ) {
     this.position = { next, events: 0 };
+    this.requestedMs = client.joined.scheduler.deps.nowMs();
   }
 
   /** The first revision that it still needs. */

@@ -10,6 +10,7 @@ import type { Caller, Stream, StreamEvents } from '../../../client/caller.js';
 import { WatchRequest, WatchResponse } from '../../../gen/api.js';
 import { WatchRequestSchema, WatchResponseSchema } from '../../../gen/etcdserverpb/rpc_pb.js';
 import { RecordingCall } from '../../../server/fixtures/recording-call.js';
+import { errors } from '../../../wire/errors.js';
 import { decode, encode } from '../../../wire/proto/table-codec.js';
 import { filtersOf } from './client-watcher.js';
 import { respond, testedMethod } from './fixtures/tested-method.js';
@@ -78,7 +79,7 @@ const turn = () => new Promise(setImmediate);
 
 function connected(t: TestContext) {
   const cluster = new Cluster();
-  const { method } = testedMethod(cluster);
+  const { method, pass, freeze } = testedMethod(cluster);
   t.after(() => method.close());
   const client = new RecordingCall(method);
   const ask = (request: Init<WatchRequest>) => {
@@ -90,7 +91,7 @@ function connected(t: TestContext) {
       const { header, created, events } = decode(WatchResponse, bytes);
       return `${created ? 'created' : events.length > 0 ? 'event' : 'progress'} at ${header?.revision}`;
     });
-  return { cluster, method, client, ask, answers };
+  return { cluster, method, client, ask, answers, pass, freeze };
 }
 
 for (const isConfirmed of [false, true])
@@ -167,6 +168,26 @@ for (const fragment of [false, true])
     const { cluster, ask } = connected(t);
     await ask({ createRequest: { key: utf8('a'), startRevision: 2, fragment } });
     equal(cluster.last.requests.at(-1)?.createRequest?.fragment, fragment);
+  });
+
+for (const hasEnded of [false, true])
+  test(`a watch waits for the quota of a replay that ${hasEnded ? 'has ended' : 'runs'}, however late its rejection is read`, async (t) => {
+    const { cluster, method, ask, pass, freeze } = connected(t);
+    const cancelReason = errors.quotaExceeded.text;
+    const reject = () => cluster.last.say({ header, watchId: -1, created: true, canceled: true, cancelReason });
+    await ask({ createRequest: { key: utf8('a'), startRevision: 2 } });
+    cluster.last.confirm();
+    const other = new RecordingCall(method);
+    other.write(encode(WatchRequest, { createRequest: { key: utf8('b'), startRevision: 2 } }));
+    await turn();
+    if (hasEnded) await ask({ cancelRequest: { watchId: 0 } });
+    freeze(6000);
+    reject();
+    const isCanceled = () => other.sent.some((bytes) => decode(WatchResponse, bytes).canceled);
+    equal(isCanceled(), false);
+    pass(100);
+    reject();
+    equal(isCanceled(), hasEnded);
   });
 
 test('a compacted watch is canceled upstream, because etcd would report no more progress', async (t) => {

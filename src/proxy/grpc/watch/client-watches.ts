@@ -9,13 +9,13 @@ import type { Int64 } from '../../../wire/proto/int64.js';
 import { requiresLeader } from '../identity.js';
 import { Span } from '../span.js';
 import { ClientWatcher, type WatchSpec } from './client-watcher.js';
-import type { EventBatch } from './event-batch.js';
+import { type EventBatch, fragmentBytes } from './event-batch.js';
 import type { JoinedWatches } from './joined-watches.js';
 import { Outbox } from './outbox.js';
 import { Replay } from './replay.js';
 
-/** The limits of a member's responses: to a watcher that accepts fragments, and to one that resumes. */
-const responseLimits = { fragmentBytes: 2 << 20, bytes: 32 << 20, revisions: 1000 };
+/** The limits of a member's response to a watcher that resumes. */
+const responseLimits = { bytes: 32 << 20, revisions: 1000 };
 /** A client is paused when it has more queued requests than this. */
 const stepsMax = 1_000;
 /** The watch ID in responses that concern no watcher, or the whole stream. */
@@ -160,7 +160,7 @@ export class ClientWatches {
   #catchUp(watcher: ClientWatcher): void {
     const { feed, next, spec } = watcher;
     if (feed === undefined || next < feed.from) return this.joined.replay(watcher);
-    const bytesMax = spec.fragment ? responseLimits.fragmentBytes : responseLimits.bytes;
+    const bytesMax = spec.fragment ? fragmentBytes : responseLimits.bytes;
     const cached = feed.since(next, watcher.isResuming ? responseLimits.revisions : 1);
     const batches = fitting(cached, bytesMax).map((batch) => batch.since(next));
     const parts = spec.fragment && batches.length === 1 ? batches[0]?.fragments(bytesMax) : undefined;
@@ -211,13 +211,13 @@ export class ClientWatches {
   }
 
   /**
-   * Gives up the upstream stream and the events that are held, until the client reads again. Returns false if it had
-   * neither. Only the end of a JSON call frees its events, which `mayEnd` allows.
+   * Gives up the upstream stream and the events that are held, until the client reads again. Only the end
+   * of a JSON call frees its events, which `mayEnd` allows.
    */
-  release(mayEnd: boolean): boolean {
-    const wasOpen = this.replay?.close() ?? false;
-    const { isHeldByCall, isHolding } = this.outbox;
-    if (isHeldByCall && !mayEnd) return wasOpen;
+  release(mayEnd: boolean): void {
+    const { isHeldByCall } = this.outbox;
+    if (isHeldByCall && !mayEnd) return;
+    this.replay?.close();
     const movedBack = this.outbox.discard();
     const { awaited } = this.outbox;
     if (isHeldByCall || awaited?.state === 'ended') this.interrupt('the client does not read, and memory is short');
@@ -227,7 +227,6 @@ export class ClientWatches {
       if (watcher === awaited) this.joined.replay(watcher);
     }
     this.joined.scheduler.pumped(this);
-    return wasOpen || isHolding;
   }
 
   // The end

@@ -13,6 +13,9 @@ import type { Namespace } from '../namespace.js';
 
 const tags = { events: 0x5a, kv: 0x12, key: 0x0a, modRevision: 0x18 };
 
+/** The size of a member's fragments, by default. */
+export const fragmentBytes = 2 << 20;
+
 /** An upstream response. `events` has only the first event, and `batch` has all. */
 export interface UpstreamResponse extends WatchResponse {
   readonly batch?: EventBatch;
@@ -44,6 +47,21 @@ export class EventBatch {
   /** The events from this revision on. */
   since(revision: number): EventBatch {
     return revision <= this.first ? this : this.#splitAt((event) => event.revision >= revision)[1];
+  }
+
+  /** The events before this revision. */
+  before(revision: number): EventBatch {
+    return this.#splitAt((event) => event.revision >= revision)[0];
+  }
+
+  /** The complete revisions within its first `bytesMax`. */
+  revisionsWithin(bytesMax: number): EventBatch {
+    return this.before(this.#splitAt((event) => event.end > bytesMax)[1].first || this.last + 1);
+  }
+
+  /** A copy does not keep the rest of the response in memory. */
+  copy(): EventBatch {
+    return new EventBatch(new Uint8Array(this.bytes), this.header);
   }
 
   /** The first `count` events, and the others. */

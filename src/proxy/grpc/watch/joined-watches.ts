@@ -45,8 +45,8 @@ export class JoinedWatches implements Shared {
   readonly waiting = new Set<ClientWatcher>();
   /** The latest response header from the cluster. */
   header: ResponseHeader | undefined;
-  /** When a replay of this token was last running. */
-  #replayedMs = Number.NEGATIVE_INFINITY;
+  /** When a replay of this token last ended. */
+  #freedMs = Number.NEGATIVE_INFINITY;
   readonly #stream: ResumingStream<Feed>;
 
   constructor(
@@ -248,18 +248,24 @@ export class JoinedWatches implements Shared {
 
   // Quotas
 
-  /** Whether the quota may be full only because of idle feeds or of replays, which a direct client would not need. */
+  /**
+   * Whether the quota may be full only because of idle feeds or of replays, which a direct client would not need. That
+   * depends on what has existed since the request, however late its rejection is read.
+   */
   #expectsRoom(watcher: ClientWatcher): boolean {
-    const nowMs = this.scheduler.deps.nowMs();
-    this.scheduler.closeIdleFeeds();
+    const { scheduler } = this;
+    const nowMs = scheduler.deps.nowMs();
+    const sinceMs = watcher.requestedMs - freeingMsMax;
+    scheduler.closeIdleFeeds();
+    watcher.requestedMs = nowMs;
     watcher.rejectedMs ??= nowMs;
-    if (nowMs - this.#replayedMs < freeingMsMax) return true;
-    return nowMs - this.scheduler.freeingMs < freeingMsMax && nowMs - watcher.rejectedMs < foreignWaitMsMax;
+    if (this.#freedMs > sinceMs || [...this.clients].some(({ replay }) => replay?.isRunning)) return true;
+    if (nowMs - watcher.rejectedMs >= foreignWaitMsMax) return false;
+    return scheduler.freedMs > sinceMs || [...scheduler.replays].some(({ isRunning }) => isRunning);
   }
 
-  /** Called while a replay of this token takes room in a quota. */
-  replayed(): void {
-    this.#replayedMs = this.scheduler.freeingMs = this.scheduler.deps.nowMs();
+  replayEnded(): void {
+    this.#freedMs = this.scheduler.freedMs = this.scheduler.deps.nowMs();
   }
 
   #wait(watcher: ClientWatcher): void {

@@ -41,8 +41,8 @@ export class MemoryBudget {
     return Math.max(bytesMax / 4, bytesMax - this.heldBytes - this.queuedBytes);
   }
 
-  /** Whether no further response may be fetched for a client. The other half is for one that is already arriving. */
-  get isFull(): boolean {
+  /** Whether replays must fetch large responses in fragments. */
+  get isHalfFull(): boolean {
     return this.heldBytes > this.#bytesMax() / 2;
   }
 

@@ -116,6 +116,7 @@ class WholeCall extends RecordingCall {
 /** A gRPC call with flow control. */
 class PacedCall extends RecordingCall {
   wasReset = false;
+  lastPart: Bytes | undefined;
   #lackingBytes = 0;
   #parts: Bytes[] = [];
 
@@ -132,6 +133,7 @@ class PacedCall extends RecordingCall {
   override sendPart(part: Bytes): void {
     ok(part.buffer.byteLength <= 1 << 17, 'a part keeps a whole response in memory');
     this.#parts.push(part);
+    this.lastPart = part;
     this.#lackingBytes -= part.length;
     if (this.#lackingBytes === 0) this.sent.push(concatBytes(this.#parts.splice(0)));
     this.queuedBytes += part.length;
@@ -230,16 +232,18 @@ async function resuming(count: number) {
   return { member, method, clients, run };
 }
 
-test('clients that read slowly fetch a large revision once each, and within the budget', async () => {
+/** The budget of `resuming`, and one response. */
+const heldBytesMax = 2_500_000;
+
+test('clients that read slowly all get a large revision, within the budget', async () => {
   const { member, clients, run } = await resuming(10);
-  ok(run(24_000, clients) < 1_100_000);
+  ok(run(24_000, clients) < heldBytesMax);
   for (const client of clients) equalEvents(client.eventsOf(0), member.eventsOf('a', 2));
-  equal(member.sentBytes, 10_000_000);
 });
 
 test('clients that stall give way to one that reads, and go on in the middle of their messages', async () => {
   const { member, clients, run } = await resuming(10);
-  ok(run(24_000, clients.slice(-1)) < 1_100_000);
+  ok(run(24_000, clients.slice(-1)) < heldBytesMax);
   deepEqual(
     clients.map((client) => client.eventsOf(0).length),
     [0, 0, 0, 0, 0, 0, 0, 0, 0, 2],
@@ -284,7 +288,7 @@ test('live clients that stall at different events stay within the budget', async
   equal(clients.at(-1)?.eventsOf(0).length, 19);
 });
 
-test('a JSON client that stalls is ended only if others wait for its memory', async () => {
+test('a JSON client that stalls is ended only if the budget is exceeded, and only after 10 s', async () => {
   const member = new Member(new Random(1));
   member.write('a', 1_000_000);
   const { method, pass } = testedMethod(member, 500_000);
@@ -297,5 +301,101 @@ test('a JSON client that stalls is ended only if others wait for its memory', as
   const first = await run(new WholeCall(method));
   equal(first.ended, false);
   const second = await run(new WholeCall(method));
+  equal(first.ended, false);
+  pass(5000);
   deepEqual([first.status?.code, second.sent.length, second.ended], [grpcCode.unavailable, 2, false]);
+});
+
+/** The history of `a` is one response of 6 MB, which takes more than half of the budget. */
+function withLargeHistory(seed = 1, sizesOf = (_random: Random) => [100_000]) {
+  const member = new Member(new Random(seed), () => 1000);
+  for (let revision = 0; revision < 60; revision++) member.write('a', ...sizesOf(member.random));
+  const { method, pass } = testedMethod(member, 10_000_000);
+  const resume = async (key: string, startRevision = 2) => {
+    const client = new PacedCall(method).watch({ key: utf8(key), startRevision });
+    await turn();
+    return client;
+  };
+  const run = (steps: number, readers: readonly PacedCall[] = [], reads = 1) => {
+    for (let step = 0; step < steps; step++, pass(100)) {
+      member.step();
+      for (const client of readers) client.read(reads);
+    }
+  };
+  return { member, method, pass, resume, run };
+}
+
+test('a client that reads a large response slowly delays no other replay', async () => {
+  const { member, resume, run } = withLargeHistory();
+  const slow = await resume('a');
+  run(5, [slow]);
+  member.write('b', 10);
+  const fast = await resume('b', member.header.revision);
+  run(3, [slow]);
+  equal(fast.eventsOf(0).length, 1);
+});
+
+test('large replays run side by side, and fetch their history at most twice', async () => {
+  const { member, method, resume, run } = withLargeHistory();
+  const clients = await Promise.all(Array.from({ length: 5 }, () => resume('a')));
+  run(5, clients);
+  ok(method.stats().windowBytes < 15_000_000);
+  run(120, clients);
+  for (const client of clients) equalEvents(client.eventsOf(0), member.eventsOf('a', 2));
+  ok(member.sentBytes < 2 * 5 * 6_000_000);
+});
+
+test('replays in fragments pass on complete revisions of any size, while the member fails', async () => {
+  for (const seed of [1, 2, 3]) {
+    const sizesOf = (random: Random) => Array<number>(random.pick([1, 1, 2, 3, 9])).fill(40_000);
+    const { member, resume, run } = withLargeHistory(seed, sizesOf);
+    const clients = await Promise.all(Array.from({ length: 4 }, () => resume('a')));
+    for (let round = 0; round < 40; round++) {
+      run(3, [member.random.pick(clients)], 5);
+      if (member.random.oneIn(8)) member.fail();
+    }
+    run(200, clients, 20);
+    for (const client of clients) equalEvents(client.eventsOf(0), member.eventsOf('a', 2), `seed ${seed}`);
+  }
+});
+
+test('clients that pause keep their events and their JSON streams while another replay is starved', async () => {
+  const { member, method, pass, resume, run } = withLargeHistory();
+  const json = new WholeCall(method);
+  json.write(encode(WatchRequest, { createRequest: { key: utf8('a'), startRevision: 2 } }));
+  const live = await resume('b', 0);
+  run(5);
+  await turn();
+  member.write('b', 500_000);
+  run(5);
+  await resume('c');
+  // The member is silent meanwhile.
+  pass(3000);
+  live.read(20);
+  deepEqual([json.ended, live.eventsOf(0).length], [false, 1]);
+});
+
+test('live clients share the memory of the parts that they have yet to read', async () => {
+  const { member, resume, run } = withLargeHistory();
+  const clients = await Promise.all([resume('b', 0), resume('b', 0)]);
+  run(2);
+  await turn();
+  member.write('b', 500_000);
+  run(2);
+  ok(clients[0].lastPart !== undefined && clients[0].lastPart === clients[1].lastPart);
+});
+
+test('if many clients read at once, only some are sent more in that turn', async () => {
+  const { member, resume, run } = withLargeHistory();
+  const clients = await Promise.all(Array.from({ length: 200 }, () => resume('b', 0)));
+  run(2);
+  await turn();
+  member.write('b', 500_000);
+  run(1);
+  await turn();
+  const served = () => clients.filter(({ queuedBytes }) => queuedBytes > 0).length;
+  for (const client of clients) client.read();
+  equal(served(), 64);
+  await turn();
+  equal(served(), 200);
 });

@@ -149,7 +149,8 @@ export class Outbox {
 
   #sendNext(message: Message): void {
     const { head, batches, sizeBytes } = message;
-    const { bytes } = batches[0] as EventBatch;
+    const batch = batches[0] as EventBatch;
+    const { bytes } = batch;
     const start = message.sentBytes - message.offset;
     message.head = undefined;
     if (head !== undefined && sizeBytes < chunkBytes) {
@@ -163,18 +164,10 @@ export class Outbox {
       message.offset += bytes.length;
       this.#release(batches.splice(0, 1));
     } else {
-      const part = this.isHeldByCall ? bytes : this.#copy(bytes.subarray(start, start + chunkBytes));
+      const part = this.isHeldByCall ? bytes : partOf(batch, start);
       message.sentBytes += part.length;
       this.#call.sendPart(part);
     }
-  }
-
-  /** A view would keep the whole response in memory. */
-  #copy(bytes: Bytes): Bytes {
-    if (bytes.length < chunkBytes) return bytes.slice();
-    const part = this.#call.takePart();
-    part.set(bytes);
-    return part;
   }
 
   #release(batches: readonly EventBatch[]): void {
@@ -192,6 +185,20 @@ export class Outbox {
     this.#messages = this.isInMessage ? [Object.assign(first, { missing: first.count, offset: 0 })] : [];
     return [...this.#messages, ...unsent].map(({ watcher }) => watcher);
   }
+}
+
+/** A call would take a part of `chunkBytes` into its pool. */
+const partBytes = chunkBytes / 2;
+const queuedParts = new WeakMap<EventBatch, Map<number, WeakRef<Bytes>>>();
+
+/** A copy, because a view would keep the whole response in memory. All clients that have it queued share it. */
+function partOf(batch: EventBatch, start: number): Bytes {
+  const parts = queuedParts.get(batch) ?? new Map<number, WeakRef<Bytes>>();
+  const shared = parts.get(start)?.deref();
+  if (shared !== undefined) return shared;
+  const part = new Uint8Array(batch.bytes.subarray(start, start + partBytes));
+  queuedParts.set(batch, parts.set(start, new WeakRef(part)));
+  return part;
 }
 
 const scratch = new Uint8Array(chunkBytes);

@@ -3,12 +3,15 @@
  *
  * The stream is paused while the client has not taken the last response. So these watchers are served as at a member: they
  * delay nobody else, and fetch their history once. Each joins its feed as soon as that has its next revision.
+ *
+ * A member's response can have 32 MiB. When memory is short, a replay asks for fragments instead, and passes on the complete
+ * revisions of each. It does not ask from the start, because etcd's work for a fragment is quadratic in its events.
  */
 import type { StreamWatch } from '../../../client/watch/stream.js';
 import type { WatchResponse } from '../../../gen/api.js';
 import { type ClientWatcher, createRequestOf } from './client-watcher.js';
 import type { ClientWatches } from './client-watches.js';
-import type { EventBatch, UpstreamResponse } from './event-batch.js';
+import { type EventBatch, fragmentBytes, type UpstreamResponse } from './event-batch.js';
 import { progressEveryMs } from './progress-requests.js';
 import { ResumingStream } from './resuming-stream.js';
 
@@ -21,6 +24,8 @@ class ReplayWatch implements StreamWatch {
   isLate = false;
   /** The number of events that will arrive although the watcher has them. */
   repeated = 0;
+  /** The last revision of a fragment, which the next fragment may continue. */
+  unfinished: EventBatch | undefined;
 
   constructor(
     readonly watcher: ClientWatcher,
@@ -40,14 +45,14 @@ class ReplayWatch implements StreamWatch {
     const { next, events } = client.outbox.resumesAt(this.watcher);
     this.repeated = events;
     this.isLate = this.replay.stream.hasAskedProgress;
-    const { progressNotify, fragment } = spec;
+    const { progressNotify } = spec;
+    const fragment = spec.fragment || this.replay.wantsFragments || client.outbox.awaited === this.watcher;
     return { ...createRequestOf(spec), startRevision: next, progressNotify, fragment, watchId };
   }
 
   created({ header }: WatchResponse): void {
     this.createdAt = header?.revision ?? 0;
     this.watcher.served();
-    this.watcher.client.joined.replayed();
   }
 
   receive(response: UpstreamResponse): void {
@@ -58,6 +63,7 @@ class ReplayWatch implements StreamWatch {
 export class Replay {
   readonly stream: ResumingStream<ReplayWatch>;
   readonly client: ClientWatches;
+  wantsFragments = false;
   readonly #watches = new Map<ClientWatcher, ReplayWatch>();
   /** The watchers that have no upstream watch yet. */
   readonly #unsent = new Set<ClientWatcher>();
@@ -89,6 +95,12 @@ export class Replay {
     return this.#watches.size;
   }
 
+  /** Whether it takes room in a quota. The confirmation may be unread while the stream is paused. */
+  get isRunning(): boolean {
+    for (const watch of this.#watches.values()) if (this.#isUnread || Number.isFinite(watch.createdAt)) return true;
+    return false;
+  }
+
   get isEmpty(): boolean {
     return this.#watches.size + this.#unsent.size === 0;
   }
@@ -96,8 +108,7 @@ export class Replay {
   /** For how long its client has been ready for events that it cannot get. */
   get starvedMs(): number {
     const isBehind = this.#unsent.size > 0 || [...this.#watches.values()].some(({ hasCaughtUp }) => !hasCaughtUp);
-    const isDue = isBehind || (!this.isEmpty && this.client.joined.scheduler.budget.isFull);
-    return isDue && this.client.outbox.isDrained ? this.#nowMs - this.#heardMs : 0;
+    return isBehind && this.client.outbox.isDrained ? this.#nowMs - this.#heardMs : 0;
   }
 
   add(watcher: ClientWatcher): void {
@@ -110,12 +121,15 @@ export class Replay {
     const watch = this.#watches.get(watcher);
     this.#unsent.delete(watcher);
     this.#watches.delete(watcher);
-    if (watch !== undefined) this.stream.delete(watch);
+    if (watch === undefined) return;
+    if (Number.isFinite(watch.createdAt)) this.client.joined.replayEnded();
+    this.stream.delete(watch);
   }
 
   /** Closes the stream until its client reads. Returns false if it was closed. */
   close(): boolean {
     const wasOpen = this.#watches.size > 0;
+    if (this.isRunning) this.client.joined.replayEnded();
     for (const watcher of this.#watches.keys()) this.#unsent.add(watcher);
     this.#watches.clear();
     this.stream.clear();
@@ -125,7 +139,7 @@ export class Replay {
   /** `isDrained` says that the client has taken all that was held for it. */
   pace(isDrained: boolean): void {
     if (isDrained) this.#isUnread = false;
-    if (this.#isUnread || this.client.joined.scheduler.budget.isFull) return this.stream.pause();
+    if (this.#isUnread) return this.stream.pause();
     if (isDrained) this.#createWatches();
     this.stream.resume();
   }
@@ -152,6 +166,7 @@ export class Replay {
     else this.close();
     if (watcher.state === 'replaying') this.client.joined.join(watcher);
     this.client.pump();
+    this.client.joined.scheduler.fitBudget();
   }
 
   #pass(watch: ReplayWatch, batch: EventBatch, isFragment: boolean): void {
@@ -163,7 +178,38 @@ export class Replay {
     joined.scheduler.deps.changed(unseen.keys());
     const fresh = outbox.refill(unseen);
     if (fresh === undefined) this.client.interrupt('the events have changed while they were being sent');
-    else if (fresh.count > 0) outbox.add(watch.watcher, [fresh], isFragment);
+    else if (fresh.count === 0) return;
+    else if (watch.watcher.spec.fragment) outbox.add(watch.watcher, [fresh], isFragment);
+    else if (isFragment || watch.unfinished !== undefined) this.#passRevisions(watch, fresh, isFragment);
+    else this.#passResponse(watch.watcher, fresh);
+  }
+
+  /** If memory is short, it keeps only the beginning of a large response, and fetches the rest in fragments. */
+  #passResponse(watcher: ClientWatcher, batch: EventBatch): void {
+    const { outbox, joined } = this.client;
+    const isTooLarge = joined.scheduler.budget.isHalfFull && batch.bytes.length > 2 * fragmentBytes;
+    const kept = isTooLarge ? batch.revisionsWithin(fragmentBytes) : undefined;
+    if (!kept?.count) return outbox.add(watcher, [batch], false);
+    outbox.add(watcher, [kept.copy()], false);
+    this.#reopen({ wantsFragments: true });
+  }
+
+  /** Passes on the revisions that a fragment completes, to a client that accepts no fragments. */
+  #passRevisions(watch: ReplayWatch, batch: EventBatch, isFragment: boolean): void {
+    const { unfinished, watcher } = watch;
+    // A larger revision is fetched in one response, because the connection receives those in turn.
+    if (isFragment && unfinished?.last === batch.last) return this.#reopen({ wantsFragments: false });
+    watch.unfinished = isFragment ? batch.since(batch.last).copy() : undefined;
+    const parts = [unfinished ?? [], isFragment ? batch.before(batch.last) : batch].flat();
+    const complete = parts.filter(({ count }) => count > 0);
+    if (complete.length > 0) this.client.outbox.add(watcher, complete, false);
+  }
+
+  /** It does not wait for the client to read, because a compaction could come first. */
+  #reopen({ wantsFragments }: { readonly wantsFragments: boolean }): void {
+    this.wantsFragments = wantsFragments;
+    this.close();
+    this.#createWatches();
   }
 
   /**
@@ -191,7 +237,6 @@ export class Replay {
 
   tick(nowMs: number): void {
     this.stream.tick();
-    if ([...this.#watches.values()].some(({ createdAt }) => Number.isFinite(createdAt))) this.client.joined.replayed();
     if (!this.client.outbox.isDrained) this.#heardMs = nowMs;
     // Only a progress response shows that a quiet watcher has caught up. The checks get rarer, as with a backoff.
     else if (nowMs - this.#checkedMs >= Math.min((nowMs - this.#addedMs) / 4, progressEveryMs)) {

@@ -1,8 +1,8 @@
 /**
  * Shares the proxy's time and memory among the watches of all tokens.
  *
- * One rule frees memory, and room on the connection for replays: the client that has been stalled longest loses its
- * upstream stream and the events that are held for it. It fetches them again when it reads.
+ * The client that has been stalled longest gives way. If the budget is exceeded, it loses the events that are held for it
+ * and its upstream stream. If another replay is starved, it loses only the stream. It fetches the rest when it reads.
  */
 import type { Bytes } from '../../../base/bytes.js';
 import type { ClientWatches } from './client-watches.js';
@@ -23,8 +23,10 @@ export interface WatchDeps {
 
 /** Otherwise one event would fill thousands of buffers at once. Matches the size of the connections' buffer pool. */
 const clientsEachTurn = 64;
-/** A client is stalled once it has read nothing for this long. A replay may wait half as long before that matters. */
+/** A client that has read nothing for this long loses its upstream stream to a replay that has waited half as long. */
 const stalledMs = 1_000;
+/** Socket buffers can hide a client's reading for seconds, so a call is ended only after this long. */
+const abandonedMs = 10_000;
 /** How long a feed without watchers waits for a client to reconnect, unless there are too many. */
 const idleMs = 30_000;
 const idleFeedsMax = 1_000;
@@ -35,8 +37,8 @@ export class Scheduler {
   readonly replays = new Set<Replay>();
   /** Since when each feed has had no watchers, longest first. */
   readonly idleFeeds = new Map<Feed, number>();
-  /** When an upstream watch last existed that was about to end, and so to free room in some user's quota. */
-  freeingMs = Number.NEGATIVE_INFINITY;
+  /** When a replay or an idle feed last ended, and so freed room in some user's quota. */
+  freedMs = Number.NEGATIVE_INFINITY;
   /** The number of client responses that reused an upstream response. */
   joinedResponses = 0;
   /** Clients with something to send, longest waiting first. */
@@ -44,9 +46,10 @@ export class Scheduler {
   /** The size of the events that were cached since no client was due. */
   #dueBytes = 0;
   #isScheduled = false;
+  /** The clients that have been served in this turn because they have read. */
+  readonly #readers = new Set<ClientWatches>();
   /** When each client that cannot take more has last read, and what it had yet to read. Longest stalled first. */
   readonly #blocked = new Map<ClientWatches, { readonly readMs: number; queuedBytes: number }>();
-  #wasFull = false;
 
   constructor(readonly deps: WatchDeps) {
     this.budget = new MemoryBudget(deps.budgetBytes);
@@ -56,15 +59,15 @@ export class Scheduler {
     this.joinedResponses += Math.max(0, feed.watchers.size - 1);
     this.#dueBytes += this.budget.cache(batch, feed);
     if (!this.#isScheduled) this.deliver(clientsEachTurn);
-    this.#fitBudget();
+    this.fitBudget();
   }
 
-  #fitBudget(): void {
+  fitBudget(): void {
     // No event leaves the cache before the clients that are reading have had their turn.
     if (this.#dueBytes > this.budget.trimmedBytes) this.deliver();
     for (const [client, { readMs }] of this.#blocked) {
       if (!this.budget.isExceeded) break;
-      client.release(this.deps.nowMs() - readMs >= stalledMs);
+      client.release(this.deps.nowMs() - readMs >= abandonedMs);
     }
     this.budget.trim();
   }
@@ -91,33 +94,31 @@ export class Scheduler {
     this.#isScheduled = true;
     this.deps.defer(() => {
       this.#isScheduled = false;
+      this.#readers.clear();
       this.deliver(clientsEachTurn);
     });
   }
 
-  /** Called when a client has read something. */
+  /** Called when a client has read something. Output is written at the end of a turn, so only some get more at once. */
   hasRead(client: ClientWatches): void {
     this.#blocked.delete(client);
+    if (this.#readers.size < clientsEachTurn) this.#readers.add(client);
+    if (this.#readers.has(client)) client.pump();
+    else this.wake(client);
+    this.#schedule();
   }
 
-  /** Called after each turn of a client. All replays are paused while the budget is full. */
+  /** Called after each turn of a client. */
   pumped(client: ClientWatches): void {
     if (client.isClosed || client.outbox.isDrained) this.#blocked.delete(client);
     else if (!this.#blocked.has(client))
       this.#blocked.set(client, { readMs: this.deps.nowMs(), queuedBytes: client.call.queuedBytes });
-    if (this.budget.isFull === this.#wasFull) return;
-    this.#wasFull = this.budget.isFull;
-    for (const replay of this.replays) {
-      if (this.#wasFull) replay.stream.pause();
-      else this.wake(replay.client);
-    }
-    this.#schedule();
   }
 
   /** Closes the feeds that nobody uses, because they count against their users' quotas. */
   closeIdleFeeds(): void {
     for (const feed of this.idleFeeds.keys()) {
-      this.freeingMs = this.deps.nowMs();
+      this.freedMs = this.deps.nowMs();
       feed.joined.closeFeed(feed);
     }
   }
@@ -137,9 +138,9 @@ export class Scheduler {
     }
     for (const [client, { readMs }] of this.#blocked) {
       if (starved === 0 || nowMs - readMs < stalledMs) break;
-      if (client.release(this.budget.isFull) && !this.budget.isFull) starved--;
+      if (client.replay?.close()) starved--;
     }
-    this.#fitBudget();
+    this.fitBudget();
     if (this.#due.size > 0) this.#schedule();
   }
 

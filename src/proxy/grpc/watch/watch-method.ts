@@ -59,9 +59,7 @@ export class JoiningWatchMethod implements Method {
   }
 
   drained(call: Call): void {
-    if (!(call.state instanceof ClientWatches)) return;
-    this.#scheduler.hasRead(call.state);
-    call.state.pump();
+    if (call.state instanceof ClientWatches) this.#scheduler.hasRead(call.state);
   }
 
   /** Called when the cluster has been restored from a backup. */

@@ -16,6 +16,8 @@ import { Replay } from './replay.js';
 
 /** The limits of a member's response to a watcher that resumes. */
 const responseLimits = { bytes: 32 << 20, revisions: 1000 };
+/** A fragment has at most 4,096 of these, so it costs etcd little. */
+const largeEventBytes = 512;
 /** A client is paused when it has more queued requests than this. */
 const stepsMax = 1_000;
 /** The watch ID in responses that concern no watcher, or the whole stream. */
@@ -159,7 +161,7 @@ export class ClientWatches {
   /** Queues the watcher's next response from its feed's cache. */
   #catchUp(watcher: ClientWatcher): void {
     const { feed, next, spec } = watcher;
-    if (feed === undefined || next < feed.from) return this.joined.replay(watcher);
+    if (feed === undefined || next < feed.from) return this.#missedCache(watcher);
     const bytesMax = spec.fragment ? fragmentBytes : responseLimits.bytes;
     const cached = feed.since(next, watcher.isResuming ? responseLimits.revisions : 1);
     const batches = fitting(cached, bytesMax).map((batch) => batch.since(next));
@@ -169,6 +171,14 @@ export class ClientWatches {
     if (feed.since(watcher.next, 1).length > 0) return void this.#behind.add(watcher);
     watcher.state = 'live';
     watcher.isResuming = false;
+  }
+
+  /** The events that the watcher has missed probably resemble those that the cache still has. */
+  #missedCache(watcher: ClientWatcher): void {
+    const [oldest] = watcher.feed?.since(watcher.next, 1) ?? [];
+    this.replay ??= new Replay(this);
+    if (oldest !== undefined && oldest.bytes.length > largeEventBytes * oldest.count) this.replay.wantsFragments = true;
+    this.joined.replay(watcher);
   }
 
   /** Called when a watcher's feed has events for it. */

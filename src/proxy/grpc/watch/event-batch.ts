@@ -4,7 +4,7 @@
  * They are never decoded as a whole, because objects take twenty times the memory of small events. All watchers are sent
  * the same bytes.
  */
-import { type Bytes, concatBytes } from '../../../base/bytes.js';
+import type { Bytes } from '../../../base/bytes.js';
 import { type ResponseHeader, WatchResponse } from '../../../gen/api.js';
 import { decodeFailure } from '../../../wire/proto/failure.js';
 import { Reader } from '../../../wire/proto/reader.js';
@@ -133,7 +133,7 @@ class EventCursor {
   }
 }
 
-/** Decodes all but the events, which keep `bytes` alive. Throws `Undecodable`. */
+/** Decodes all but the events, which keep `bytes` alive. With a namespace, it changes `bytes`. Throws `Undecodable`. */
 export function decodeUpstream(bytes: Bytes, namespace?: Namespace): UpstreamResponse {
   const reader = new Reader();
   reader.open(bytes, 0, bytes.length);
@@ -146,13 +146,18 @@ export function decodeUpstream(bytes: Bytes, namespace?: Namespace): UpstreamRes
     else return decodeUpstream(encode(WatchResponse, decode(WatchResponse, bytes)).slice(), namespace);
   }
   if (firstEnd === 0 || reader.failure !== decodeFailure.none) return decode(WatchResponse, bytes);
-  const response = decode(WatchResponse, bytes, 0, firstEnd);
+  const response = decode(WatchResponse, namespace ? new Uint8Array(bytes.subarray(0, firstEnd)) : bytes, 0, firstEnd);
   const events = bytes.subarray(start);
   return { ...response, batch: new EventBatch(namespace ? withoutPrefix(events, namespace) : events, response.header) };
 }
 
-/** Decodes only a few events at a time. */
+/** Overwrites the events, which only get shorter, because a copy would double the memory of a large response. */
 function withoutPrefix(events: Bytes, namespace: Namespace): Bytes {
-  const parts = new EventBatch(events, undefined).fragments(1 << 16);
-  return concatBytes(parts.map(({ bytes }) => encode(WatchResponse, namespace.response(decode(WatchResponse, bytes)))));
+  let length = 0;
+  for (const { bytes } of new EventBatch(events, undefined).fragments(1 << 16)) {
+    const part = encode(WatchResponse, namespace.response(decode(WatchResponse, bytes)));
+    events.set(part, length);
+    length += part.length;
+  }
+  return events.subarray(0, length);
 }

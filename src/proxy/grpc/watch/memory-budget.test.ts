@@ -6,6 +6,7 @@ import { runInNewContext } from 'node:vm';
 import { utf8 } from '../../../base/bytes.js';
 import { WatchResponse } from '../../../gen/api.js';
 import { encode } from '../../../wire/proto/table-codec.js';
+import { Namespace } from '../namespace.js';
 import { decodeUpstream, type EventBatch } from './event-batch.js';
 import { budgetOf, MemoryBudget } from './memory-budget.js';
 
@@ -47,4 +48,13 @@ test('the budget is an eighth of the memory limit, up to 128 MiB', () => {
     [256, 512, 65_536].map((limitMib) => budgetOf(limitMib * 2 ** 20) / 2 ** 20),
     [32, 64, 128],
   );
+});
+
+test('a namespace is removed from events without a copy of the response', () => {
+  const eventsOf = (prefix: string) =>
+    [...'abc'].map((key) => ({ kv: { key: utf8(prefix + key), value: utf8(key.repeat(50_000)), modRevision: 2 } }));
+  const bytes = encode(WatchResponse, { events: eventsOf('ns/') }).slice();
+  const { batch } = decodeUpstream(bytes, new Namespace(utf8('ns/')));
+  ok(batch?.bytes.buffer === bytes.buffer);
+  ok(Buffer.compare(batch.bytes, encode(WatchResponse, { events: eventsOf('') })) === 0);
 });

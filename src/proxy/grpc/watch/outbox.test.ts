@@ -399,3 +399,13 @@ test('if many clients read at once, only some are sent more in that turn', async
   await turn();
   equal(served(), 200);
 });
+
+test('a live client that falls behind the cache fetches large events in fragments', async () => {
+  const { member, method, resume, run } = withLargeHistory();
+  const client = await resume('b', 0);
+  run(2);
+  await turn();
+  for (let count = 0; count < 40; count++, run(1)) member.write('b', 500_000);
+  for (let step = 0; step < 100; step++, run(1, [client], 10)) ok(method.stats().windowBytes < 13_000_000);
+  equalEvents(client.eventsOf(0), member.eventsOf('b', 2));
+});

@@ -4,8 +4,9 @@
  * The stream is paused while the client has not taken the last response. So these watchers are served as at a member: they
  * delay nobody else, and fetch their history once. Each joins its feed as soon as that has its next revision.
  *
- * A member's response can have 32 MiB. When memory is short, a replay asks for fragments instead, and passes on the complete
- * revisions of each. It does not ask from the start, because etcd's work for a fragment is quadratic in its events.
+ * A member's response can have 32 MiB. When memory is short or its events are known to be large, a replay asks for
+ * fragments instead, and passes on the complete revisions of each. It does not always ask, because etcd's work for a
+ * fragment is quadratic in its events.
  */
 import type { StreamWatch } from '../../../client/watch/stream.js';
 import type { WatchResponse } from '../../../gen/api.js';

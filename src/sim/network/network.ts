@@ -23,6 +23,9 @@ import type { Schedule } from '../schedule.js';
 import { Post, Stream } from './link.js';
 import { SnapshotTransfer } from './snapshots.js';
 
+/** A message that is late holds up its whole stream. Longer delays are faults, which a healthy cluster does not have. */
+const delayMsMax = 600;
+
 /** A machine as the network sees it. */
 export interface NetworkHost {
   readonly id: MemberId;
@@ -258,7 +261,7 @@ class Link {
   latencyMs(): number {
     const { random, quality } = this.network;
     const ms = quality.latencyMs * (0.2 + random.below(1000) / 600);
-    return random.oneIn(50) ? ms * 10 : ms;
+    return random.oneIn(50) ? Math.min(ms * 10, delayMsMax) : ms;
   }
 
   get lost(): boolean {

@@ -7,7 +7,7 @@
  */
 import { spawnSync } from 'node:child_process';
 import { existsSync, mkdirSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { dirname, isAbsolute, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { shippedNode } from './shipped.js';
 
@@ -43,6 +43,7 @@ const built = new Set();
 
 /**
  * Returns the command that runs a program, such as `quoratectl`, `quorate-9825c776`, `etcd`, `etcd-3.5` or `twin`.
+ * The absolute path of a built checkout stands for its `quorate`.
  *
  * @param {string} name
  * @param {...string} args
@@ -50,6 +51,7 @@ const built = new Set();
  */
 export function commandOf(name, ...args) {
   if (ours.includes(name)) return [...shippedNode(), join(root, 'bin', `${name}.js`), ...args];
+  if (isAbsolute(name)) return [...shippedNode(), join(name, 'bin', 'quorate.js'), ...args];
   if (name === 'quorate-failpoints')
     return [...shippedNode(), join(root, 'tests', 'chaos', 'failpoints', 'quorate.js'), ...args];
   const [program = '', commit = ''] = name.split('-');

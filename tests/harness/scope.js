@@ -41,6 +41,23 @@ export function defer(scope, release) {
   scope.after(() => releaseAll(releases));
 }
 
+/**
+ * Runs `use` in a scope that ends with it, for a script that starts one cluster after another.
+ *
+ * @template T
+ * @param {(scope: Scope) => Promise<T>} use
+ * @returns {Promise<T>}
+ */
+export async function withScope(use) {
+  /** @type {(() => unknown)[]} */
+  const releases = [];
+  try {
+    return await use({ after: (release) => releases.push(release) });
+  } finally {
+    await releaseAll(releases);
+  }
+}
+
 /** @param {(() => unknown)[]} releases */
 async function releaseAll(releases) {
   try {

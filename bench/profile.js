@@ -1,6 +1,7 @@
 /**
  * `node bench/profile.js [--work put] [--clients 100] [--connections 10] [--seconds 5] [--top 40] [--callers NAME]
- *      [--members 3 [--to leader|all]] [--users] [--gateway | --v2] [--stages] [--value-bytes N] [--keys N] [--pace N]`
+ *      [--members 3 [--to leader|all]] [--users] [--gateway | --v2] [--stages] [--value-bytes N] [--keys N] [--pace N]
+ *      [--tls]`
  *
  * Shows where Quorate's main thread spends its time under load, in microseconds per request and function. `self` is the
  * function alone, `whole` includes everything it calls. `--callers` lists the callers of a function instead. With
@@ -11,8 +12,10 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, utimesSync } from 'node
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseArgs } from 'node:util';
+import { Certificates } from '../tests/harness/certificates.js';
 import { createCluster } from '../tests/harness/cluster.js';
 import { processScope } from '../tests/harness/scope.js';
+import { shippedNode } from '../tests/harness/shipped.js';
 import { generate } from './load.js';
 import { enableUsers, login } from './report/etcd.js';
 
@@ -32,12 +35,14 @@ const { values: options } = parseArgs({
     users: { type: 'boolean', default: false },
     gateway: { type: 'boolean', default: false },
     v2: { type: 'boolean', default: false },
+    tls: { type: 'boolean', default: false },
     stages: { type: 'boolean', default: false },
   },
 });
 
 /** A sample belongs to the first stage that matches its innermost function with a known file. */
 const stages = [
+  ['garbage collection', /^\(garbage collector\)/],
   ['peer connections', / (net\/peers|wire\/peer)\//],
   ['client connections', / (net|wire\/http2|wire\/grpc)\//],
   ['log', / (wire\/wal\/|disk\/(disk|wal|member-log)\.js)/],
@@ -45,6 +50,8 @@ const stages = [
   ['raft and requests', / (raft|member|rpc|auth)\//],
 ];
 
+// The harness rebuilds outdated bundles only on this first call.
+shippedNode();
 // Bundles that are older than this file are ignored. A profile of one would not name the modules.
 const builtAt = new URL('../dist/.tsbuildinfo', import.meta.url);
 if (options.stages) utimesSync(builtAt, new Date(), new Date());
@@ -67,7 +74,10 @@ async function record() {
   const folders = Array.from({ length: Number(options.members) }, (_, i) => join(dir, `profile${i}`));
   try {
     const programs = folders.map(() => 'quorate');
-    const cluster = await createCluster(processScope, { programs, flags: options.v2 ? ['--enable-v2'] : [] });
+    const certificates = options.tls ? new Certificates(dir) : undefined;
+    const secure = certificates && { ca: certificates.path('authority.crt'), identity: certificates.path('good') };
+    const flags = options.v2 ? ['--enable-v2'] : [];
+    const cluster = await createCluster(processScope, { programs, flags, certificates });
     for (const [i, member] of cluster.members.entries())
       member.wrap = ([node, ...args]) => [node, '--cpu-prof', `--cpu-prof-dir=${folders[i]}`, ...args];
     await cluster.boot();
@@ -84,8 +94,10 @@ async function record() {
       pace,
       warmup: 5,
       valueBytes: options['value-bytes'],
+      ...secure,
     };
-    if (work === 'get' || work === 'txn') await generate([leader], { system, work: 'fill', keys, total: keys });
+    if (work === 'get' || work === 'txn')
+      await generate([leader], { system, work: 'fill', keys, total: keys, ...secure });
     if (options.users) await enableUsers(`--endpoints=${leader.url}`);
     const beganMicros = monotonicMicros();
     const result = await generate(cluster.members, {
@@ -178,7 +190,7 @@ function printStages(times, { operations }) {
   const stageOf = (name) => stages.find(([, files]) => files.test(name))?.[0];
   for (const { name, spent, callers } of times) {
     if (name === '(idle)') continue;
-    const stage = [name, ...callers].map(stageOf).find(Boolean) ?? 'event loop, reads and garbage collection';
+    const stage = [name, ...callers].map(stageOf).find(Boolean) ?? 'event loop and reads';
     sums.set(stage, (sums.get(stage) ?? 0) + spent);
   }
   for (const [stage, spent] of sums) console.log(`${(spent / operations).toFixed(2).padStart(7)} us  ${stage}`);

@@ -758,6 +758,13 @@ export const suites = [
     proves: 'the most expensive requests on a million keys hold up no other client, lease or leader',
   },
   {
+    name: 'mixed-loads',
+    args: nodeTest('tests/e2e/turns/mixed-loads.test.js'),
+    needs: ['go'],
+    alone: 'time',
+    proves: 'the benchmark of mixed loads runs each of its activities, and draws and compares its loads correctly',
+  },
+  {
     name: 'h2spec',
     args: ['tests/e2e/h2spec/run.js'],
     needs: ['go'],

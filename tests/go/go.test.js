@@ -8,6 +8,8 @@ import { go } from '../harness/programs.js';
 
 test('the Go packages pass go vet', () => doesNotThrow(() => go('vet', './...')));
 
+test('the unit tests of the Go packages pass', () => doesNotThrow(() => go('test', './turns')));
+
 const versions = { etcd: /^3\.7\.5$/, 'etcd-3.6': /^3\.6\./, 'etcd-3.5': /^3\.5\./, 'etcd-3.4': /^3\.4\./ };
 
 for (const [program, version] of Object.entries(versions)) {

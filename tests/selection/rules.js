@@ -51,7 +51,7 @@ export const rules = [
   rule(
     'the key-value store',
     'src/mvcc/',
-    `twin corners history turns watch-framing robustness* etcd-e2e etcd-common mixed crash failures snapshot utl formats
+    `twin corners history turns mixed-loads watch-framing robustness* etcd-e2e etcd-common mixed crash failures snapshot utl formats
      upgrade* memory scrub catch-up applications kubernetes client-faults backup-restore`,
   ),
   rule(

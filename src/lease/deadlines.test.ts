@@ -125,6 +125,20 @@ test('slow commits do not lower the rate of revocations, stalled ones bound it, 
   deepEqual(asked.slice(1200), [asked[15]]);
 });
 
+test('scans keep their rate when ticks come a little early', () => {
+  const store = new LeaseStore(new MemoryValues(), 1);
+  const deadlines = new Deadlines(store, () => 0);
+  deadlines.promote(0);
+  for (let i = 1; i <= 12_000; i++) store.grant(BigInt(i) as LeaseId, 1);
+  const revoke = (id: LeaseId) => {
+    store.revoke(id);
+    expiry.ended();
+  };
+  const expiry: Expiry = new Expiry(deadlines, { revoke, keyCountOf: () => 1 });
+  for (let nowMs = 60_000; nowMs < 69_900; nowMs += 99.9) expiry.tick(nowMs);
+  equal(store.size, 2000);
+});
+
 test('leases with many keys are revoked a few at a time, so that other writes come in between', () => {
   const store = new LeaseStore(new MemoryValues(), 1);
   const deadlines = new Deadlines(store, () => 0);

@@ -24,7 +24,8 @@ export interface Revoker {
 export class Expiry {
   readonly #deadlines: Deadlines;
   readonly #revoker: Revoker;
-  #scanMs = Number.NEGATIVE_INFINITY;
+  #scanMs = 0;
+  #dueMs = Number.NEGATIVE_INFINITY;
   /** How many more leases the present scan may revoke. */
   #allowed = 0;
   /** The number of keys of each revocation in flight, oldest first, and their sum. */
@@ -39,7 +40,9 @@ export class Expiry {
 
   /** Must be called at least twice a second. */
   tick(nowMs: number): void {
-    if (nowMs < this.#scanMs + scanEveryMs) return;
+    if (nowMs < this.#dueMs) return;
+    // A late scan does not delay the next one, because that would lower the rate. A missed one is not made up for.
+    this.#dueMs = (nowMs < this.#dueMs + scanEveryMs ? this.#dueMs : nowMs) + scanEveryMs;
     this.#scanMs = nowMs;
     this.#allowed = duePerScanMax;
     this.#revoke();

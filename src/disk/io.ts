@@ -166,6 +166,10 @@ export function writeFileNow(io: Io, path: string, bytes: Bytes): void {
 /** The size of a file that must exist. */
 export const fileBytesOf = (io: Io, path: string): number => withFileNow(io, path, 'read', (file) => file.sizeNow());
 
+/** Like `fileBytesOf`, without blocking on the disk. */
+export const readFileSize = (io: Io, path: string): Promise<number> =>
+  withFile(io, path, 'read', async (file) => file.sizeNow());
+
 /** Calls `call` repeatedly, with a pause of `ms`, until the result is called. */
 export function every(io: Io, ms: number, call: () => void): () => void {
   const run = () => {

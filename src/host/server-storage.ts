@@ -1,6 +1,6 @@
 /** The work that storage does by itself beside a running server, and its orderly end. The simulator uses this too. */
 
-import { fileBytesOf, type Io } from '../disk/io.js';
+import { type Io, readFileSize } from '../disk/io.js';
 import { nodeIo } from '../disk/node-io.js';
 import type { FileCheck } from '../disk/scrub/file-check.js';
 import type { Storage } from '../disk/storage.js';
@@ -93,7 +93,7 @@ function identityCheck(io: Io, directory: RepairDirectory): FileCheck {
     path,
     isInUse: () => directory.knowsPeers,
     async run(read) {
-      const identity = decodeIdentity(await read(0, fileBytesOf(io, path)));
+      const identity = decodeIdentity(await read(0, await readFileSize(io, path)));
       return identity === undefined || identity.members.length === 0 ? 'it does not match its checksums' : undefined;
     },
     repair() {

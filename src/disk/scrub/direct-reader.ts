@@ -6,83 +6,69 @@
  * only during one read, so it can be renamed or removed at any time.
  */
 import type { Bytes } from '../../base/bytes.js';
-import { fileBytesOf, type Io, type OpenFile } from '../io.js';
+import { fileBytesOf, type Io, type OpenMode, withFile, withFileNow } from '../io.js';
 import { codeOf } from '../platform.js';
 
 /** The required alignment of a direct read's offset, length and address. */
 const alignment = 4096;
 /** The guaranteed alignment of a buffer's address. */
 const addressStep = 16;
+/** malloc usually puts a large buffer `addressStep` bytes after a page boundary, so that is tried first. */
+const firstSkew = alignment - addressStep;
 
 export class DirectReader {
   /** False once a file system has refused direct reads. */
   isDirect = true;
   #memory = new Uint8Array(0);
   /** The first aligned byte of `#memory`. JavaScript cannot see addresses, so it is found by trial reads. */
-  #skew: number | undefined;
+  #skew = firstSkew;
 
   constructor(private readonly io: Io) {}
 
-  /** Returns fewer bytes at end of file. The result is valid until the next read. */
+  /** Returns fewer bytes at end of file. The result is valid until the next read. No step of it blocks the thread. */
   async read(path: string, offset: number, length: number): Promise<Bytes> {
-    const { file, from, into } = this.#begin(path, offset, length);
-    try {
-      const bytesRead = await file.read(into, from);
-      return into.subarray(offset - from, Math.min(bytesRead, offset - from + length));
-    } finally {
-      file.closeNow();
+    for (;;) {
+      const { from, into } = this.#windowFor(offset, length);
+      try {
+        const bytesRead = await withFile(this.io, path, this.#mode, (file) => file.read(into, from));
+        return into.subarray(offset - from, Math.min(bytesRead, offset - from + length));
+      } catch (cause) {
+        this.#retryAfter(cause);
+      }
     }
   }
 
   readNow(path: string, offset: number, length: number): Bytes {
-    const { file, from, into } = this.#begin(path, offset, length);
-    try {
-      return into.subarray(offset - from, Math.min(file.readNow(into, 0, into.length, from), offset - from + length));
-    } finally {
-      file.closeNow();
+    for (;;) {
+      const { from, into } = this.#windowFor(offset, length);
+      try {
+        const bytesRead = withFileNow(this.io, path, this.#mode, (file) => file.readNow(into, 0, into.length, from));
+        return into.subarray(offset - from, Math.min(bytesRead, offset - from + length));
+      } catch (cause) {
+        this.#retryAfter(cause);
+      }
     }
   }
 
-  #begin(path: string, offset: number, length: number): { file: OpenFile; from: number; into: Bytes } {
+  get #mode(): OpenMode {
+    return this.isDirect ? 'direct' : 'read';
+  }
+
+  #windowFor(offset: number, length: number): { from: number; into: Bytes } {
     const from = offset - (offset % alignment);
     const bytes = Math.ceil((offset + length - from) / alignment) * alignment;
     if (this.#memory.length < bytes + 2 * alignment) {
       this.#memory = new Uint8Array(2 * bytes + 2 * alignment);
-      this.#skew = undefined;
+      this.#skew = firstSkew;
     }
-    const file = this.#openDirect(path) ?? this.io.openNow(path, 'read');
-    const skew = this.#skew ?? 0;
-    return { file, from, into: this.#memory.subarray(skew, skew + bytes) };
+    return { from, into: this.#memory.subarray(this.#skew, this.#skew + bytes) };
   }
 
-  #openDirect(path: string): OpenFile | undefined {
-    if (!this.isDirect) return undefined;
-    let file: OpenFile | undefined;
-    try {
-      file = this.io.openNow(path, 'direct');
-      this.#skew ??= this.#findSkew(file);
-      return file;
-    } catch (cause) {
-      file?.closeNow();
-      if (codeOf(cause) !== 'EINVAL') throw cause;
-      this.isDirect = false;
-      return undefined;
-    }
-  }
-
-  /**
-   * Finds the aligned offset. malloc usually puts a large buffer `addressStep` bytes after a page boundary, so that is
-   * tried first.
-   */
-  #findSkew(file: OpenFile): number {
-    for (let skew = alignment - addressStep; ; skew -= addressStep) {
-      try {
-        file.readNow(this.#memory, skew, alignment, 0);
-        return skew;
-      } catch (cause) {
-        if (skew === 0 || codeOf(cause) !== 'EINVAL') throw cause;
-      }
-    }
+  /** Moves on to the next alignment after `EINVAL`, and to cached reads when none is left. Throws any other error. */
+  #retryAfter(cause: unknown): void {
+    if (!this.isDirect || codeOf(cause) !== 'EINVAL') throw cause;
+    if (this.#skew === 0 || (cause as NodeJS.ErrnoException).syscall !== 'read') this.isDirect = false;
+    else this.#skew -= addressStep;
   }
 }
 

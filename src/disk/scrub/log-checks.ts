@@ -9,7 +9,7 @@ import { lastWritten, SegmentReader } from '../../wire/wal/segment-reader.js';
 import { decodeSnapFile } from '../../wire/wal/snap-file.js';
 import type { WalWriter } from '../../wire/wal/writer.js';
 import { checksum } from '../checksum.js';
-import { fileBytesOf } from '../io.js';
+import { readFileSize } from '../io.js';
 import { nodeIo } from '../node-io.js';
 import { recordFault, Sequence } from '../offline/verify/verify-log.js';
 import { type FileCheck, type ReadFile, sliceBytes } from './file-check.js';
@@ -24,7 +24,7 @@ export function* segmentChecks(directory: string, log: WrittenLog, io = nodeIo):
     const run = async (read: ReadFile) => {
       const isLast = segment === log.segments.at(-1);
       const reader = new SegmentReader(checksum, sums.get(segment.sequence - 1));
-      const end = isLast ? log.writtenTo : fileBytesOf(io, path);
+      const end = isLast ? log.writtenTo : await readFileSize(io, path);
       const fault = await segmentFault(reader, read, { end, mayEndEarly: !isLast });
       if (fault === undefined && !isLast) sums.set(segment.sequence, reader.sum);
       return fault;
@@ -73,14 +73,16 @@ async function isUnusedRest(read: ReadFile, offset: number, { end, mayEndEarly }
   return true;
 }
 
-export function* snapChecks(folder: string, io = nodeIo): Generator<FileCheck> {
-  for (const name of io.listNow(folder).filter((each) => each.endsWith('.snap') && !each.startsWith('tmp'))) {
+export async function* snapChecks(folder: string, io = nodeIo): AsyncGenerator<FileCheck> {
+  for (const name of (await io.list(folder)).filter((each) => each.endsWith('.snap') && !each.startsWith('tmp'))) {
     const path = join(folder, name);
     const run = async (read: ReadFile) => {
-      const bytes = await read(0, fileBytesOf(io, path));
+      const bytes = await read(0, await readFileSize(io, path));
       const decoded = decodeSnapFile(bytes, bytes.length, checksum);
       return decoded.ok ? undefined : decoded.text;
     };
+    // This brings the file's inode into memory, so that `exists` does not wait for the disk.
+    await readFileSize(io, path).catch(() => 0);
     yield { path, isInUse: () => io.exists(path), run };
   }
 }

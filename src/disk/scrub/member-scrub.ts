@@ -33,7 +33,7 @@ export function memberScrub(files: ScrubbedFiles, settings: ScrubSettings): Scru
   return new Scrub({ ...settings, io: files.values.io, log, counters, checks: () => checksOf(files, settings) });
 }
 
-function* checksOf(files: ScrubbedFiles, settings: ScrubSettings): Generator<FileCheck> {
+async function* checksOf(files: ScrubbedFiles, settings: ScrubSettings): AsyncGenerator<FileCheck> {
   const { values } = files;
   const ofValues = (check: FileCheck): FileCheck => ({
     ...check,
@@ -43,7 +43,7 @@ function* checksOf(files: ScrubbedFiles, settings: ScrubSettings): Generator<Fil
   for (const check of catalogChecks(values))
     yield { ...check, repair: (error) => rewriteCatalog(files, settings, check.path, error) };
   for (const check of valueChecks(values)) yield ofValues(check);
-  for (const check of snapChecks(files.snapFolder, values.io)) yield ofLog(check);
+  for await (const check of snapChecks(files.snapFolder, values.io)) yield ofLog(check);
   for (const check of segmentChecks(files.logFolder, files.writer, values.io)) yield ofLog(check);
   yield* settings.otherFiles;
 }

@@ -1,7 +1,8 @@
 // Proves: each changed byte of a segment or a value file is found, and files that are written, replaced and purged
 // during a pass are not reported.
 import { deepEqual, equal, ok } from 'node:assert/strict';
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import fs, { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
@@ -96,4 +97,28 @@ test('files that change during a pass are not reported', async (t) => {
   await churn;
   equal(files.counters.damagedFiles, 0);
   ok(files.counters.lastScrubSeconds > 0);
+});
+
+test('a pass opens, lists and reads nothing on the main thread', async (t) => {
+  const files = filesOf(t);
+  for (const bytes of [10, 200_000]) await files.write(bytes);
+  files.trimmer.begin();
+  await files.write(50);
+  writeFileSync(join(files.snapFolder, '1.snap'), 'damaged');
+  const pace = { bytesPerSecond: Number.POSITIVE_INFINITY, recheckMs: 0 };
+  const scrub = memberScrub(files, { intervalMs: 1, autoRepair: false, rebuild: () => false, otherFiles: [], pace });
+  const blocking = (['openSync', 'readSync', 'readdirSync'] as const).map((name) => t.mock.method(fs, name));
+  syncBuiltinESMExports();
+  t.after(() => {
+    t.mock.restoreAll();
+    syncBuiltinESMExports();
+  });
+  // The scrub's timers do not keep the process alive.
+  const alive = setInterval(() => {}, 1000);
+  await scrub.pass().finally(() => clearInterval(alive));
+  deepEqual(
+    blocking.map(({ mock }) => mock.callCount()),
+    [0, 0, 0],
+  );
+  deepEqual([files.counters.damagedFiles, files.counters.scrubbedBytes > 400_000], [1, true]);
 });

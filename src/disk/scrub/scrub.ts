@@ -2,6 +2,8 @@
  * Periodically reads all files of a running member at a low rate, to find damage while other members still have a good
  * copy.
  *
+ * Checks never block the thread on the disk, because an idle member must keep serving while its disk stalls.
+ *
  * Rule: a file counts as damaged only if three checks in a row say so, and the member still uses it after them. So a
  * file that is replaced, purged or written during a check is never reported.
  */
@@ -28,7 +30,7 @@ export interface ScrubOptions {
   readonly log: Logger;
   readonly counters: DiskCounters;
   /** Yields the checks lazily, so that each reflects its file's current state. */
-  checks(): Iterable<FileCheck>;
+  checks(): AsyncIterable<FileCheck>;
   /** `--auto-repair`. Without it, damage is only reported. */
   readonly autoRepair: boolean;
   /** Overrides the pace, for tests. */
@@ -85,7 +87,7 @@ export class Scrub {
     const damaged = new Set<string>();
     let isComplete = true;
     let files = 0;
-    for (const check of this.#options.checks()) {
+    for await (const check of this.#options.checks()) {
       files++;
       try {
         const error = await this.#confirmedFault(check);

@@ -212,11 +212,7 @@ export class MemberSpace implements DiskSpace {
 
   readonly #tick = () => {
     const nowMs = this.#io.nowMs();
-    if (nowMs - this.#inspectedMs >= inspectMs) {
-      this.#inspectedMs = nowMs;
-      for (const volume of this.#volumes) volume.inspect();
-      if (this.#setAsideBytes > 0) this.#setAsideBytes = allocatedBytesIn(this.#io, asideFolderIn(this.data.path));
-    }
+    if (nowMs - this.#inspectedMs >= inspectMs) void this.#inspect();
     this.#measure(0);
     if (nowMs - this.#windowStartMs >= inFlightMsMax) {
       this.#windowStartMs = nowMs;
@@ -238,6 +234,14 @@ export class MemberSpace implements DiskSpace {
     this.#update();
     this.#cancelTick = this.#io.after(isBusy ? busyTickMs : calmTickMs, this.#tick);
   };
+
+  async #inspect(): Promise<void> {
+    // Calls must not pile up on a stalled disk.
+    this.#inspectedMs = Number.POSITIVE_INFINITY;
+    for (const volume of this.#volumes) await volume.inspect();
+    if (this.#setAsideBytes > 0) this.#setAsideBytes = allocatedBytesIn(this.#io, asideFolderIn(this.data.path));
+    this.#inspectedMs = this.#io.nowMs();
+  }
 
   #measure(wantedBytes: number): void {
     for (const volume of this.#volumes) {

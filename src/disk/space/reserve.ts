@@ -9,7 +9,7 @@
  */
 import { randomFillSync } from 'node:crypto';
 import { join } from 'node:path';
-import { type Io, type OpenFile, withFileNow } from '../io.js';
+import { type Io, type OpenFile, readFileSize, withFileNow } from '../io.js';
 
 export const spareFilesMax = 16;
 const spareNames = Array.from({ length: spareFilesMax }, (_, i) => `inode-${i}`);
@@ -55,6 +55,12 @@ export class Reserve {
     } catch {
       this.bytes = 0;
     }
+  }
+
+  /** Like `inspect`, but first brings what that reads into memory, so that a stalled disk does not block the thread. */
+  async inspectLater(): Promise<void> {
+    await Promise.allSettled([this.io.list(this.#folder), readFileSize(this.io, this.#path)]);
+    this.inspect();
   }
 
   /** Grows the reserve. If the disk fills up, it keeps the space allocated so far and throws. */

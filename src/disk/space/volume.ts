@@ -131,8 +131,8 @@ export class Volume implements DiskReserve {
     this.#reserve.close();
   }
 
-  inspect(): void {
-    this.#reserve.inspect();
+  inspect(): Promise<void> {
+    return this.#reserve.inspectLater();
   }
 
   /** Moves the reserve towards its target, by up to `stepBytes`. Returns true if another call would add more. */

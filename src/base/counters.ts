@@ -8,6 +8,7 @@ import { BackupCounters } from './backup-counters.js';
 import { doubling, Histogram, HistogramsBy } from './histogram.js';
 import { Latency } from './latency.js';
 import { RecentTimes } from './recent-times.js';
+import { zeroByClass } from './thread-time.js';
 
 const fromMillisecond = doubling(0.001, 14);
 const fromTenthMillisecond = doubling(0.0001, 20);
@@ -61,6 +62,9 @@ export class ServerCounters {
   /** The auth revision in the stored records; 1 if there has never been a user. */
   authRevision = 1;
   turns = 0;
+  /** The time of the member's thread by class of work, and each class's share of the last seconds. */
+  readonly threadMs = zeroByClass();
+  readonly threadShares = zeroByClass();
   /** Proposals per batch, counted by the member that proposed them. */
   readonly batchProposals = new Histogram(doubling(1, 14));
   /** Seconds from proposal to response, by request kind: `Put`, `Txn`, `Range`, ... */

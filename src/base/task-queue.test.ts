@@ -1,7 +1,9 @@
-// Proves: tasks run when due, a few per turn, rest as long as they ask, wake early, and may cancel or wake themselves
+// Proves: tasks run when due, in rotation, rest as long as they ask, wake early, and may cancel or wake themselves
 // during a step.
+
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
+import { runTasks } from './fixtures/run-tasks.js';
 import { type Slices, type Task, TaskQueue, untilWoken } from './task-queue.js';
 
 /** Starts a task that is due at once, and whose every slice is `step`, which returns its rest. */
@@ -16,9 +18,9 @@ test('a task rests as long as it asked', () => {
   const taskQueue = new TaskQueue();
   const ran: number[] = [];
   repeat(taskQueue, (now) => ran.push(now) && 10);
-  equal(taskQueue.run(100), 10);
-  equal(taskQueue.run(105), 5);
-  equal(taskQueue.run(110), 10);
+  equal(runTasks(taskQueue, 100), 10);
+  equal(runTasks(taskQueue, 105), 5);
+  equal(runTasks(taskQueue, 110), 10);
   deepEqual(ran, [100, 110]);
 });
 
@@ -31,16 +33,16 @@ test('a task that asks for Infinity runs again only when woken', () => {
     runs++;
     return untilWoken;
   });
-  equal(taskQueue.run(0), Number.POSITIVE_INFINITY);
-  equal(taskQueue.run(1000), Number.POSITIVE_INFINITY);
+  equal(runTasks(taskQueue, 0), Number.POSITIVE_INFINITY);
+  equal(runTasks(taskQueue, 1000), Number.POSITIVE_INFINITY);
   equal(runs, 1);
   task.wake();
-  taskQueue.run(1001);
+  runTasks(taskQueue, 1001);
   equal(runs, 2);
   equal(told, 2);
 });
 
-test('many tasks alternate, and one turn runs only some of them', () => {
+test('many tasks alternate, one slice at a time', () => {
   const taskQueue = new TaskQueue();
   const ran = Array.from({ length: 10 }, () => 0);
   for (const at of ran.keys())
@@ -48,10 +50,10 @@ test('many tasks alternate, and one turn runs only some of them', () => {
       ran[at] = (ran[at] as number) + 1;
       return 0;
     });
-  for (let turn = 1; turn <= 50; turn++) {
+  for (let turn = 1; turn <= 200; turn++) {
     const before = ran.reduce((sum, runs) => sum + runs, 0);
-    equal(taskQueue.run(turn), 0);
-    equal(ran.reduce((sum, runs) => sum + runs, 0) - before, 4);
+    equal(runTasks(taskQueue, turn), 0);
+    equal(ran.reduce((sum, runs) => sum + runs, 0) - before, 1);
   }
   deepEqual(
     ran,
@@ -66,13 +68,13 @@ test('a step may wake or cancel its own task', () => {
     if (++runs < 3) waker.wake();
     return untilWoken;
   });
-  equal(taskQueue.run(5), Number.POSITIVE_INFINITY);
+  while (runTasks(taskQueue, 5) === 0);
   equal(runs, 3);
   const canceler: Task = repeat(taskQueue, () => {
     canceler.cancel();
     return 0;
   });
-  equal(taskQueue.run(6), Number.POSITIVE_INFINITY);
+  equal(runTasks(taskQueue, 6), Number.POSITIVE_INFINITY);
 });
 
 test('a task that rests for some time is not idle', () => {
@@ -80,9 +82,9 @@ test('a task that rests for some time is not idle', () => {
   let turns = 0;
   queue.onWake(() => turns++);
   const task = repeat(queue, () => 50);
-  queue.run(0);
+  runTasks(queue, 0);
   task.wakeIfIdle();
-  deepEqual([turns, queue.run(10)], [1, 40]);
+  deepEqual([turns, runTasks(queue, 10)], [1, 40]);
 });
 
 test('a generator begins at once, rests as long as it yields, and is told the time', () => {
@@ -97,11 +99,11 @@ test('a generator begins at once, rests as long as it yields, and is told the ti
   const task = taskQueue.start(slices());
   deepEqual(seen, [0]);
   deepEqual(
-    [105, 110, 111, 500].map((nowMs) => taskQueue.run(nowMs)),
+    [105, 110, 111, 500].map((nowMs) => runTasks(taskQueue, nowMs)),
     [5, 0, untilWoken, untilWoken],
   );
   task.wake();
-  taskQueue.run(600);
+  runTasks(taskQueue, 600);
   deepEqual(seen, [0, 110, 111, 600]);
   task.wake();
   equal(taskQueue.busy, false);
@@ -123,7 +125,7 @@ for (const from of ['outside', 'its own slice']) {
     }
     const task: Task = taskQueue.start(slices());
     if (from === 'outside') task.cancel();
-    else taskQueue.run(0);
+    else runTasks(taskQueue, 0);
     deepEqual(seen, ['cleaned up']);
     task.wake();
     equal(taskQueue.busy, false);

@@ -1,23 +1,17 @@
 /**
- * Runs work that is too long for one turn in slices. Each turn runs one slice of a few tasks, so that no task blocks
- * the event loop.
+ * Holds work that is too long for one turn, and runs it in slices.
  *
  * A long task is a generator. It yields between slices, and cleans up in `finally`, which also runs if it is canceled.
  *
- * The owner of the loop calls `run` once per turn. The result says when to call it again: at once, after some time, or
- * only after a task has been woken.
- *
- * Every other slice is reserved for the member's own tasks. The rest rotate by client, and within a client by task.
+ * The scheduler decides when a slice runs, and whether it is of the member's own tasks or of the clients'. Those of
+ * clients rotate by client, and within a client by task.
  */
 
 import type { Usage } from './usage.js';
 import { type Budget, restarting, type Work, withBudget } from './work.js';
 import { workSizes } from './work-sizes.js';
 
-/**
- * The slices of a long task. It may yield how many milliseconds it rests, and receives the time when it continues. A
- * slice takes about 2 ms, because the budget of a whole turn is 10 ms.
- */
+/** The slices of a long task, about 2 ms each. It may yield how many milliseconds it rests, and is told the time when it continues. */
 export type Slices<T = void> = Generator<number | undefined, T, number>;
 
 /** The rest that only `Task.wake` ends. */
@@ -68,22 +62,10 @@ export class Task {
   }
 }
 
-/** Slices per turn. The limit keeps a turn short however many clients ask for long work. */
-const slicesPerTurn = 4;
-/** While clients compete, no further slices begin after this time, once the member and a client have had one each. */
-const contendedTurnMs = 0.5;
-
 /** The tasks of one owner, with the time of each one's next step. The one that has waited longest is first. */
 type Tasks = Map<Task, number>;
 
-/** The slices of a turn, each with its task unless that may run again. */
-type Stepped = (Task | undefined)[];
-
 export class TaskQueue {
-  /** Set while more than one client is active. */
-  isContended = false;
-  /** The cost of the reads that were answered within their calls, since the owner of the loop last reset it. */
-  readCost = 0;
   /** How often the data that tasks work on was replaced. */
   pauses = 0;
   readonly #nowMs: () => number;
@@ -91,7 +73,7 @@ export class TaskQueue {
   /** The client that has waited longest is first. */
   readonly #ofClients = new Map<Usage, Tasks>();
   #paused = false;
-  /** Called when a task wants to run sooner than the last `run` announced. */
+  /** Called when a task wants to run sooner than `restMs` has announced. */
   #onWake: () => void = () => {};
 
   constructor(nowMs: () => number = () => 0) {
@@ -115,7 +97,7 @@ export class TaskQueue {
   }
 
   /**
-   * Runs work that a caller waits for. Short work completes at once, longer work runs in one slice per turn. After a
+   * Runs work that a caller waits for. Short work completes at once, longer work runs in slices. After a
    * `pause` it begins again, so `begin` must look up whatever it needs.
    */
   compute<T>(begin: (budget: Budget) => Work<T>, done: (result: T) => void, usage?: Usage): void {
@@ -172,26 +154,27 @@ export class TaskQueue {
     this.#onWake();
   }
 
-  /**
-   * Runs one slice each of a few tasks that are due. Returns the number of milliseconds until the next call, or
-   * `Infinity` if there is nothing left to do.
-   */
-  run(nowMs: number): number {
-    const stepped: Stepped = [];
-    for (let before = -1; stepped.length > before && stepped.length < slicesPerTurn && !this.#paused; ) {
-      before = stepped.length;
-      this.#stepOne(this.#own, nowMs, stepped);
-      if (stepped.length < slicesPerTurn && !this.#paused) this.#stepClient(nowMs, stepped);
-      if (this.isContended && this.#nowMs() - nowMs >= contendedTurnMs) break;
-    }
-    return this.#paused ? Number.POSITIVE_INFINITY : this.#restMs(nowMs);
+  get isOwnTaskDue(): boolean {
+    return this.#own.size > 0 && !this.#paused && isAnyDue(this.#own, this.#nowMs());
   }
 
-  #stepClient(nowMs: number, stepped: Stepped): void {
+  get isClientTaskDue(): boolean {
+    if (this.#ofClients.size === 0 || this.#paused) return false;
+    const nowMs = this.#nowMs();
+    for (const tasks of this.#ofClients.values()) if (isAnyDue(tasks, nowMs)) return true;
+    return false;
+  }
+
+  /** Runs a slice of the member's task that has waited longest, if any is due. */
+  stepOwnTask(nowMs = this.#nowMs()): void {
+    this.#stepOne(this.#own, nowMs);
+  }
+
+  /** Runs a slice for the client that has waited longest, if any has a task that is due. */
+  stepClientTask(nowMs = this.#nowMs()): void {
     for (const [usage, tasks] of this.#ofClients) {
-      const beganMs = this.#nowMs();
-      if (!this.#stepOne(tasks, nowMs, stepped)) continue;
-      usage.workMs += this.#nowMs() - beganMs;
+      if (!this.#stepOne(tasks, nowMs)) continue;
+      usage.workMs += Math.max(0, this.#nowMs() - nowMs);
       const left = this.#ofClients.get(usage);
       if (this.#ofClients.delete(usage) && left !== undefined) this.#ofClients.set(usage, left);
       return;
@@ -199,16 +182,15 @@ export class TaskQueue {
   }
 
   /** Returns false if none of the tasks is due. */
-  #stepOne(tasks: Tasks, nowMs: number, stepped: Stepped): boolean {
+  #stepOne(tasks: Tasks, nowMs: number): boolean {
+    if (this.#paused) return false;
     for (const [task, due] of tasks) {
-      if (due > nowMs || stepped.includes(task)) continue;
+      if (due > nowMs) continue;
       tasks.delete(task);
       tasks.set(task, stepping);
       const restMs = task.step(nowMs);
       // The step may have removed or woken its own task. In that case the rest that it asked for no longer applies.
-      const isUntouched = tasks.get(task) === stepping;
-      stepped.push(isUntouched ? task : undefined);
-      if (!isUntouched) return true;
+      if (tasks.get(task) !== stepping) return true;
       if (restMs === untilWoken) this.remove(task);
       else tasks.set(task, nowMs + restMs);
       return true;
@@ -216,7 +198,9 @@ export class TaskQueue {
     return false;
   }
 
-  #restMs(nowMs: number): number {
+  /** The milliseconds until a task is due, or `Infinity` if one must be woken first. */
+  restMs(nowMs = this.#nowMs()): number {
+    if (this.#paused) return Number.POSITIVE_INFINITY;
     let dueMs = firstDueMs(this.#own, nowMs);
     for (const tasks of this.#ofClients.values()) {
       if (dueMs <= nowMs) break;
@@ -227,6 +211,8 @@ export class TaskQueue {
 }
 
 const stepping = -1;
+
+const isAnyDue = (tasks: Tasks, nowMs: number): boolean => firstDueMs(tasks, nowMs) === nowMs;
 
 /** Never before `nowMs`. */
 function firstDueMs(tasks: Tasks, nowMs: number): number {

@@ -2,7 +2,7 @@
  * Work that may take longer than one turn: a generator that yields when its budget is spent, and returns its result.
  *
  *     if (budget.left <= 0) yield;      in the work, between two steps of limited size
- *     budget.renew(); work.next();      in the caller that drives the work, once per turn
+ *     budget.renew(); work.next();      in the caller that drives the work, once per slice
  *
  * The budget counts steps and never measures time, so the same work always yields at the same places.
  */
@@ -11,8 +11,6 @@ export type Work<T> = Generator<undefined, T, unknown>;
 /** The cost of steps. 1 is one key read in the index, about a quarter of a microsecond. */
 export const cost = {
   key: 1,
-  /** Decoding and answering a small request. */
-  request: 40,
   /** Putting or deleting a key. */
   change: 16,
   /** Each byte of a key that is deleted. */

@@ -4,7 +4,7 @@
  *     sockets, disk -> server -> [end of turn] server.endTurn -> one write per connection -> [if there is any] server.work
  *
  * Socket and disk events are handled between two calls of `work`. So a request waits at most for the call during which
- * it arrives.
+ * it arrives. A slice that has produced output ends like a turn.
  */
 
 import { timerDelayMs } from '../base/timer-limit.js';
@@ -45,11 +45,13 @@ export class Loop {
     this.#slice = undefined;
     if (this.#stopped) return;
     this.#turn.settle();
-    const restMs = this.#server.work();
+    const restMs = this.#server.work(this.#endSlice);
     this.#wakeAfter(restMs);
     // This runs after the event loop has polled the sockets again.
     if (restMs === 0) this.#slice ??= setImmediate(this.#work);
   };
+
+  readonly #endSlice = () => this.#turn.settle();
 
   #wakeAfter(restMs: number): void {
     clearTimeout(this.#rest);

@@ -159,8 +159,10 @@ export class RunningServer {
   #world(): World {
     const [{ turn }, { storage }, peers] = [this.#parts, this.#opened, this.#peers];
     const guard = (done: () => void) => () => this.server.assembled.boundary.run(done);
+    const { nodeTiming } = performance;
     return {
       nowMs: () => performance.now(),
+      busyMs: () => performance.now() - (nodeTiming?.idleTime ?? 0),
       wallMs: () => Date.now(),
       memoryLimitBytes: this.#options.memoryLimitBytes,
       random: (below) => randomInt(below),

@@ -1,8 +1,10 @@
 // Proves: if one of three real members has different data, the leader's comparison finds it, and then no member accepts
 // writes.
+
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes } from '../base/bytes.js';
+import { runTasks } from '../base/fixtures/run-tasks.js';
 import { silentLogger } from '../base/logger.js';
 import { TaskQueue } from '../base/task-queue.js';
 import { AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
@@ -19,7 +21,7 @@ function hashingOf({ parts }: TestMember) {
   return {
     hashKv(...[revision, done]: Parameters<typeof hashing.hashKv>) {
       hashing.hashKv(revision, done);
-      while (taskQueue.run(0) === 0);
+      while (runTasks(taskQueue, 0) === 0);
     },
   };
 }

@@ -127,11 +127,6 @@ export class RangeCursor implements Pinned {
     return this.revision;
   }
 
-  /** What is left of the cost that `plan` was last given. Writing lowers it further. */
-  get costLeft(): number {
-    return this.#budget.left;
-  }
-
   /** About how much memory the selection, or the window of a detached cursor, will take. */
   heldBytes = 0;
 

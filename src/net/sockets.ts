@@ -19,8 +19,6 @@ import type { Flushable, Turn } from './turn.js';
  */
 const socketQueueBytesMax = 131_072;
 const unreadBytesMax = 1_048_576;
-/** How often one connection may refill its output in a turn. A fast reader gets the rest in the next turn. */
-const roundsMax = 4;
 /**
  * If a chunk takes longer than this to process, the connection is not read again in this turn, so that other clients
  * are not starved.
@@ -139,11 +137,12 @@ export class MachineSocket<S extends Stream> implements Flushable {
     return this.#machine;
   }
 
+  /** Writes until the socket takes no more, or nothing is left. */
   flush(): void {
     const machine = this.#machine;
     if (machine === undefined || this.socket.destroyed) return;
     const { sender } = machine.http2;
-    for (let round = 0; round < roundsMax; round++) {
+    do {
       const wasIdle = this.#isSecure && this.socket.writableLength === 0;
       this.#write(machine.takeOutput());
       // Usually the kernel takes everything immediately, and the next connection can reuse the same memory. TLS copies
@@ -151,9 +150,7 @@ export class MachineSocket<S extends Stream> implements Flushable {
       if (wasIdle || this.socket.writableLength === 0) sender.output.written();
       if (this.socket.writableLength > socketQueueBytesMax) this.#block(machine);
       else if (sender.queuedBytes > 0) sender.pump();
-      if (sender.blocked || sender.output.pendingBytes === 0) break;
-    }
-    // The last round may have left output for the next turn.
+    } while (!sender.blocked && sender.output.pendingBytes > 0);
     if (machine.http2.finished && sender.output.pendingBytes === 0) this.#finish();
     else if (machine.resumeDelayed?.()) this.turn.begin();
   }
@@ -184,6 +181,8 @@ export class MachineSocket<S extends Stream> implements Flushable {
     this.socket.resume();
     sender.pump();
     this.flush();
+    // Requests may have waited for this client to read.
+    this.turn.begin();
   }
 
   #finish(): void {

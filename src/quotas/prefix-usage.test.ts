@@ -1,6 +1,8 @@
 // Proves: the counts equal a plain sum over the live keys, whatever changes during a count and however few children fit.
+
 import { deepEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
+import { runTasks } from '../base/fixtures/run-tasks.js';
 import { noLease } from '../base/ids.js';
 import { Random } from '../base/random.js';
 import { endOfPrefix } from '../base/range-ends.js';
@@ -61,11 +63,11 @@ for (const [seed, childrenMax] of [3, 10, 10, 1000, 1000].entries())
     store.sizes = usage;
     for (let i = 0; i < 300; i++) {
       change();
-      if (random.oneIn(5)) taskQueue.run(0);
+      if (random.oneIn(5)) runTasks(taskQueue, 0);
       if (i < 200 && random.oneIn(30)) usage.setRules(rules.value.filter(() => !random.oneIn(4)));
       if (i === 200) usage.setRules(rules.value);
     }
-    while (taskQueue.busy) taskQueue.run(0);
+    while (taskQueue.busy) runTasks(taskQueue, 0);
     const live = keys.filter((key) => store.get(keyBytes(key)) !== undefined);
     for (const tenant of usage.tenants) {
       const own = live.filter((key) => key.startsWith(keyText(tenant.name)));

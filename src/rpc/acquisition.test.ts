@@ -6,6 +6,7 @@ import { test } from 'node:test';
 import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { requestField } from '../apply/request-field.js';
 import { noBytes, text, utf8 } from '../base/bytes.js';
+import { runTasks } from '../base/fixtures/run-tasks.js';
 import type { LeaseId } from '../base/ids.js';
 import { TaskQueue } from '../base/task-queue.js';
 import { DeleteRangeRequestSchema } from '../gen/etcdserverpb/rpc_pb.js';
@@ -292,7 +293,7 @@ test('a leader is found among very many keys in slices, and followed from then o
   for (let i = contestants; i > 0; i--) member.put(key(i), utf8(`v${i}`));
   const observer = server.call('/v3electionpb.Election/Observe', LeaderRequestSchema, { name: utf8('e') });
   let slices = 0;
-  for (; taskQueue.busy; slices++) taskQueue.run(0);
+  for (; taskQueue.busy; slices++) runTasks(taskQueue, 0);
   ok(slices > 2, `${slices} slices`);
   deepEqual(observer.sent.map(led), [`e/030000=v${contestants}@${contestants + 1}`]);
   member.put(key(contestants), utf8('again'));
@@ -371,7 +372,7 @@ test('a search never names the second of two candidates that enter during it', (
     const { member, taskQueue, call } = searchAmongMany(name, 'before');
     // The first enters behind the search, and the second ahead of it.
     for (const key of ['e/a', 'e/z']) member.put(utf8(key), utf8('new'));
-    while (taskQueue.busy) taskQueue.run(0);
+    while (taskQueue.busy) runTasks(taskQueue, 0);
     member.settle();
     return call;
   });
@@ -385,7 +386,7 @@ test('a compaction waits for a search', () => {
   compactor.schedule(member.revision);
   for (let nowMs = 0; taskQueue.busy; nowMs += 10) {
     for (let i = 0; i < 100; i++) compactor.step(nowMs);
-    taskQueue.run(nowMs);
+    runTasks(taskQueue, nowMs);
   }
   deepEqual(call.sent.map(led), ['e/m0=@2']);
 });

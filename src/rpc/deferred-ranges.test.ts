@@ -7,6 +7,7 @@ import { create, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { KvApplier } from '../apply/kv-applier.js';
 import { concatBytes, equalBytes, noBytes, utf8 } from '../base/bytes.js';
 import { ServerCounters } from '../base/counters.js';
+import { runTasks } from '../base/fixtures/run-tasks.js';
 import { forSeeds } from '../base/fixtures/seeds.js';
 import type { Random } from '../base/random.js';
 import { TaskQueue } from '../base/task-queue.js';
@@ -43,7 +44,7 @@ function start() {
   const method = new Map(kvMethods(parts)).get('/etcdserverpb.KV/Txn') as Method;
   for (let i = 0; i < 10; i++) member.put(utf8(`k${i}`), new Uint8Array(workSizes.heldTxnBytes / 8).fill(i));
   const run = () => {
-    while (taskQueue.run(0) === 0);
+    while (runTasks(taskQueue, 0) === 0);
   };
   /** Begins a call whose client does not read yet. */
   const ask = (success: Op[]) => {

@@ -6,6 +6,7 @@ import { fromBinary } from '@bufbuild/protobuf';
 import { KvApplier } from '../apply/kv-applier.js';
 import { concatBytes, utf8 } from '../base/bytes.js';
 import { ServerCounters } from '../base/counters.js';
+import { runTasks } from '../base/fixtures/run-tasks.js';
 import { TaskQueue } from '../base/task-queue.js';
 import { RangeStreamResponseSchema, TxnResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
@@ -39,7 +40,7 @@ function start(maxTxnOps = 128, bytesMax?: number, alarms = { corrupt: false }) 
     const made = new RecordingCall(methods.get(`/etcdserverpb.KV/${name}`) as Method);
     made.write(message);
     member.settle();
-    while (taskQueue.run(0) === 0);
+    while (runTasks(taskQueue, 0) === 0);
     return made;
   };
   return { member, call, counters };

@@ -1,5 +1,5 @@
 /**
- * A response that takes many turns. A generator produces it, one slice per turn, and sends only while the client has
+ * A response that takes many turns. A generator produces it in slices, and sends only while the client has
  * room for more. It stops when the call ends or loses its permission. If a snapshot from the leader takes its revision
  * away, the client is told to call again.
  */

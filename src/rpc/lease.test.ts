@@ -11,6 +11,7 @@ import {
   toBinary,
 } from '@bufbuild/protobuf';
 import { noBytes, text, utf8 } from '../base/bytes.js';
+import { runTasks } from '../base/fixtures/run-tasks.js';
 import type { LeaseId } from '../base/ids.js';
 import { TaskQueue } from '../base/task-queue.js';
 import {
@@ -323,7 +324,7 @@ test('very many leases, and very many keys of one lease, are listed in slices', 
     ok(!call.ended, 'it takes more than one turn');
     meanwhile();
     let slices = 0;
-    for (; taskQueue.busy; slices++) taskQueue.run(0);
+    for (; taskQueue.busy; slices++) runTasks(taskQueue, 0);
     ok(slices > 2, `${slices} slices`);
     return fromBinary(schema, call.sent[0] ?? noBytes);
   };

@@ -10,7 +10,6 @@ import type { Bytes } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import type { Histogram } from '../base/histogram.js';
 import type { TaskQueue } from '../base/task-queue.js';
-import { cost } from '../base/work.js';
 import { workSizes } from '../base/work-sizes.js';
 import type { MemberApi } from '../member/ports/member-api.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
@@ -75,8 +74,8 @@ export class RangeMethod extends LargeResponseMethod implements Method {
       request.decode(kept, 0, kept.length);
       this.#answerTimed(call, request, beganMs);
     };
-    // All reads of a round are confirmed at once, and a list may take a millisecond.
-    const shares = isPlainGet(request) ? undefined : this.#parts.shares;
+    // All reads of a round are confirmed at once, so they may have to queue again.
+    const { shares } = this.#parts;
     this.#member.readIndex(new PendingRead(call, shares === undefined ? read : () => shares.continueRead(call, read)));
   }
 
@@ -90,7 +89,6 @@ export class RangeMethod extends LargeResponseMethod implements Method {
       if (refusal !== undefined) return refuse(call, refusal);
     }
     this.#store.counters.ranges++;
-    this.#parts.taskQueue.readCost += cost.request;
     const error = this.#answer(call, request);
     const tookMs = this.#member.nowMs() - beganMs;
     const seconds = tookMs / 1000;
@@ -137,7 +135,6 @@ export class RangeMethod extends LargeResponseMethod implements Method {
     const writer = this.#answers.begin(revision);
     this.#answers.header.write(writer);
     cursor.write(writer);
-    this.#parts.taskQueue.readCost += workSizes.wholeRangeKeys - cursor.costLeft;
     call.reply(writer.bytes, 0, writer.at);
     return undefined;
   }

@@ -7,7 +7,7 @@ import type { KvApplier } from '../apply/kv-applier.js';
 import type { Outcome } from '../apply/outcome.js';
 import type { TxnApplier } from '../apply/txn.js';
 import type { TaskQueue } from '../base/task-queue.js';
-import { cost, type Work } from '../base/work.js';
+import type { Work } from '../base/work.js';
 import { workSizes } from '../base/work-sizes.js';
 import { atOneRevision } from '../mvcc/one-revision.js';
 import type { Store } from '../mvcc/store.js';
@@ -49,7 +49,6 @@ export class ReadTxns {
     budget.left = mayCost;
     const step = this.#applier.read(request).next();
     const spent = mayCost - budget.left;
-    this.#parts.taskQueue.readCost += cost.request + spent;
     if (spent > workSizes.smallTxnCost) this.#left -= spent;
     if (step.done === true) return step.value;
     this.#applier.close();

@@ -104,8 +104,8 @@ function served(kind: Method['kind'] = 'bidi') {
       verdicts: testVerdicts(),
       meter: new Meter(allowAllGuard, 0),
       shares: new FairShares({
-        member: { requestTimeoutMs: 7000, nowMs: () => 0 },
-        taskQueue: { isContended: false },
+        requestTimeoutMs: 7000,
+        busyMs: () => 0,
         verdicts: testVerdicts(),
         writeBytesMax: 128 << 20,
       }),

@@ -13,9 +13,10 @@ import type { Verdicts } from '../member/proposals/admission.js';
 import type { Restoring } from '../member/snapshot/restoring.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { refuse, refuseUnproposed } from './answers.js';
-import type { FairShares, Lane } from './clients/fair-shares.js';
+import type { FairShares } from './clients/fair-shares.js';
 import type { Meter } from './clients/meter.js';
 import type { QuotaGate } from './clients/quota-gate.js';
+import type { Lane } from './clients/request-queue.js';
 import type { LeaderWatch } from './leader-watch.js';
 
 /** Estimated memory of a waiting message, in addition to its bytes. */
@@ -108,10 +109,10 @@ export class ServedMethod implements Method {
     const usage = meter.count(call, bytes, start, end);
     const lane = this.#lane;
     if (shares.arrived(usage, lane, call.receivedMs)) {
-      const beganMs = shares.nowMs();
+      const beganMs = shares.busyMs();
       if (quotaGate === undefined || this.#isWithinQuotas(call, bytes.subarray(start, end)))
         this.#deliver(call, bytes, start, end);
-      shares.charge(usage, beganMs, call.ended ? 0 : end - start);
+      shares.charge(usage, lane, beganMs, call.ended ? 0 : end - start);
     } else if (lane !== undefined) this.#delay(call, lane, bytes.slice(start, end));
   }
 

@@ -1,10 +1,12 @@
 // Proves: a snapshot is sent in blobs of 32 KiB that count down the remaining bytes, followed by its checksum. It is
 // sent no faster than the client reads, and released when the client cancels.
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { test } from 'node:test';
 import { fromBinary } from '@bufbuild/protobuf';
 import { concatBytes, noBytes } from '../base/bytes.js';
+import { runTasks } from '../base/fixtures/run-tasks.js';
 import { silentLogger } from '../base/logger.js';
 import { TaskQueue } from '../base/task-queue.js';
 import { SnapshotResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
@@ -48,7 +50,7 @@ function begin() {
   const call = new RecordingCall(new Map(methods).get('/etcdserverpb.Maintenance/Snapshot') as Method);
   call.write(noBytes);
   const run = () => {
-    while (taskQueue.run(0) !== Number.POSITIVE_INFINITY);
+    while (runTasks(taskQueue, 0) !== Number.POSITIVE_INFINITY);
   };
   return { call, run, closed, loseView: () => loseView() };
 }

@@ -8,6 +8,7 @@ import { KvApplier } from '../apply/kv-applier.js';
 import { requestField } from '../apply/request-field.js';
 import { type Bytes, utf8 } from '../base/bytes.js';
 import { ServerCounters } from '../base/counters.js';
+import { runTasks } from '../base/fixtures/run-tasks.js';
 import { TaskQueue } from '../base/task-queue.js';
 import { cost, sliceCost, valueCost } from '../base/work.js';
 import {
@@ -107,7 +108,7 @@ function start() {
   };
   const ask = (name: string, message: Bytes) => {
     const call = begin(name, message);
-    for (member.sliced(); taskQueue.run(0) === 0; ) member.sliced();
+    for (member.sliced(); runTasks(taskQueue, 0) === 0; ) member.sliced();
     member.sliced();
     equal(call.status?.code, 0, call.status?.text);
     return call;
@@ -195,7 +196,7 @@ test('a RangeStream that a compaction overtakes has the right count or fails, an
       toBinary(RangeRequestSchema, create(RangeRequestSchema, { ...all, limit: 4500n, serializable: true })),
     );
     for (let turn = 0; !call.ended; turn++) {
-      taskQueue.run(0);
+      runTasks(taskQueue, 0);
       if (turn !== compactedTurn) continue;
       member.put(utf8('other'), utf8('x'));
       store.compactor.schedule(store.revision);
@@ -218,7 +219,7 @@ test('concurrent transactions share the turn, and canceled ones cost nothing', (
   ok(effort.most <= turnCostMax, `a turn cost ${effort.most}`);
   for (const call of calls) call.cancel();
   effort.most = 0;
-  while (taskQueue.run(0) === 0);
+  while (runTasks(taskQueue, 0) === 0);
   effort.turn();
   equal(effort.most, 0);
 });
@@ -242,7 +243,7 @@ test('a transaction that reads for many turns sees one revision, despite writes 
   const call = begin('Txn', txn({ success: ops }));
   let turns = 0;
   for (; call.status === undefined; turns++) {
-    taskQueue.run(turns);
+    runTasks(taskQueue, turns);
     if (turns === 2) {
       const deletion = store.begin();
       deletion.deleteRange(all.key, all.rangeEnd);

@@ -7,12 +7,15 @@ import { utf8 } from '../base/bytes.js';
 import { noLease } from '../base/ids.js';
 import { type Fields, silentLogger } from '../base/logger.js';
 import { TaskQueue } from '../base/task-queue.js';
+import { ThreadTime } from '../base/thread-time.js';
 import { finish as finishWork } from '../base/work.js';
 import { PagedKeyIndex } from '../mvcc/index/paged-key-index.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
 import { Store } from '../mvcc/store.js';
 import { hashKv } from '../mvcc/store-hashes.js';
 import { compactions } from './compaction.js';
+import { TimeShares } from './time-shares.js';
+import { backgroundQueue } from './work-queues.js';
 
 function stage() {
   const finished: unknown[] = [];
@@ -44,16 +47,23 @@ for (const { keys, valueBytes, putsPerTurn } of [
   test(`the data in use stays bounded under ${putsPerTurn} puts of ${valueBytes} bytes a turn`, () => {
     const { store, put } = stage();
     // The clock stands still, so no pause between batches ever ends.
-    const task = new TaskQueue().start(compactions(store, store.counters, { nowMs: () => 0, wallMs: () => 0 }));
+    const longTasks = new TaskQueue();
+    const task = longTasks.start(compactions(store, store.counters, { nowMs: () => 0, wallMs: () => 0 }));
     const value = new Uint8Array(valueBytes);
     for (let key = 0; key < keys; key++) put(key, value);
     const liveBytes = store.values.sizeInUseBytes();
+    // A put takes 4 µs and 1 µs for each KB, and a slice of compaction 1 ms.
+    const putMs = 0.004 + valueBytes / 1e6;
+    const thread = new ThreadTime(() => store.counters.puts * putMs + store.compactor.slices);
+    const shares = new TimeShares(thread, () => false);
+    shares.add(backgroundQueue(longTasks, store));
     for (let turn = 0, count = 0; turn < 80; turn++) {
       for (let i = 0; i < putsPerTurn; i++) put(count++ % keys, value);
       if (turn % 5 === 0) store.compactor.schedule(store.revision);
       const { slices } = store.compactor;
-      task.step(0);
-      ok(store.compactor.slices - slices <= 32);
+      task.wake();
+      shares.run(() => {});
+      ok(store.compactor.slices - slices <= 50);
       const share = store.values.sizeInUseBytes() / liveBytes;
       ok(share < 3, `turn ${turn}: ${share} times the live data`);
     }

@@ -9,9 +9,6 @@ export interface Clock {
   wallMs(): number;
 }
 
-/** While compaction is behind, a turn runs up to this many of its slices: about 7 MiB of values, or 32,000 keys. */
-const slicesPerTurnMax = 32;
-
 /** Must be woken when a compaction is scheduled, and when it falls behind. */
 export function* compactions({ compactor }: Store, counters: MvccCounters, clock: Clock): Slices {
   /** Start of the running compaction. Undefined if there is none. */
@@ -30,7 +27,6 @@ export function* compactions({ compactor }: Store, counters: MvccCounters, clock
   for (let restMs = untilWoken; ; ) {
     const nowMs: number = yield restMs;
     if (compactor.nextStepAtMs <= nowMs || compactor.isBehind) slice(nowMs);
-    for (let slices = 1; slices < slicesPerTurnMax && compactor.isBehind; slices++) slice(clock.nowMs());
     if (compactor.isBehind) restMs = 0;
     else restMs = compactor.idle ? untilWoken : Math.max(0, compactor.nextStepAtMs - nowMs);
   }

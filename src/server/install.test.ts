@@ -1,9 +1,11 @@
 // Proves: no client sees the state while a snapshot from the leader replaces it. A read that the snapshot interrupts
 // begins again, or tells its client to.
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { utf8 } from '../base/bytes.js';
 import { Counters } from '../base/counters.js';
+import { runTasks } from '../base/fixtures/run-tasks.js';
 import { workSizes } from '../base/work-sizes.js';
 import { KV, Lease, Watch } from '../gen/etcdserverpb/rpc_pb.js';
 import { grpcCode } from '../wire/grpc/service.js';
@@ -48,7 +50,7 @@ function install<T>(
 test('a list of leases begins again', () => {
   const { answers } = install((servers, number) => {
     const call = servers.call(number, Lease.method.leaseLeases, {});
-    for (let i = 0; i < 12; i++) servers.taskQueue(number).run(servers.nowMs);
+    for (let i = 0; i < 12; i++) runTasks(servers.taskQueue(number), servers.nowMs);
     equal(call.ended, false);
     return call;
   });

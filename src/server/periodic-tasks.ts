@@ -26,6 +26,7 @@
  *     with --quotas-file   the file is read each second                        host/quotas-file.ts
  *     under systemd        the watchdog is fed                                 host/process/notify-init.ts
  */
+import { RecentShares } from '../base/thread-time.js';
 import type { Gateway } from '../http/json/gateway.js';
 import type { Recorder } from '../http/ui-api/recorder.js';
 import type { Writes } from '../http/v2/writes.js';
@@ -45,6 +46,7 @@ export interface TimedEndpoints {
 export function periodicTasks(parts: Assembled, services: MemberServices, http: TimedEndpoints): PeriodicTask[] {
   const { member, committer, repair, resources, disk, background, store, tokens, options } = parts;
   const { reconfiguration, transfer, departure, leaseTasks, fullDiskExit } = parts;
+  const recentShares = new RecentShares(parts.counters.server);
   return [
     // Raft sends a heartbeat, or campaigns after 1 to 2 election timeouts. Proposals and reads fail after the request timeout.
     { duringInstall: true, run: () => member.tick() },
@@ -84,6 +86,8 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
 
     // Records a row of metrics for the dashboard in each new second, and notes changes of leader, members and alarms.
     { duringInstall: true, run: (nowMs) => http.recorder.tick(nowMs) },
+    // Computes how the thread has spent its last seconds.
+    { everyMs: 1000, duringInstall: true, run: (nowMs) => recentShares.update(nowMs) },
     // Answers the health checks that wait for a commit, and fails those that have waited for the request timeout.
     { duringInstall: true, run: (nowMs) => http.probe.tick(nowMs) },
     // Proposes the v2 writes that wait for every member to keep the v2 store, or fails them after the request timeout.

@@ -3,6 +3,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type MemberId, noMember } from '../base/ids.js';
+import { ThreadTime } from '../base/thread-time.js';
 import { Boundary } from '../member/lifecycle/boundary.js';
 import { Mode } from '../member/ports/mode.js';
 import type { RestoringFollower } from '../member/snapshot/restoring.js';
@@ -15,7 +16,13 @@ function stage(tasks: Record<string, Omit<PeriodicTask, 'run'>>) {
   const restoring = { follow: (follower: RestoringFollower) => followers.push(follower) };
   const mode = new Mode();
   const boundary = new Boundary(mode, undefined);
-  const scheduler = new Scheduler({ member, mode, boundary, restoring });
+  const scheduler = new Scheduler({ member, mode, boundary, restoring, thread: new ThreadTime() });
+  const { longTasks } = scheduler;
+  scheduler.shares.add({
+    name: 'background',
+    hasWork: () => longTasks.isOwnTaskDue,
+    step: () => longTasks.stepOwnTask(),
+  });
   const ran: string[] = [];
   for (const [name, task] of Object.entries(tasks)) scheduler.add({ ...task, run: () => ran.push(name) });
   const tick = () => {

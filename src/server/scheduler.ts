@@ -1,19 +1,21 @@
 /**
- * Runs all work of a member that no request or message starts. There are two kinds:
+ * Runs all work of a member that does not run as soon as its request or message arrives. There are two kinds:
  *
  *     periodic tasks    short; `tick` runs those that are due, in the order of the table in `periodic-tasks.ts`
- *     long tasks        `work` runs a slice each of a few of them, in turns by client (`base/task-queue.ts`)
+ *     queued work       `work` runs slices of it, and gives each class its share of the thread (`time-shares.ts`)
  *
- * Every task runs inside the boundary, so none runs after a halt. While a snapshot replaces the state, all long tasks
- * are held, and so is every periodic one that does not ask to go on. A task does not have to check either of these.
+ * Every task runs inside the boundary, so none runs after a halt. While a snapshot replaces the state, queued work
+ * is held, and so is every periodic task that does not ask to go on. A task does not have to check either of these.
  */
 
 import { noMember } from '../base/ids.js';
 import { TaskQueue } from '../base/task-queue.js';
+import type { ThreadTime } from '../base/thread-time.js';
 import type { Boundary } from '../member/lifecycle/boundary.js';
 import type { MemberApi } from '../member/ports/member-api.js';
 import type { Mode } from '../member/ports/mode.js';
 import type { Restoring } from '../member/snapshot/restoring.js';
+import { TimeShares } from './time-shares.js';
 
 export interface PeriodicTask {
   /** The time before its first run and between two runs. By default it runs at each heartbeat, and with 0 or less never. */
@@ -30,6 +32,7 @@ export interface SchedulerParts {
   readonly boundary: Pick<Boundary, 'run'>;
   readonly mode: Pick<Mode, 'current'>;
   readonly restoring: Pick<Restoring, 'follow'>;
+  readonly thread: ThreadTime;
 }
 
 /** All of these have one shape, unlike the rows of the table, so a tick reads them quickly. */
@@ -43,12 +46,14 @@ interface Scheduled {
 
 export class Scheduler {
   readonly longTasks: TaskQueue;
+  readonly shares: TimeShares;
   readonly #parts: SchedulerParts;
   readonly #periodic: Scheduled[] = [];
 
   constructor(parts: SchedulerParts) {
     this.#parts = parts;
     this.longTasks = new TaskQueue(() => parts.member.nowMs());
+    this.shares = new TimeShares(parts.thread, () => parts.mode.current !== 'running');
     parts.restoring.follow({ began: () => this.longTasks.pause(), ended: () => this.longTasks.resume() });
   }
 
@@ -80,9 +85,15 @@ export class Scheduler {
     this.#periodic.length = 0;
   }
 
-  /** Runs a few slices of long tasks. Returns the milliseconds until one is due again, or `Infinity`. */
-  work(): number {
-    const { member, boundary } = this.#parts;
-    return boundary.run(() => this.longTasks.run(member.nowMs())) ?? Number.POSITIVE_INFINITY;
+  /** Returns true if `work` must be called, because work is queued or a long task rests. */
+  endTurn(): boolean {
+    return this.shares.endTurn() || this.longTasks.busy;
+  }
+
+  /** Runs slices, and `endSlice` after each. Returns the milliseconds until one is due again, or `Infinity`. */
+  work(endSlice = (): void => {}): number {
+    const { boundary, mode } = this.#parts;
+    if (boundary.run(() => this.shares.run(endSlice)) === true) return 0;
+    return mode.current === 'running' ? this.longTasks.restMs() : Number.POSITIVE_INFINITY;
   }
 }

@@ -6,12 +6,11 @@
  *     requests, messages of peers, `persisted`  ->  endTurn()  ->  answers go out  ->  work(), while there is any
  *
  * All events between two calls of `endTurn` form one batch, which needs one write to the log and one read index. `work`
- * runs long tasks in slices, so that a request waits for no more than a few slices of them.
+ * runs queued work in slices, until it is the turn of the sockets again.
  */
 
 import { deferredPasswords, type Passwords } from '../auth/passwords.js';
-import { type Slices, type Task, untilWoken } from '../base/task-queue.js';
-import { workSizes } from '../base/work-sizes.js';
+import type { Task } from '../base/task-queue.js';
 import { plainHandler } from '../http/http2.js';
 import { Gateway } from '../http/json/gateway.js';
 import { countMethods } from '../http/metrics/grpc-metrics.js';
@@ -36,13 +35,10 @@ import { periodicTasks } from './periodic-tasks.js';
 import { Scheduler } from './scheduler.js';
 import { type MemberServices, memberServices, type QuotaOptions } from './services.js';
 import { storeMaintenance } from './store-maintenance.js';
+import { workQueues } from './work-queues.js';
 
 /** etcd accepts messages that are this much larger than `max-request-bytes`. */
 const overheadBytes = 512 * 1024;
-/** Further slices of applying and catching up in a turn. They take about one heartbeat interval, so they cost no leadership. */
-const extraSlicesMax = 48;
-/** Slices of catching up that may precede one slice of applying in a turn. */
-const owedSlicesMax = 4;
 
 export interface ServerOptions {
   readonly member: MemberOptions;
@@ -78,10 +74,7 @@ export class Server {
   readonly scheduler: Scheduler;
   readonly recorder: Recorder;
   readonly #compaction: Task;
-  readonly #catchUp: Task;
   readonly #slowRequests: SlowRequests;
-  /** The cost of the reads that applying has waited for since its last share. */
-  #readCost = 0;
 
   constructor(options: ServerOptions, parts: ServerParts) {
     const assembled = assemble(options.member, parts);
@@ -126,28 +119,9 @@ export class Server {
     const plain = httpApart ? {} : { plain: plainHandler(this.http.client, { bodyBytesMax }) };
     this.grpc = createGrpcServer(methods, { ...plain, ...calls });
     this.#compaction = taskQueue.start(compactions(assembled.store, assembled.counters.mvcc, world));
-    this.#catchUp = taskQueue.start(this.#catchUpWatchers());
-    assembled.hub.onBehind = () => this.#catchUp.wake();
+    for (const queue of workQueues(assembled, this.services, taskQueue)) this.scheduler.shares.add(queue);
     const timed = { gateway: this.gateway, recorder, probe, v2Writes: this.http.v2Writes };
     for (const task of periodicTasks(assembled, this.services, timed)) this.scheduler.add(task);
-  }
-
-  *#catchUpWatchers(): Slices {
-    for (let isBehind = false; ; ) {
-      yield isBehind ? 0 : untilWoken;
-      isBehind = this.#catchUpOnce();
-    }
-  }
-
-  #catchUpOnce(): boolean {
-    const { hub, member } = this.assembled;
-    const beganMs = member.nowMs();
-    const isBehind = hub.catchUp();
-    const tookMs = member.nowMs() - beganMs;
-    hub.paid(tookMs);
-    if (hub.servedClient !== undefined) hub.servedClient.workMs += tookMs;
-    if (hub.isBetweenRounds) this.services.watch.caughtUp();
-    return isBehind;
   }
 
   /** Starts the member, which applies what is left in its log. */
@@ -162,6 +136,7 @@ export class Server {
   /** Calls `listener` when there is work to do earlier than `work` last returned. */
   onWork(listener: () => void): void {
     this.scheduler.longTasks.onWake(listener);
+    this.assembled.hub.onBehind = listener;
   }
 
   /** The next `batches` batches that were given to `World.persist` are durable now. */
@@ -181,19 +156,14 @@ export class Server {
   }
 
   #endTurn(): boolean {
-    const { member, hub, restoring, mode, store, resources } = this.assembled;
-    const { shares } = this.services;
-    if (mode.current === 'running') shares.endTurn();
+    const { member, hub, restoring, store, resources } = this.assembled;
     member.endTurn();
     resources.endTurn();
-    const { longTasks } = this.scheduler;
-    const { isApplying } = member;
-    this.#readCost = isApplying || hub.isOwed ? this.#readCost + longTasks.readCost : 0;
-    longTasks.readCost = 0;
-    if (hub.isBehind) this.#catchUp.wake();
+    this.services.shares.endTurn();
+    hub.endTurn();
     if (store.compactor.isBehind) this.#compaction.wake();
     else if (!store.compactor.idle) this.#compaction.wakeIfIdle();
-    return longTasks.busy || shares.hasWork || isApplying || restoring.wantsStep;
+    return this.scheduler.endTurn() || restoring.wantsStep;
   }
 
   /** The milliseconds until a turn must end even if nothing happens, or `Infinity`. */
@@ -204,40 +174,13 @@ export class Server {
   }
 
   /**
-   * Applies a share of the entries that are waiting, and runs a slice each of a few other long tasks. Returns the
-   * milliseconds until there is more to do: 0 means in the next turn, and `Infinity` means that nothing is left.
+   * Runs slices of queued work. `endSlice` is called after each, and may end a turn to write the slice's output. Returns
+   * the milliseconds until there is more to do: 0 means in the next turn, and `Infinity` means that nothing is left.
    */
-  work(): number {
-    return this.assembled.boundary.run(() => this.#work()) ?? Number.POSITIVE_INFINITY;
-  }
-
-  #work(): number {
-    const { restoring, mode } = this.assembled;
-    const isApplying = this.#apply();
-    const restMs = Math.min(this.scheduler.work(), this.dueInMs);
-    return isApplying || restoring.wantsStep || (this.services.shares.hasWork && mode.current === 'running')
-      ? 0
-      : restMs;
-  }
-
-  /**
-   * All writes wait for applying, so it does not queue with the other tasks. It gets one slice, and half as much again
-   * as the reads of this turn have cost. Each slice waits for what the one before owes to watchers that are behind.
-   */
-  #apply(): boolean {
-    const { member, hub, mode } = this.assembled;
-    let isApplying = true;
-    for (
-      let left = Math.min(extraSlicesMax, this.#readCost / (2 * workSizes.readCost));
-      left >= 0 && isApplying;
-      left--
-    ) {
-      const isOwed = () => hub.isOwed && mode.current === 'running';
-      for (let slices = 0; slices < owedSlicesMax && isOwed(); slices++, left--) this.#catchUpOnce();
-      isApplying = isOwed() || member.applyMore();
-    }
-    this.#readCost = 0;
-    return isApplying;
+  work(endSlice?: () => void): number {
+    const { mode, restoring } = this.assembled;
+    const restMs = this.scheduler.work(endSlice);
+    return restoring.wantsStep && mode.current !== 'halted' ? 0 : Math.min(restMs, this.dueInMs);
   }
 
   /** Undefined while a snapshot replaces the store, and after a halt. */

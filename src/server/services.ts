@@ -113,8 +113,8 @@ export function memberServices(
   const renewers = new Renewers(leases, () => member.nowMs());
   const meter = new Meter(guard, member.nowMs(), options.audit && new AuditLog(options.audit));
   const shares = new FairShares({
-    member,
-    taskQueue,
+    requestTimeoutMs: member.requestTimeoutMs,
+    busyMs: assembled.thread.busyMs,
     verdicts,
     writeBytesMax: assembled.budget.writeBytes,
   });

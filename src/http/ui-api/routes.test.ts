@@ -5,6 +5,7 @@ import { deepEqual, equal, match, notEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { LocalLogins } from '../../auth/local-logins.js';
 import { noBytes, text, utf8 } from '../../base/bytes.js';
+import { runTasks } from '../../base/fixtures/run-tasks.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
 import { TaskQueue } from '../../base/task-queue.js';
 import { samplesIn } from '../../diagnosis/vitals.js';
@@ -84,7 +85,7 @@ function served(count: number) {
       found = { status, body: shown, json: () => JSON.parse(shown) };
     });
     servers.until(() => {
-      taskQueue.run(servers.nowMs);
+      runTasks(taskQueue, servers.nowMs);
       return found !== undefined;
     }, target);
     return found as NonNullable<typeof found>;

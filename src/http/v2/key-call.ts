@@ -9,7 +9,6 @@ import { jsonText } from '../../base/json.js';
 import { Slab } from '../../base/slab.js';
 import type { Task } from '../../base/task-queue.js';
 import type { Usage } from '../../base/usage.js';
-import { cost } from '../../base/work.js';
 import { workSizes } from '../../base/work-sizes.js';
 import { type Answer, isFault } from '../../v2/store.js';
 import { plainV2Request, type V2Request } from '../../wire/messages/v2-request.js';
@@ -26,8 +25,6 @@ const nsPerMs = 1_000_000n;
 const nsPerSecond = 1_000_000_000n;
 const shortActions: ReadonlySet<string> = new Set(['set', 'compareAndSwap', 'create', 'update']);
 const slab = new Slab();
-/** The bytes of a listing that are written in one step of `work.ts`. */
-const bytesPerStep = 16;
 const notAdmitted = (): boolean => false;
 
 export class KeyCall extends WholeBody implements Write {
@@ -105,7 +102,6 @@ export class KeyCall extends WholeBody implements Write {
     const listing = v2.stats.counted('gets', v2.read(asked.path, asked, wallMs()));
     if (isFault(listing)) return this.#answer(faultResponse(listing));
     const body = listing.take(workSizes.listedNodes);
-    taskQueue.readCost += cost.request + body.length / bytesPerStep;
     if (listing.isWhole) return this.#reply(200, body);
     const { exchange } = this;
     if (exchange.ended) return this.#ended(200);

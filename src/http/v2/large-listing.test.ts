@@ -1,8 +1,10 @@
 // Proves: a large listing is written in slices, as fast as its client reads, and shows the store at one moment. No write
 // waits for it, and what is kept for it is limited.
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, concatBytes, text } from '../../base/bytes.js';
+import { runTasks } from '../../base/fixtures/run-tasks.js';
 import { TaskQueue } from '../../base/task-queue.js';
 import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
 import { MemoryServers } from '../../server/fixtures/memory-servers.js';
@@ -22,7 +24,7 @@ test('a write does not wait for a listing, and is not in it', () => {
     askV2(serve, method, `/keys${target}`, { answered: () => order.push(name) });
   const turn = () => {
     few.turn();
-    taskQueue.run(few.nowMs);
+    runTasks(taskQueue, few.nowMs);
   };
   for (let i = 0; i < count; i++) send('fill', 'PUT', `/d${i % 7}/${i}?value=1`);
   few.until(() => order.length === count, 'all keys');
@@ -57,7 +59,7 @@ test('a few large values are listed in slices, too', () => {
   few.until(() => writes.every(({ status }) => status === 201), 'all keys');
   const listing = askV2(serve, 'GET', '/keys/d');
   let turns = 0;
-  for (; taskQueue.busy; turns++) taskQueue.run(few.nowMs);
+  for (; taskQueue.busy; turns++) runTasks(taskQueue, few.nowMs);
   ok(turns >= writes.length, `${turns} turns`);
   equal(JSON.parse(listing.body).node.nodes.length, writes.length);
 });
@@ -114,14 +116,14 @@ function slowlyListed() {
 
 test('a client that does not read gets one piece, and later the rest as it was', () => {
   const { client, taskQueue, send, listings } = slowlyListed();
-  for (let second = 0; second < 10; second++) taskQueue.run(1000 * second);
+  for (let second = 0; second < 10; second++) runTasks(taskQueue, 1000 * second);
   equal(client.pieces.length, 1);
   ok(concatBytes(client.pieces).length < 200_000);
   send('PUT', '/d/1?value=new');
   send('DELETE', '/d?recursive=true');
   while (!client.ended) {
     client.read();
-    taskQueue.run(10_000);
+    runTasks(taskQueue, 10_000);
   }
   const { nodes } = JSON.parse(text(concatBytes(client.pieces))).node;
   ok(['0', '1', '2'].every((digit, at) => nodes[at].value === digit.repeat(300_000)));
@@ -135,9 +137,9 @@ test('a client that has stopped reading is cut off when much is kept, and one th
     send('PUT', '/d/2?value=new');
     client.ended = hasLeft;
     listings.keptBytes += keptBytesHigh;
-    taskQueue.run(0);
+    runTasks(taskQueue, 0);
     equal(client.isCutOff, false);
-    taskQueue.run(1000);
+    runTasks(taskQueue, 1000);
     equal(client.isCutOff, !hasLeft);
     equal(listings.keptBytes, keptBytesHigh);
     ok(!taskQueue.busy);
@@ -153,6 +155,6 @@ test('a listing is cut off when its client loses the permission', () => {
   const client = new SlowClient(serve, '/v2/keys/a');
   servers.enableAuth();
   client.read();
-  taskQueue.run(0);
+  runTasks(taskQueue, 0);
   deepEqual([client.pieces.length, client.isCutOff], [1, true]);
 });

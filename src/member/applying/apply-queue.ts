@@ -1,6 +1,6 @@
 /**
- * Committed entries that wait to be applied, in the messages in which raft delivered them. One slice of them is applied
- * per turn, because there may be many and a single one may take long.
+ * Committed entries that wait to be applied, in the messages in which raft delivered them. They are applied in
+ * slices, because there may be many and a single one may take long.
  */
 import { check } from '../../base/check.js';
 import type { Entry, Message } from '../../wire/raftpb/types.js';

@@ -1,12 +1,13 @@
 /**
  * Applies committed entries in slices, measures how long they take, and delivers their outcomes to the waiters.
  *
- *     raft's apply message -> `ApplyQueue`, a slice a turn -> `Applier` -> outcome -> waiter
+ *     raft's apply message -> `ApplyQueue`, in slices -> `Applier` -> outcome -> waiter
  *
  * Rule: a waiter gets its outcome as soon as its entry is applied on this member, before the next entry is applied.
  */
 import type { Outcome } from '../../apply/outcome.js';
 import { requestField } from '../../apply/request-field.js';
+import type { ThreadTime } from '../../base/thread-time.js';
 import { Unservable } from '../../base/unservable.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import type { InternalRaftRequest } from '../../wire/messages/raft-request.js';
@@ -20,6 +21,8 @@ import type { ApplyTimes } from './apply-times.js';
 
 export interface CommittedEntriesParts {
   readonly applier: Applier;
+  readonly thread: ThreadTime;
+  readonly hub: { readonly isLiveBehind: boolean };
   readonly node: RawNode;
   readonly ids: RequestIds;
   readonly proposals: Proposals;
@@ -84,15 +87,17 @@ export class CommittedEntries {
     return this.#parts.times.tookMs;
   }
 
+  /** The first slice is applied at once, unless writes could then outrun their watchers. The scheduler runs the rest. */
   add(message: Message): void {
     const isNext = this.#queue.isIdle;
     this.#queue.add(message);
-    if (isNext) this.applySome();
+    if (isNext && !this.#parts.hub.isLiveBehind) this.applySome();
   }
 
   /** Applies one slice. */
   applySome(): void {
-    const { applier, times, refused } = this.#parts;
+    const { applier, times, thread, refused } = this.#parts;
+    const outer = thread.enter('apply');
     if (!applier.isPartlyApplied) times.begin();
     applier.budget.renew();
     try {
@@ -101,6 +106,7 @@ export class CommittedEntries {
       if (!(cause instanceof Unservable)) throw cause;
       refused(cause);
     }
+    thread.enter(outer);
   }
 
   /** Runs `then` once all committed entries are applied: now, or in a later turn. */

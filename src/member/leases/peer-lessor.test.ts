@@ -1,9 +1,11 @@
 // Proves: a member that does not lead asks the leader about leases until it gets an answer or the request times out,
 // even if the leader changes.
+
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { type Bytes, noBytes, utf8 } from '../../base/bytes.js';
+import { runTasks } from '../../base/fixtures/run-tasks.js';
 import { type LeaseId, type MemberId, noMember } from '../../base/ids.js';
 import { TaskQueue } from '../../base/task-queue.js';
 import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from '../../gen/etcdserverpb/rpc_pb.js';
@@ -65,7 +67,7 @@ class Follower {
 
   pass(ms: number): void {
     this.clockMs += ms;
-    this.taskQueue.run(this.clockMs);
+    runTasks(this.taskQueue, this.clockMs);
   }
 }
 

@@ -24,6 +24,11 @@ export interface SnapshotSample {
 export interface World {
   /** A monotonic clock, in milliseconds. */
   nowMs(): number;
+  /**
+   * A clock that advances only while the member's thread is busy, in milliseconds. It decides what runs next, and never
+   * what an entry does. Without it, the classes of work take turns.
+   */
+  readonly busyMs?: () => number;
   /** Milliseconds since 1970. This clock may jump. */
   wallMs(): number;
   /** The present memory limit, if it can change while the member runs. */

@@ -1,11 +1,12 @@
 /**
  * Sends collected events to the watchers of their ranges. Watchers of the same variant share one encoding.
  *
- * The number of bytes that one call sends is limited. A watcher that cannot be sent its events now is handed back to the
- * hub, and reads them from the store later.
+ * Sending is limited by time and by bytes. A watcher that cannot be sent its events now is handed back to the hub,
+ * and reads them from the store later.
  */
 
 import { check } from '../../base/check.js';
+import type { ThreadTime } from '../../base/thread-time.js';
 import type { EventBatch } from './event-batch.js';
 import type { EventCollector } from './event-collector.js';
 import type { HubLimits } from './hub-limits.js';
@@ -21,7 +22,10 @@ export class EventSender {
   readonly unread = new UnreadResponses();
   isSending = false;
   eventsSent = 0;
+  /** The time that sending to synced watchers has taken in this turn. */
+  newsMs = 0;
   readonly #limits: HubLimits;
+  readonly #thread: ThreadTime;
   readonly #postpone: Postpone;
   /** How far the current batch of history is sent: the next group, and the next variant of its watchers. */
   #group = 0;
@@ -31,9 +35,13 @@ export class EventSender {
   /** The next watcher of `#sendVariant`. Moves on if that watcher is removed in the meantime. */
   #upNext: Watcher | undefined;
   #sentBytes = 0;
+  #sends = 0;
+  #untilMs = 0;
+  #isLate = false;
 
-  constructor(limits: HubLimits, postpone: Postpone) {
+  constructor(limits: HubLimits, thread: ThreadTime, postpone: Postpone) {
     this.#limits = limits;
+    this.#thread = thread;
     this.#postpone = postpone;
   }
 
@@ -44,13 +52,18 @@ export class EventSender {
 
   /** Sends the events of transaction `main` to synced watchers. */
   sendNews({ batch, groups, places, count }: EventCollector, main: number): void {
-    this.#beginSending(batch, main);
+    const thread = this.#thread;
+    const outer = thread.enter('watch');
+    const beganMs = thread.enteredMs;
+    this.#beginSending(batch, main, beganMs - this.newsMs);
     for (let i = 0; i < count; i++) {
       const { synced } = groups[i] as WatcherGroup;
       const variants = variantsOf(synced);
       for (let variant = 0; variants >>> variant !== 0; variant++)
         if (((variants >>> variant) & 1) === 1) this.#sendVariant(batch, synced, variant, places[i] as number[], main);
     }
+    thread.enter(outer);
+    this.newsMs += thread.enteredMs - beganMs;
     this.isSending = false;
   }
 
@@ -59,7 +72,7 @@ export class EventSender {
    * everything is sent.
    */
   sendSome({ batch, groups, places, count }: EventCollector, revision: number): boolean {
-    this.#beginSending(batch, revision);
+    this.#beginSending(batch, revision, this.#thread.busyMs());
     for (; this.#group < count; this.#group++) {
       const { catching } = groups[this.#group] as WatcherGroup;
       const here = places[this.#group] as number[];
@@ -67,6 +80,7 @@ export class EventSender {
       for (; variants >>> this.#variant !== 0; this.#variant++) {
         if (((variants >>> this.#variant) & 1) === 0) continue;
         if (
+          this.#isLate ||
           this.#sentBytes > this.#limits.sentBytesMax ||
           !batch.encodeSome(here, this.#variant, this.#limits.encodedMax) ||
           !this.#sendVariant(batch, catching, this.#variant, here, 0)
@@ -92,10 +106,12 @@ export class EventSender {
     if (this.#upNext === watcher) this.#upNext = watcher.after;
   }
 
-  #beginSending(batch: EventBatch, revision: number): void {
+  #beginSending(batch: EventBatch, revision: number, sinceMs: number): void {
     check(!this.isSending, 'a sink does not cause changes while it is sent events');
     this.isSending = true;
-    this.#sentBytes = 0;
+    this.#sentBytes = this.#sends = 0;
+    this.#untilMs = sinceMs + this.#limits.sendMsMax;
+    this.#isLate = false;
     batch.revision = revision;
   }
 
@@ -121,7 +137,7 @@ export class EventSender {
       if (!any) continue;
       // A large response is not copied for each watcher. Once it is encoded, sending it to all of them is cheap.
       const isReady = encodedFrom >= 0 && batch.isRetainable;
-      const isOver = this.#sentBytes > this.#limits.sentBytesMax && !isReady;
+      const isOver = this.#isLate || (this.#sentBytes > this.#limits.sentBytesMax && !isReady);
       if (isOver && live === 0) return false;
       if (tooMany || isOver || !(live > 0 ? watcher.stream.sink.writable : this.#takesHistory(watcher.stream))) {
         this.#postpone(watcher, row, live);
@@ -135,6 +151,7 @@ export class EventSender {
       if (live === 0) watcher.next = batch.revision + 1;
       watcher.stream.sink.events(watcher, batch);
       if (live === 0 || batch.isRetainable) this.unread.sent(watcher.stream, batch);
+      if (++this.#sends % this.#limits.sendsPerClockRead === 0) this.#isLate = this.#thread.busyMs() > this.#untilMs;
     }
     return true;
   }

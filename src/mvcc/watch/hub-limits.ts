@@ -25,6 +25,10 @@ export type HubLimits = ScanLimits & {
   readonly newsMax: number;
   /** Number of bytes that one call sends, including a fixed cost per watcher. A single response may be larger. */
   readonly sentBytesMax: number;
+  /** The time for sending in a slice of history, and for sending to synced watchers in a whole turn. */
+  readonly sendMsMax: number;
+  /** The clock is read after this many sends. So each call makes progress, and a few watchers never fall behind by time. */
+  readonly sendsPerClockRead: number;
   /** Watchers that need a revision with more events than fit in this are canceled, as if it were compacted. */
   readonly responseBytes: number;
 };
@@ -43,5 +47,7 @@ export const usualLimits: HubLimits = {
   newsMax: 500,
   bytesMax: 1 << 20,
   sentBytesMax: 8 << 20,
+  sendMsMax: 2,
+  sendsPerClockRead: 8,
   responseBytes: Number.POSITIVE_INFINITY,
 };

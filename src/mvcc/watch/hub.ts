@@ -16,16 +16,16 @@
  *
  * The header of a response has the revision up to which its watcher has been sent everything.
  *
- * No call here takes long. History is read in slices, and the number of bytes that one call sends is limited. Watchers
- * beyond that limit fall behind and catch up in slices. While any are behind, each change is owed a part of a slice.
+ * No call here takes long. History is read in slices, and sending is limited by time and by bytes. Synced watchers
+ * beyond those limits fall behind. They catch up in slices, which send them many revisions in one response.
  */
 
 import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
+import { ThreadTime } from '../../base/thread-time.js';
 import type { Usage } from '../../base/usage.js';
 import type { Int64 } from '../../wire/proto/int64.js';
 import type { ChangeListener, History } from '../changes.js';
-import { CatchUpDebt } from './catch-up-debt.js';
 import type { EventBatch } from './event-batch.js';
 import { EventCollector } from './event-collector.js';
 import { EventSender } from './event-sender.js';
@@ -78,8 +78,10 @@ export class WatchHub implements ChangeListener {
   #round: Watcher[] = [];
   #roundSlices = 0;
   readonly #choice = new RoundChoice();
-  /** The client for whom the current round began. */
+  /** The client for whom the current or last round began. */
   servedClient: Usage | undefined;
+  /** Whether that round's watchers asked for history. Otherwise they were synced, and have fallen behind. */
+  isReplaying = false;
   /** The history that the round reads. */
   readonly #scan: HistoryScan;
   /**
@@ -89,16 +91,14 @@ export class WatchHub implements ChangeListener {
   #suspended: Set<WatcherGroup> | undefined;
   /** The newest revision that was sent to synced watchers. */
   #sentRevision: number;
-  readonly #debt: CatchUpDebt;
   #streams = 0;
   #watchers = 0;
   #groupBytes = 0;
 
-  constructor(history: History, limits: Partial<HubLimits> = {}) {
+  constructor(history: History, limits: Partial<HubLimits> = {}, thread = new ThreadTime()) {
     this.#history = history;
     this.#limits = { ...usualLimits, ...limits };
-    this.#sender = new EventSender(this.#limits, (watcher, row, live) => this.#postpone(watcher, row, live));
-    this.#debt = new CatchUpDebt(this.#limits);
+    this.#sender = new EventSender(this.#limits, thread, (watcher, row, live) => this.#postpone(watcher, row, live));
     this.#news = new EventCollector(history, copiedNewsBytesMax);
     this.#scan = new HistoryScan(history, this.#ranges, this.#limits);
     this.#sentRevision = history.revision;
@@ -136,9 +136,9 @@ export class WatchHub implements ChangeListener {
     return this.#round.length === 0;
   }
 
-  /** True when `catchUp` must be called before more is applied, or watchers would fall further behind. */
-  get isOwed(): boolean {
-    return this.#debt.isDue && this.isBehind;
+  /** True while watchers that were synced catch up. */
+  get isLiveBehind(): boolean {
+    return this.isBehind && !this.isReplaying;
   }
 
   open(sink: WatchSink): WatchStream {
@@ -236,7 +236,6 @@ export class WatchHub implements ChangeListener {
 
   changed(main: number, _sub: number, tombstone: boolean, key: Bytes, value: Bytes): void {
     if (this.#ranges.size === 0) return;
-    if (this.isBehind) this.#debt.changed(value.length);
     const hits = this.#ranges.match(key);
     let place = -1;
     for (let i = 0; i < hits; i++) {
@@ -265,7 +264,6 @@ export class WatchHub implements ChangeListener {
 
   committed(main: number): void {
     this.#sentRevision = main;
-    this.#debt.committed(this.isBehind);
     if (this.#suspended !== undefined) return this.#leaveBehind(main);
     if (this.#news.count === 0) return;
     this.#sender.sendNews(this.#news, main);
@@ -305,9 +303,8 @@ export class WatchHub implements ChangeListener {
     this.#sentRevision = this.#history.revision;
   }
 
-  /** Reports how long a call of `catchUp` took. */
-  paid(tookMs: number): void {
-    this.#debt.paid(tookMs);
+  endTurn(): void {
+    this.#sender.newsMs = 0;
   }
 
   /** Reads one slice of history for the watchers that are behind. Returns true while there is more to do. */
@@ -387,6 +384,7 @@ export class WatchHub implements ChangeListener {
     const first = this.#choice.first(this.#behind, this.#history.revision);
     if (first === undefined) return;
     this.servedClient = first.stream.sink.usage;
+    this.isReplaying = first.isResuming;
     this.#roundSlices = 0;
     this.#join(first);
     this.#recruit(first.next, first);
@@ -451,6 +449,7 @@ export class WatchHub implements ChangeListener {
   }
 
   #queue(watcher: Watcher): void {
+    if (!this.isBehind) this.isReplaying = watcher.isResuming;
     watcher.state = 'behind';
     this.#behind.add(watcher);
   }

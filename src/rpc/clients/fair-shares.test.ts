@@ -1,4 +1,5 @@
-// Proves: a flood waits, and is then refused, while another client's requests begin at once. A lone client never waits.
+// Proves: a flood waits, and is then refused, while another client's requests begin at once. A lone client's writes
+// never wait by time, and its reads are never rejected.
 
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
@@ -6,21 +7,23 @@ import { TaskQueue } from '../../base/task-queue.js';
 import { Usage, UsageTable } from '../../base/usage.js';
 import { RecordingCall } from '../../server/fixtures/recording-call.js';
 import { testVerdicts } from '../../server/fixtures/test-admission.js';
-import { FairShares, type Lane } from './fair-shares.js';
+import { FairShares } from './fair-shares.js';
+import type { Lane } from './request-queue.js';
 
 /** Each request takes 0.3 ms. */
 function member() {
   let nowMs = 0;
   const shares = new FairShares({
-    member: { requestTimeoutMs: 7000, nowMs: () => nowMs },
-    taskQueue: { isContended: false },
+    requestTimeoutMs: 7000,
+    busyMs: () => nowMs,
     verdicts: testVerdicts(),
     writeBytesMax: 8 << 20,
   });
   const begun: RecordingCall[] = [];
-  const send = (usage: Usage, count: number, lane: Lane = 'read', bytes = 10) =>
+  const send = (usage: Usage, count: number, lane: Lane = 'read', bytes = 10, connection = {}) =>
     Array.from({ length: count }, () => {
-      const call = Object.assign(new RecordingCall({ kind: 'unary', message() {} }), { usage });
+      const call = Object.assign(new RecordingCall({ kind: 'unary', message() {} }), { usage, connection });
+      Object.defineProperty(call, 'waitsForReader', { get: () => 'isFull' in connection && connection.isFull });
       const begin = () => {
         nowMs += 0.3;
         begun.push(call);
@@ -28,7 +31,7 @@ function member() {
       };
       if (shares.arrived(usage, lane, nowMs)) {
         begin();
-        shares.charge(usage, nowMs - 0.3, 0);
+        shares.charge(usage, lane, nowMs - 0.3, 0);
       } else shares.delay(call, lane, bytes, begin);
       return call;
     });
@@ -37,9 +40,37 @@ function member() {
 
 const statusesOf = (calls: RecordingCall[]) => [...new Set(calls.map(({ status }) => status?.text ?? 'waits'))];
 
-test('a lone client never waits', () => {
+test("a lone client's writes never wait by time, and take nothing from the budget of its reads", () => {
   const { send, loud } = member();
-  deepEqual(statusesOf(send(loud, 1000)), ['']);
+  deepEqual(statusesOf([...send(loud, 1000, 'write'), ...send(loud, 3)]), ['']);
+});
+
+test("a lone client's reads wait beyond the budget, but are neither rejected nor counted as delayed", () => {
+  const { shares, send, loud } = member();
+  const reads = send(loud, 40_000);
+  deepEqual(statusesOf(reads), ['', 'waits']);
+  while (shares.hasWork) shares.step();
+  deepEqual([statusesOf(reads), loud.delayed], [[''], 0]);
+});
+
+test("a read passes those that wait on its client's other connections", () => {
+  const { shares, send, begun, loud } = member();
+  send(loud, 100);
+  const [get] = send(loud, 1);
+  begun.length = 0;
+  shares.step();
+  deepEqual([begun.length, (begun as unknown[]).indexOf(get)], [4, 1]);
+});
+
+test('reads wait while their connection has unread responses, and do not hold up other connections', () => {
+  const { shares, send, loud } = member();
+  const connection = { isFull: true };
+  const [held, others] = [send(loud, 10, 'read', 10, connection), send(loud, 10)];
+  while (shares.hasWork) shares.step();
+  deepEqual([statusesOf(held), statusesOf(others)], [['', 'waits'], ['']]);
+  connection.isFull = false;
+  while (shares.hasWork) shares.step();
+  deepEqual(statusesOf(held), ['']);
 });
 
 test('a flood waits and keeps its order, and another client passes it', () => {
@@ -48,7 +79,7 @@ test('a flood waits and keeps its order, and another client passes it', () => {
   shares.endTurn();
   const flood = send(loud, 100);
   deepEqual([statusesOf(flood), statusesOf(send(quiet, 1))], [['', 'waits'], ['']]);
-  while (shares.hasWork) shares.endTurn();
+  while (shares.hasWork) shares.step();
   const order = begun.map((call) => (flood as unknown[]).indexOf(call)).filter((i) => i >= 0);
   deepEqual(order, [...flood.keys()]);
 });
@@ -73,7 +104,7 @@ test('only the client above its share is refused, and no write waits beyond its 
   deepEqual(statusesOf(flood), ['', 'etcdserver: too many requests']);
 });
 
-test("500 tasks of one client get no more slices than another's one, or the member's", () => {
+test("500 tasks of one client get no more slices than another's one", () => {
   const queue = new TaskQueue();
   const stepped: string[] = [];
   const [loud, quiet] = [new Usage('loud'), new Usage('quiet')];
@@ -81,10 +112,9 @@ test("500 tasks of one client get no more slices than another's one, or the memb
     yield;
     for (;;) yield void stepped.push(name);
   }
-  for (const usage of [...Array<Usage>(500).fill(loud), quiet, undefined])
-    queue.start(named(usage?.name ?? 'own'), usage);
-  queue.run(0);
-  deepEqual(stepped.slice(0, 3), ['own', 'loud', 'quiet']);
+  for (const usage of [...Array<Usage>(500).fill(loud), quiet]) queue.start(named(usage.name), usage);
+  for (let slice = 0; slice < 4; slice++) queue.stepClientTask();
+  deepEqual(stepped, ['loud', 'quiet', 'loud', 'quiet']);
 });
 
 test('the table stays small, and keeps the busiest client', () => {

@@ -1,24 +1,23 @@
 /**
- * Keeps one client's flood from slowing the others. A lone client waits only at the limit of writes in flight.
+ * Keeps a flood of requests from slowing other clients, and other classes of work.
  *
- * While clients compete, each turn has a budget of work. A client's first request of a turn begins at once, and further
- * ones only within the budget. The rest wait here, and begin in later turns, one of each client in rotation. Writes also
- * wait while their client has enough in flight to keep the disks busy, because everybody's writes would queue behind more.
+ * Each turn has a budget of time. A client's first request of a turn begins at once, and further ones only within the
+ * budget. The rest wait here for the scheduler, and begin in rotation, one of each client. Writes also wait while their
+ * client has enough in flight to keep the disks busy, because everybody's writes would queue behind more.
+ *
+ * A lone client's writes wait only at the limit of writes in flight, and its reads are never rejected.
  *
  * A request is refused only if the waiting ones fill their memory and its client holds more than its share of that, or
  * if it is a write that has waited for a whole request timeout. Streams, such as keep-alives and watches, never wait.
  */
 
-import type { TaskQueue } from '../../base/task-queue.js';
 import type { Usage } from '../../base/usage.js';
 import { fullPlan } from '../../member/config/memory-plan.js';
 import type { RefusalReason, Verdicts } from '../../member/proposals/admission.js';
 import { callBytes } from '../../member/proposals/writes-in-flight.js';
 import type { Call } from '../../wire/grpc/service.js';
 import { refuse } from '../answers.js';
-
-/** A client has a queue for each, so that its reads and leases do not wait for its writes. */
-export type Lane = 'read' | 'write' | 'lease';
+import { type Delayed, type Lane, RequestQueue } from './request-queue.js';
 
 export const lanes: Readonly<Record<string, Lane>> = {
   '/etcdserverpb.KV/Range': 'read',
@@ -31,7 +30,8 @@ export const lanes: Readonly<Record<string, Lane>> = {
   '/etcdserverpb.Lease/LeaseRevoke': 'lease',
 };
 
-const turnBudgetMs = 1;
+/** The time for requests that begin at once in a turn, and for one slice of those that have waited. */
+const budgetMs = 1;
 /** Clients compete for this long after two of them have sent a request. */
 const contentionMs = 10_000;
 /**
@@ -41,41 +41,27 @@ const contentionMs = 10_000;
 const windowBytes = 8 << 20;
 /** Even a small member holds the burst of several thousand callers. */
 const queuesBytesMin = 16 << 20;
-/** What a request still costs after its method has returned: its part of the batch, and its response. */
+/** What a write still costs after its method has returned: its part of the batch, and its response. */
 const laterMs = { request: 0.01, byte: 2e-6 };
 
-interface Delayed {
-  readonly call: Call;
-  readonly bytes: number;
-  readonly sinceMs: number;
-  readonly begin: () => void;
-  next: Delayed | undefined;
-}
-
-interface Queue {
-  readonly usage: Usage;
-  readonly lane: Lane;
-  first: Delayed;
-  last: Delayed;
-  bytes: number;
-}
-
 export interface FairSharesParts {
-  readonly member: { readonly requestTimeoutMs: number; nowMs(): number };
-  readonly taskQueue: Pick<TaskQueue, 'isContended'>;
+  readonly requestTimeoutMs: number;
+  /** `World.busyMs`. */
+  readonly busyMs: () => number;
   readonly writeBytesMax: number;
   readonly verdicts: Verdicts;
 }
 
 export class FairShares {
+  readonly busyMs: () => number;
   readonly #parts: FairSharesParts;
-  readonly #byClient: Readonly<Record<Lane, Map<Usage, Queue>>> = {
+  readonly #byClient: Readonly<Record<Lane, Map<Usage, RequestQueue>>> = {
     read: new Map(),
     write: new Map(),
     lease: new Map(),
   };
   /** The same queues, none of them empty. The first one is next. */
-  readonly #rotation = new Set<Queue>();
+  readonly #rotation = new Set<RequestQueue>();
   #bytes = 0;
   #turn = 0;
   #spentMs = 0;
@@ -86,10 +72,7 @@ export class FairShares {
 
   constructor(parts: FairSharesParts) {
     this.#parts = parts;
-  }
-
-  nowMs(): number {
-    return this.#parts.member.nowMs();
+    this.busyMs = parts.busyMs;
   }
 
   get #isContended(): boolean {
@@ -108,8 +91,8 @@ export class FairShares {
 
   #mayBegin(usage: Usage, lane: Lane): boolean {
     if (this.#rotation.size > 0 && this.#byClient[lane].has(usage)) return false;
-    if (!this.#isContended) return this.#hasWindow(usage, lane);
-    return (usage.turn !== this.#turn || this.#spentMs < turnBudgetMs) && this.#hasWindow(usage, lane);
+    const isTimed = lane === 'read' || this.#isContended;
+    return (!isTimed || usage.turn !== this.#turn || this.#spentMs < budgetMs) && this.#hasWindow(usage, lane);
   }
 
   #hasWindow({ writeBytes, leaseBytes }: Usage, lane: Lane): boolean {
@@ -120,11 +103,17 @@ export class FairShares {
   }
 
   /** `pendingBytes` is the size of the request if it is not answered yet, and otherwise 0. */
-  charge(usage: Usage, beganMs: number, pendingBytes: number): void {
-    const workMs = this.nowMs() - beganMs + (pendingBytes > 0 ? laterMs.request + pendingBytes * laterMs.byte : 0);
+  charge(usage: Usage, lane: Lane | undefined, beganMs: number, pendingBytes: number): void {
+    const workMs = this.#count(usage, lane, beganMs, pendingBytes);
+    if (lane === 'read' || this.#isContended) this.#spentMs += workMs;
+  }
+
+  #count(usage: Usage, lane: Lane | undefined, beganMs: number, pendingBytes: number): number {
+    const isEstimated = pendingBytes > 0 && lane !== 'read';
+    const workMs = this.busyMs() - beganMs + (isEstimated ? laterMs.request + pendingBytes * laterMs.byte : 0);
     usage.workMs += workMs;
     usage.turn = this.#turn;
-    this.#spentMs += workMs;
+    return workMs;
   }
 
   /** Runs the second half of a read, now or in a later turn. */
@@ -132,14 +121,15 @@ export class FairShares {
     const { usage } = call;
     if (usage === undefined) return read();
     if (!this.#mayBegin(usage, 'read')) return this.delay(call, 'read', 0, read);
-    const beganMs = this.nowMs();
+    const beganMs = this.busyMs();
     read();
-    this.charge(usage, beganMs, 0);
+    this.charge(usage, 'read', beganMs, 0);
   }
 
   delay(call: Call, lane: Lane, bytes: number, begin: () => void): void {
     this.enqueue(call, lane, bytes, begin);
-    if (call.usage === undefined || call.ended) return;
+    // A lone client's reads wait for the thread, not for its share.
+    if (call.usage === undefined || call.ended || (lane === 'read' && !this.#isContended)) return;
     call.usage.delayed++;
     this.#parts.verdicts.record('clientShare', call.usage);
   }
@@ -148,78 +138,75 @@ export class FairShares {
   enqueue(call: Call, lane: Lane, bytes: number, begin: () => void): void {
     const { usage } = call;
     if (usage === undefined) return begin();
-    const delayed = { call, bytes, sinceMs: call.receivedMs, begin, next: undefined };
     let queue = this.#byClient[lane].get(usage);
     const bytesMax = Math.max(this.#parts.writeBytesMax, queuesBytesMin);
     const isAboveShare = queue !== undefined && queue.bytes >= bytesMax / this.#rotation.size;
-    if (this.#bytes >= (isAboveShare ? bytesMax : 2 * bytesMax)) return this.#refuse(call, 'queueFull');
+    if (this.#bytes >= (isAboveShare ? bytesMax : 2 * bytesMax))
+      return lane === 'read' && !this.#isContended ? begin() : this.#refuse(call, 'queueFull');
     if (queue === undefined) {
-      queue = { usage, lane, first: delayed, last: delayed, bytes: 0 };
+      queue = new RequestQueue(usage, lane);
       this.#byClient[lane].set(usage, queue);
       this.#rotation.add(queue);
-    } else queue.last = queue.last.next = delayed;
-    queue.bytes += bytes + callBytes;
+    }
+    queue.add(call, bytes, begin);
     this.#bytes += bytes + callBytes;
   }
 
-  /** Whether another turn would begin a request. */
+  /** Whether `step` would begin a request. */
   get hasWork(): boolean {
     if (this.#rotation.size === 0) return false;
-    for (const { usage, lane } of this.#rotation) if (this.#hasWindow(usage, lane)) return true;
+    for (const queue of this.#rotation) if (this.#nextOf(queue) !== undefined) return true;
     return false;
   }
 
-  /** Begins waiting requests. They get half of the budget even if new ones have used it up. */
+  #nextOf(queue: RequestQueue): Delayed | undefined {
+    return this.#hasWindow(queue.usage, queue.lane) ? queue.next : undefined;
+  }
+
   endTurn(): void {
-    this.#parts.taskQueue.isContended = this.#isContended;
-    if (this.#rotation.size > 0) this.#beginDelayed(Math.max(turnBudgetMs, this.#spentMs + turnBudgetMs / 2));
     this.#turn++;
     this.#spentMs = 0;
   }
 
-  #beginDelayed(untilSpentMs: number): void {
+  /** Begins one slice of waiting requests. */
+  step(): void {
+    let spentMs = 0;
     for (const queue of this.#rotation) {
-      if (this.#spentMs >= untilSpentMs) return;
-      if (!this.#hasWindow(queue.usage, queue.lane)) continue;
-      const { call, bytes, begin } = this.#take(queue);
+      if (spentMs >= budgetMs) return;
+      const next = this.#nextOf(queue);
+      if (next === undefined) continue;
+      this.#remove(queue, next);
       if (this.#rotation.delete(queue)) this.#rotation.add(queue);
-      if (call.isBackedUp === true && queue.lane !== 'lease') this.#refuse(call, 'unreadResponses');
+      const { call, bytes, begin } = next;
+      if (queue.lane === 'write' && call.isBackedUp === true) this.#refuse(call, 'unreadResponses');
       if (call.ended) continue;
-      const beganMs = this.nowMs();
+      const beganMs = this.busyMs();
       begin();
-      this.charge(queue.usage, beganMs, call.ended ? 0 : bytes);
+      spentMs += this.#count(queue.usage, queue.lane, beganMs, call.ended ? 0 : bytes);
     }
   }
 
-  #take(queue: Queue): Delayed {
-    const { first, lane, usage } = queue;
-    queue.bytes -= first.bytes + callBytes;
-    this.#bytes -= first.bytes + callBytes;
-    if (first.next !== undefined) queue.first = first.next;
-    else {
-      this.#rotation.delete(queue);
-      this.#byClient[lane].delete(usage);
-    }
-    // A dead entry in V8's old generation would keep all later ones alive.
-    first.next = undefined;
-    return first;
+  #remove(queue: RequestQueue, delayed: Delayed): void {
+    queue.remove(delayed);
+    this.#bytes -= delayed.bytes + callBytes;
+    if (queue.bytes > 0) return;
+    this.#rotation.delete(queue);
+    this.#byClient[queue.lane].delete(queue.usage);
   }
 
   tick(nowMs: number): void {
-    const beforeMs = nowMs - this.#parts.member.requestTimeoutMs;
-    this.#refuseWhile(({ lane, first }) => lane !== 'read' && first.sinceMs < beforeMs, 'queueTimeout');
+    const beforeMs = nowMs - this.#parts.requestTimeoutMs;
+    for (const queue of this.#rotation) if (queue.lane !== 'read') this.#refuseOlder(queue, beforeMs, 'queueTimeout');
   }
 
   stop(): void {
-    this.#refuseWhile(() => true, 'stopped');
+    for (const queue of this.#rotation) this.#refuseOlder(queue, Number.POSITIVE_INFINITY, 'stopped');
   }
 
-  #refuseWhile(isDue: (queue: Queue) => boolean, reason: RefusalReason | 'stopped'): void {
-    for (const queue of this.#rotation) {
-      while (this.#rotation.has(queue) && isDue(queue)) {
-        const { call } = this.#take(queue);
-        if (!call.ended) this.#refuse(call, reason);
-      }
+  #refuseOlder(queue: RequestQueue, beforeMs: number, reason: RefusalReason | 'stopped'): void {
+    for (let { first } = queue; first !== undefined && first.sinceMs < beforeMs; { first } = queue) {
+      this.#remove(queue, first);
+      if (!first.call.ended) this.#refuse(first.call, reason);
     }
   }
 

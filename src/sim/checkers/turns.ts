@@ -14,7 +14,7 @@ export type TurnWork = Record<'syncs' | 'changes' | 'readBytes' | CodecWork, num
 
 const noTurnWork = (): TurnWork => ({ syncs: 0, changes: 0, readBytes: 0, unpackedBytes: 0, compressedBytes: 0 });
 
-/** A turn applies two slices of entries, and runs one of read-only transactions and four of background tasks. */
+/** The scheduler may run more slices in a turn, but then most of them read nothing. */
 const slicesPerTurn = 7;
 /** The cheapest read is that of a range in key order, which pays half. */
 const valuesPerSlice = sliceCost / (valueCost(0) / 2);

@@ -81,7 +81,7 @@ export class KvClient {
     });
   }
 
-  range(asked: RangeAsked, host?: SimHost): void {
+  range(asked: RangeAsked, host?: SimHost, ended?: () => void): void {
     const { key, rangeEnd, revision, limit, serializable } = asked;
     const floor = serializable ? 0 : this.#checker.floor;
     const request = { key, rangeEnd, revision: BigInt(revision), limit: BigInt(limit), serializable };
@@ -95,7 +95,7 @@ export class KvClient {
       }
     };
     const bytes = toBinary(RangeRequestSchema, create(RangeRequestSchema, request));
-    this.#exchange.ask('KV/Range', bytes, verify, { host });
+    this.#exchange.ask('KV/Range', bytes, verify, { host, ...(ended && { ended }) });
   }
 
   /** Checks why a range at `revision` was refused. `local`: it was serializable. */

@@ -6,6 +6,7 @@ import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { type Caller, callerOf } from '../../auth/caller.js';
 import { type Bytes, text } from '../../base/bytes.js';
 import { type LeaseId, noLease } from '../../base/ids.js';
+import type { WorkClass } from '../../base/thread-time.js';
 import { DeleteRangeRequestSchema, TxnRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { requestField } from '../../member/ports/member-api.js';
 import { entryType, messageType } from '../../wire/raftpb/types.js';
@@ -21,6 +22,10 @@ export interface ProfileFault {
 
 const halfReplaced = /^half-replaced state/;
 const hasWaited = (what: string) => new RegExp(`^on a healthy cluster, (${what}) has waited`);
+
+function weigh({ server }: SimHost, name: WorkClass, weight: number): void {
+  for (const queue of server.scheduler.shares.queues) if (queue.name === name) queue.weight = () => weight;
+}
 
 export const pastFaults = {
   /** A membership change that is applied late undoes the configuration of a snapshot that Raft has accepted. */
@@ -179,18 +184,24 @@ export const pastFaults = {
     },
   },
 
-  /** Watchers that are behind get one slice a turn, however much is applied. */
+  /** Sending events gets a small share of the thread, and applying does not wait for it. */
   watchersFallBehind: {
     profile: 'saturation',
     violations: [hasWaited('the event of a watch|the next holder of \\w+')],
-    plant: ({ assembled: { hub } }) => fix(hub, 'isOwed', false),
+    plant(host) {
+      fix(host.assembled.hub, 'isLiveBehind', false);
+      weigh(host, 'watch', 1 / 8);
+    },
   },
 
-  /** Applying gets one slice a turn, however long the reads of the turn take. */
+  /** Reads never queue, and applying gets about one slice a turn, however long they take. */
   readersDelayApplying: {
     profile: 'saturation',
     violations: [hasWaited('.*')],
-    plant: ({ server }) => fix(server.scheduler.longTasks, 'readCost', 0),
+    plant(host) {
+      host.server.services.shares.arrived = () => true;
+      weigh(host, 'apply', 1 / 30);
+    },
   },
 
   /** The leader has at most 16 revocations of expired leases in flight. */

@@ -36,6 +36,7 @@ import type { SimIo } from './io.js';
 import { answerPeer, type PeerProcess } from './peer-process.js';
 import { snapFolder } from './repairs.js';
 import { openStorage, snapshotInboxOf, watchChanges, watchViews } from './storage.js';
+import { SimThread } from './thread.js';
 import type { LogObserver, SimWorld } from './world.js';
 
 export const indexOptions = { chunkPagesLog2: 2, chunkRecordsLog2: 7 };
@@ -62,6 +63,7 @@ export class SimHost implements PeerProcess {
   readonly server: Server;
   readonly snapshots: SnapshotInbox;
   readonly invariants: MemberInvariants;
+  readonly thread: SimThread;
   readonly io: SimIo;
   readonly storage: Storage;
   /** What the log held when the process started. */
@@ -111,6 +113,8 @@ export class SimHost implements PeerProcess {
         this.server.persisted(batches);
       }),
     );
+    const { sliceCost } = memberOptions(world);
+    this.thread = new SimThread(world.random.fork(), { sliceCost, isSteady: options.slowdown !== undefined });
     const port = this.#portOf(witness);
     this.server = new Server(serverOptions(world), {
       world: port,
@@ -124,6 +128,7 @@ export class SimHost implements PeerProcess {
       passwords,
       link,
     });
+    this.thread.follow(this.assembled);
     this.snapshots = snapshotInboxOf(
       this,
       snapshotStoreOf(storage, () => this.server, directory, io),
@@ -147,6 +152,7 @@ export class SimHost implements PeerProcess {
     const files = storage.logFiles?.(() => {});
     return {
       nowMs: () => this.clockMs * (world.options.fault === 'clockTooFast' ? 2 : 1),
+      busyMs: this.thread.busyMs,
       wallMs: () => Math.floor(startedWallMs + world.nowMs + world.wallOffsetMs),
       random: (below) => world.random.below(below),
       persist: (batch) => {
@@ -337,14 +343,21 @@ export class SimHost implements PeerProcess {
    */
   endTurn(): number {
     this.turns++;
+    this.thread.turnEnded();
     this.server.endTurn();
     // Before the first commit no applied index is recorded, and the member would fail before its data can be compared.
     const commitsPart = this.#world.options.fault === 'partCommitted' && this.#world.paths.catalogSyncs > 0;
     if (commitsPart && this.assembled.store.isChanging) this.values.commit(() => {});
-    const restMs = this.server.work();
+    const restMs = this.server.work(this.#endSlice);
     this.invariants.afterTurn();
     return restMs;
   }
+
+  readonly #endSlice = () => {
+    this.thread.sliceEnded();
+    // Production ends a turn only after a slice with output.
+    if (this.#world.random.oneIn(2)) this.server.endTurn();
+  };
 }
 
 /** Lets a process do all that it can without the disk. Throws if it has ended. */

@@ -73,11 +73,12 @@ export class Machine implements NetworkHost {
   /** The speed of the disk in milliseconds per call. */
   diskMs = 0.3;
   diskStallsToMs = 0;
-  /** The time that a turn takes beyond the usual millisecond. Each slice of a long task takes a turn. */
+  /** The time that a turn takes beyond the usual millisecond. */
   turnMs = 0;
-  /** The time that each range adds to the turn after it. */
-  rangeMs = 0;
-  #ranges = 0;
+  /** The time of the thread delays the next turn, multiplied by this. */
+  slowdown: number;
+  /** The time of the thread when the last turn was scheduled. */
+  #busyMs = 0;
   /** The last time at which a fault kept the process from working at full speed. */
   #disturbedMs = 0;
   readonly #parts: MachineParts;
@@ -105,6 +106,7 @@ export class Machine implements NetworkHost {
     parts: MachineParts,
   ) {
     this.#parts = parts;
+    this.slowdown = world.options.slowdown ?? 0;
   }
 
   get id(): MemberId {
@@ -473,10 +475,10 @@ export class Machine implements NetworkHost {
     const { schedule, random } = this.#parts;
     if (more && this.host !== undefined && !this.#turnDue) {
       this.#turnDue = true;
-      const { ranges } = this.host.assembled.counters.mvcc;
-      const readingMs = this.rangeMs * Math.max(0, ranges - this.#ranges);
-      this.#ranges = ranges;
-      this.#after(this.turnMs + readingMs + random.below(1500) / 1000, () => {
+      const busyMs = this.host.thread.busyMs();
+      const workedMs = this.slowdown * Math.max(0, busyMs - this.#busyMs);
+      this.#busyMs = busyMs;
+      this.#after(this.turnMs + workedMs + random.below(1500) / 1000, () => {
         this.#turnDue = false;
         this.#endTurn();
       });

@@ -42,6 +42,8 @@ export interface WorldOptions {
   readonly member?: Partial<MemberOptions>;
   /** The limit of disk calls completed per turn, exclusive. */
   readonly diskPace: number;
+  /** The milliseconds of the world that pass for each one of a member's thread. By default none do. */
+  readonly slowdown?: number;
   /** Reads of the values miss the page cache, so that the engine reads ahead. */
   readonly hasColdReads?: boolean;
   /** How long hashing or checking a password takes in a cluster. By default, it takes no time. */

@@ -221,7 +221,6 @@ export class SimCluster {
       ended: (ended, host, how) => this.#ended(ended, host, how),
     });
     machine.turnMs = this.plan.turnMs;
-    machine.rangeMs = this.plan.rangeMs;
     machine.diskMs = random.pick(this.plan.diskMs);
     const attached = network.attach(machine);
     this.images.watch(machine);

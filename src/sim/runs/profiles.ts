@@ -5,7 +5,7 @@
  * profile but `broad` names a condition, and has only the faults and workloads that bring it about or matter in it.
  */
 import { Random } from '../../base/random.js';
-import { cost, sliceCost } from '../../base/work.js';
+import { sliceCost } from '../../base/work.js';
 import type { MemberOptions } from '../../member/config/options.js';
 import { hasQuotas } from '../checkers/quota-usage.js';
 import type { OperatorPlan } from '../clients/operator.js';
@@ -24,9 +24,8 @@ export interface Plan {
   readonly sizes: Sizes;
   readonly world: Omit<WorldOptions, 'fault' | 'member'>;
   readonly member: Partial<MemberOptions>;
-  /** The usual time of a turn, of a range within it, and of a message. */
+  /** The usual time of a turn, and of a message. */
   readonly turnMs: number;
-  readonly rangeMs: number;
   readonly latencyMs: number;
   /** The usual time of a disk call. Each machine draws one of these. */
   readonly diskMs: readonly number[];
@@ -95,7 +94,7 @@ const profiles = {
 
   /** Members apply more slowly than the cluster commits, and the log is too short to wait for them. */
   slowApplying: (random) => ({
-    // Reads earn a member more slices of applying, by their share of a slice.
+    // Slow reads would earn a member more slices of applying.
     sizes: drawSizesWith(random, { readCost: sliceCost, keptAfterSnapshotMs: 500 }),
     world: tinyLog(random),
     member: { sliceCost: random.pick([1, 16]) },
@@ -183,19 +182,16 @@ const profiles = {
   /** A healthy cluster whose members are always busy applying. A single member may be as busy with reads. */
   saturation(random) {
     const divisor = random.pick([50, 100]);
-    const sliceMs = 1500 / divisor;
-    // Their member's turns are long. It could not also keep up with long reads, with writes through other members, or
-    // with watchers of the bulk load, whose catching up takes three quarters of the slices that readers leave.
+    // Their member's turns are long. It could not also keep up with long reads, or with writes through other members.
     const hasReaders = random.oneIn(3);
     return {
       ms: 15_000,
       founders: hasReaders ? 1 : random.pick([1, 3]),
       sizes: dividedSizes(divisor),
       member: { sliceCost: sliceCost / divisor },
-      world: { ...ordinaryOptions, snapshotCount: 100 },
-      turnMs: sliceMs,
-      rangeMs: (sliceMs * cost.request * divisor) / sliceCost,
-      workloads: hasReaders ? ['unwatchedBulkLoad', 'busyReaders'] : ['bulkLoad', 'longRequests', 'locks'],
+      world: { ...ordinaryOptions, snapshotCount: 100, slowdown: 300 / divisor },
+      turnMs: 1,
+      workloads: hasReaders ? ['bulkLoad', 'busyReaders'] : ['bulkLoad', 'longRequests', 'locks'],
       isHealthy: true,
     };
   },
@@ -267,7 +263,6 @@ function usualPlan(random: Random): Plan {
     },
     member: usualOptions(random),
     turnMs: 0,
-    rangeMs: 0,
     latencyMs: 1,
     diskMs: [0.3],
     faults: [],

@@ -41,7 +41,7 @@ export class Recovery {
       machine.world.disk.capacityBytes = Number.POSITIVE_INFINITY;
       machine.world.failingReads = machine.world.readsFailUntilMs = 0;
       machine.diskMs = 0.3;
-      machine.diskStallsToMs = machine.turnMs = machine.rangeMs = 0;
+      machine.diskStallsToMs = machine.turnMs = machine.slowdown = 0;
       machine.wake();
       if (!machine.up && !machine.retired) machine.start();
     }

@@ -46,6 +46,7 @@ const smallestWatch = {
   newsMax: 1,
   bytesMax: 64,
   sentBytesMax: 64,
+  sendsPerClockRead: 1,
 } satisfies Partial<HubLimits>;
 
 const shipped = { work: { ...workSizes }, watch: { ...usualLimits } };

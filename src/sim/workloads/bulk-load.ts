@@ -7,12 +7,10 @@ import type { SimCluster } from '../runs/cluster.js';
 
 const keysMax = 40;
 
-export function startBulkLoad(cluster: SimCluster, { isWatched }: { readonly isWatched: boolean }): void {
-  // The random client's watches and deletions reach only keys from `a` on.
-  const prefix = isWatched ? 'w/' : 'W/';
+export function startBulkLoad(cluster: SimCluster): void {
   const { clients, checker, schedule } = cluster;
   const random = cluster.random.fork();
-  const keys = Array.from({ length: keysMax }, (_, at) => utf8(`${prefix}${at}`));
+  const keys = Array.from({ length: keysMax }, (_, at) => utf8(`w/${at}`));
   const write = () => {
     if (cluster.healing) return;
     // The slowest member sets the pace, or it would fall behind for good.
@@ -22,9 +20,9 @@ export function startBulkLoad(cluster: SimCluster, { isWatched }: { readonly isW
     const success = someOf(keys, random).map((key) => op('requestPut', { key, value }));
     clients.kv.txn({ success }, { host, ended: () => schedule.after(1, write) });
   };
-  for (let writers = isWatched ? 2 + random.below(2) : 3; writers > 0; writers--) write();
-  for (let watchers = isWatched ? 2 + random.below(3) : 0; watchers > 0; watchers--) {
-    const watched = { key: `${prefix}${random.below(2)}`, end: random.oneIn(4) ? undefined : '' };
+  for (let writers = 2 + random.below(2); writers > 0; writers--) write();
+  for (let watchers = 2 + random.below(3); watchers > 0; watchers--) {
+    const watched = { key: `w/${random.below(2)}`, end: random.oneIn(4) ? undefined : '' };
     clients.watches.add(new WatchClient(checker, { ...watched, prevKv: !random.oneIn(3) }, 0));
   }
 }

@@ -13,11 +13,12 @@ export class BusyReaders implements Workload {
   readonly #readers: number;
   #host: SimHost | undefined;
   #turns = 0;
+  #waiting = 0;
 
   constructor(cluster: SimCluster) {
     this.#cluster = cluster;
     this.#random = cluster.random.fork();
-    this.#readers = this.#random.pick([20, 30]);
+    this.#readers = this.#random.pick([30, 60]);
   }
 
   /** A member sends its answers at the end of a turn. */
@@ -27,8 +28,10 @@ export class BusyReaders implements Workload {
     if (host !== this.#host || host.turns === this.#turns || cluster.healing) return;
     this.#turns = host.turns;
     cluster.schedule.after(0, () => {
-      for (let count = this.#readers; count > 0 && host === this.#host; count--)
-        cluster.clients.kv.range(request, host);
+      for (let count = this.#readers - this.#waiting; count > 0 && host === this.#host; count--) {
+        this.#waiting++;
+        cluster.clients.kv.range(request, host, () => this.#waiting--);
+      }
     });
   }
 

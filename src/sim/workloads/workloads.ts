@@ -23,8 +23,7 @@ const workloads = {
     return [new Contenders(cluster, queue, electionService), new ElectionObservers(cluster, queue)];
   },
   longRequests: (cluster) => [new LongRequests(cluster)],
-  bulkLoad: (cluster) => void startBulkLoad(cluster, { isWatched: true }),
-  unwatchedBulkLoad: (cluster) => void startBulkLoad(cluster, { isWatched: false }),
+  bulkLoad: (cluster) => void startBulkLoad(cluster),
   busyReaders: (cluster) => [new BusyReaders(cluster)],
   leaseHolders: (cluster) => void startLeaseHolders(cluster),
   alarms: (cluster) => void startAlarms(cluster),

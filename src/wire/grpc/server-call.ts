@@ -62,6 +62,10 @@ export class ServerCall extends MessageStream implements Call {
     return this.connection.http2.nowMs;
   }
 
+  get waitsForReader(): boolean {
+    return this.connection.waitsForReader;
+  }
+
   get isBackedUp(): boolean {
     return this.connection.isBackedUp;
   }

@@ -257,9 +257,13 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     return this.#memory.isExceeded && queuedBytes > this.#requestBytes;
   }
 
-  get isBackedUp(): boolean {
+  get waitsForReader(): boolean {
     this.#reportMemory();
-    return this.#waitsForReader && this.#memory.exceeds(2);
+    return this.#waitsForReader;
+  }
+
+  get isBackedUp(): boolean {
+    return this.waitsForReader && this.#memory.exceeds(2);
   }
 
   /** A few at a time, because the response to a linearizable read takes its memory only later. */
@@ -267,8 +271,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     if (this.#delayed.size === 0) return false;
     let resumed = 0;
     for (const call of this.#delayed) {
-      this.#reportMemory();
-      if (this.#waitsForReader || resumed++ === resumedMax) break;
+      if (this.waitsForReader || resumed++ === resumedMax) break;
       this.#delayed.delete(call);
       call.resume();
     }

@@ -61,6 +61,10 @@ export interface Call {
   readonly writable: boolean;
   /** Bytes queued for this call that flow control holds back. */
   readonly queuedBytes: number;
+  /** The same object for all calls of a connection. */
+  readonly connection?: object;
+  /** Whether its connection takes no new calls until the client has read earlier responses. */
+  readonly waitsForReader?: boolean;
   /** Whether its connection holds more unread responses than it may. */
   readonly isBackedUp?: boolean;
   /** For the method's own data about this call. The transport never uses it. */

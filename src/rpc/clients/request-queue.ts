@@ -1,0 +1,72 @@
+/**
+ * The waiting requests of one client in one lane. They begin in their order, except that reads rotate by connection. So
+ * a get does not wait behind the lists of another process that happens to have the same user or address.
+ */
+import type { Usage } from '../../base/usage.js';
+import { callBytes } from '../../member/proposals/writes-in-flight.js';
+import type { Call } from '../../wire/grpc/service.js';
+
+/** A client has a queue for each, so that its reads and leases do not wait for its writes. */
+export type Lane = 'read' | 'write' | 'lease';
+
+export interface Delayed {
+  readonly call: Call;
+  readonly bytes: number;
+  readonly sinceMs: number;
+  readonly begin: () => void;
+  next: Delayed | undefined;
+}
+
+interface List {
+  first: Delayed;
+  last: Delayed;
+}
+
+export class RequestQueue {
+  /** The memory that its requests take. It is 0 only if there are none. */
+  bytes = 0;
+  /** The connection that has waited longest is first. */
+  readonly #lists = new Map<object | undefined, List>();
+
+  constructor(
+    readonly usage: Usage,
+    readonly lane: Lane,
+  ) {}
+
+  /** The request that has its turn. A read waits while its client has not read earlier responses on that connection. */
+  get next(): Delayed | undefined {
+    for (const { first } of this.#lists.values())
+      if (this.lane !== 'read' || first.call.ended || first.call.waitsForReader !== true) return first;
+    return undefined;
+  }
+
+  /** Any request, whether or not it may begin. Outside the lane of reads, it is the oldest. */
+  get first(): Delayed | undefined {
+    return this.#lists.values().next().value?.first;
+  }
+
+  add(call: Call, bytes: number, begin: () => void): void {
+    const delayed = { call, bytes, sinceMs: call.receivedMs, begin, next: undefined };
+    const key = this.#keyOf(call);
+    const list = this.#lists.get(key);
+    if (list === undefined) this.#lists.set(key, { first: delayed, last: delayed });
+    else list.last = list.last.next = delayed;
+    this.bytes += bytes + callBytes;
+  }
+
+  /** `delayed` must be `next` or `first`. */
+  remove(delayed: Delayed): void {
+    const key = this.#keyOf(delayed.call);
+    const list = this.#lists.get(key);
+    this.bytes -= delayed.bytes + callBytes;
+    if (list === undefined || delayed.next === undefined) return void this.#lists.delete(key);
+    list.first = delayed.next;
+    // A dead entry in V8's old generation would keep all later ones alive.
+    delayed.next = undefined;
+    if (this.#lists.size > 1 && this.#lists.delete(key)) this.#lists.set(key, list);
+  }
+
+  #keyOf(call: Call): object | undefined {
+    return this.lane === 'read' ? call.connection : undefined;
+  }
+}

@@ -1,0 +1,39 @@
+/** The classes of work that wait for the scheduler, and their weights. */
+import type { TaskQueue } from '../base/task-queue.js';
+import type { Assembled } from '../member/assembly.js';
+import type { Store } from '../mvcc/store.js';
+import type { MemberServices } from './services.js';
+import type { WorkQueue } from './time-shares.js';
+
+/**
+ * The weight of work that has fallen behind the writes. Sending a change to its watchers, or compacting it, can take
+ * several times as long as applying it, so with an equal share that work would never catch up.
+ */
+const behindWeight = 8;
+
+export function workQueues(
+  { member, hub, store, thread }: Pick<Assembled, 'member' | 'hub' | 'store' | 'thread'>,
+  { shares, watch }: Pick<MemberServices, 'shares' | 'watch'>,
+  longTasks: TaskQueue,
+): WorkQueue[] {
+  const catchUp = () => {
+    const beganMs = thread.enteredMs;
+    hub.catchUp();
+    if (hub.servedClient !== undefined) hub.servedClient.workMs += thread.busyMs() - beganMs;
+    if (hub.isBetweenRounds) watch.caughtUp();
+  };
+  return [
+    { name: 'apply', hasWork: () => member.isApplying, step: () => member.applyMore() },
+    { name: 'watch', hasWork: () => hub.isBehind, step: catchUp, weight: () => (hub.isReplaying ? 1 : behindWeight) },
+    { name: 'queued', hasWork: () => shares.hasWork, step: () => shares.step() },
+    { name: 'long', hasWork: () => longTasks.isClientTaskDue, step: () => longTasks.stepClientTask() },
+    backgroundQueue(longTasks, store),
+  ];
+}
+
+export const backgroundQueue = (longTasks: TaskQueue, { compactor }: Store): WorkQueue => ({
+  name: 'background',
+  hasWork: () => longTasks.isOwnTaskDue,
+  step: () => longTasks.stepOwnTask(),
+  weight: () => (compactor.isBehind ? behindWeight : 1),
+});

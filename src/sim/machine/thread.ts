@@ -1,0 +1,61 @@
+/**
+ * The thread of a simulated process: the clock behind `World.busyMs`. Turns, slices, changes, ranges and events take
+ * seeded times, so the scheduler's weights and timed yields are at work in every run.
+ *
+ * A full slice takes about 2 ms here too, however small the run has made it. The time of the world does not move
+ * meanwhile. On a slow machine, the next turn is delayed instead.
+ */
+import type { Random } from '../../base/random.js';
+import { cost } from '../../base/work.js';
+import { workSizes } from '../../base/work-sizes.js';
+import type { Assembled } from '../../member/assembly.js';
+
+const sliceMs = 2;
+/** The cost of a small range, in the steps of `base/work.ts`. */
+const rangeCost = 40;
+
+export interface ThreadOptions {
+  /** The cost of a slice of applying. */
+  readonly sliceCost: number;
+  /** The thread is never paused, and sends events quickly. */
+  readonly isSteady: boolean;
+}
+
+export class SimThread {
+  readonly #random: Random;
+  readonly #isSteady: boolean;
+  readonly #changeMs: number;
+  readonly #rangeMs: number;
+  readonly #eventMs: number;
+  #member: Pick<Assembled, 'counters' | 'hub'> | undefined;
+  #spentMs = 0;
+
+  constructor(random: Random, { sliceCost, isSteady }: ThreadOptions) {
+    this.#random = random;
+    this.#isSteady = isSteady;
+    this.#changeMs = sliceMs * Math.min(1, cost.change / sliceCost);
+    this.#rangeMs = sliceMs * Math.min(1, rangeCost / workSizes.readCost);
+    this.#eventMs = random.pick(isSteady ? [0.001, 0.01] : [0.001, 0.1, 1, 3]);
+  }
+
+  follow(member: Pick<Assembled, 'counters' | 'hub'>): void {
+    this.#member = member;
+  }
+
+  readonly busyMs = (): number => {
+    if (this.#member === undefined) return 0;
+    const { puts, deletes, ranges } = this.#member.counters.mvcc;
+    const { eventsSent } = this.#member.hub;
+    return this.#spentMs + (puts + deletes) * this.#changeMs + ranges * this.#rangeMs + eventsSent * this.#eventMs;
+  };
+
+  /** Reading the sockets takes a little time. Now and then, the garbage collector or the kernel pauses the thread. */
+  turnEnded(): void {
+    const isPaused = !this.#isSteady && this.#random.oneIn(200);
+    this.#spentMs += this.#random.below(isPaused ? 200_000 : 300) / 1000;
+  }
+
+  sliceEnded(): void {
+    this.#spentMs += (sliceMs * (250 + this.#random.below(1000))) / 1000;
+  }
+}

@@ -298,6 +298,36 @@ export const advice = {
     title: '{name} takes {n} ms to respond to the leader.',
     steps: [{ text: 'Check its disk, network and log.' }],
   },
+  threadSaturated: {
+    title: 'The thread of {name} is saturated, and spends {n}% of its time in the class {class}.',
+    text: 'Requests wait longer. More cores do not help, because a member serves them on one thread.',
+    steps: [
+      {
+        needs: 'inline',
+        text: 'That is network I/O, TLS, Raft and short requests. Spread clients over all members, or move reads to replicas.',
+      },
+      {
+        needs: 'apply',
+        text: 'That is applying writes, which every member does. Write less, or delete in smaller ranges.',
+      },
+      {
+        needs: 'watch',
+        text: 'That is sending events to watchers. Spread watchers over all members, or put a gRPC proxy or replicas in front.',
+      },
+      {
+        needs: 'queued',
+        text: 'That is requests that arrive faster than they are served, usually reads. Cache them with a watch, or move them to replicas.',
+      },
+      {
+        needs: 'long',
+        text: 'That is large lists and snapshots for clients. List less often, or move those clients to replicas.',
+      },
+      {
+        needs: 'background',
+        text: 'That is compaction and hash checks. They end by themselves, and requests get their share meanwhile.',
+      },
+    ],
+  },
   twoMembers: {
     title: 'A two-member cluster stops if either member fails.',
     text: 'A three-member cluster tolerates one failure.',

@@ -63,6 +63,7 @@ const limits: readonly (readonly [kind: string, fine: number, bad: number, (valu
   ['diskStalled', 2, 2.1, (diskWaitSeconds) => ofVitals({ diskWaitSeconds })],
   ['slowAnswer', 500, 501, (answerMs) => kinds([{ answerMs }])],
   ['slowFollower', 250, 251, (followerAnswerMs) => kinds([{ followerAnswerMs }])],
+  ['threadSaturated', 0.39, 0.4, (watch) => ofVitals({ threadShares: { inline: 0.5, watch } })],
   ['leaderChanges', 3, 4, (leaderChanges) => kinds([], { leaderChanges })],
   ['failedWrites', 5, 6, (failedWrites) => kinds([], { failedWrites })],
   ['diskLow', GiB + 1, GiB - 1, (free) => ofVitals(disk(free, 10 * GiB))],

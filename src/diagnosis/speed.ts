@@ -1,8 +1,9 @@
 /** Rules about members that are too slow to take over from a failed one. */
+import { workClasses } from '../base/thread-time.js';
 import { broken, type Finding, risky } from './finding.js';
 import type { ClusterState, MemberState } from './state.js';
 import { thresholds } from './thresholds.js';
-import { isReplica } from './vitals.js';
+import { isReplica, threadUseOf } from './vitals.js';
 
 export function speedFindings({ members, failedWrites = 0 }: ClusterState): Finding[] {
   const findings = members.flatMap(memberFindings);
@@ -29,8 +30,17 @@ function memberFindings(member: MemberState): Finding[] {
   // No write waits for a replica, which may be far away.
   if (followerAnswerMs > thresholds.followerAnswerMs && !isReplica(member))
     findings.push(risky('slowFollower', { name, n: followerAnswerMs }));
+  findings.push(...saturation(member));
   // Without a leader, writes wait whatever the disk does.
   if ((member.stuckWrites ?? 0) > 0 && member.hasLeader !== false)
     findings.push({ kind: 'stuckDisk', level: 'broken', member });
   return findings;
+}
+
+function saturation({ name, vitals }: MemberState): Finding[] {
+  const { share = 0, classes: [largest] = [] } = threadUseOf(vitals) ?? {};
+  if (share < thresholds.threadShare || largest === undefined) return [];
+  // Each class has its own step of advice.
+  const steps = Object.fromEntries(workClasses.map((each) => [each, Number(each === largest.name)]));
+  return [risky('threadSaturated', { name, class: largest.name, n: Math.round(100 * largest.share), ...steps })];
 }

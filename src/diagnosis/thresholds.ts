@@ -27,6 +27,8 @@ export const thresholds = {
   answerMs: 500,
   /** A follower's answer to the leader, which takes the network and its disk. */
   followerAnswerMs: 250,
+  /** The share of the last seconds in which a member's thread was busy. */
+  threadShare: 0.9,
   /** The window in which leader changes and failed writes are counted. */
   recentSeconds: 600,
   leaderChanges: 3,

@@ -3,6 +3,8 @@
  * takes its own from the same metrics for the dashboard. A value is missing if the member has no such metric, as etcd has
  * none of `quorate_*`.
  */
+import { type WorkClass, workClasses } from '../base/thread-time.js';
+
 export type Sample = readonly [labels: Readonly<Record<string, string>>, value: number];
 export type SamplesOf = (metric: string) => readonly Sample[];
 
@@ -65,6 +67,8 @@ export const certificateMetric = 'quorate_certificate_expiration_timestamp_secon
 
 export const tenantShareMetric = 'quorate_tenant_usage_ratio';
 
+export const threadShareMetric = 'quorate_thread_usage_ratio';
+
 export const peerMetrics = {
   unlistedUrls: 'quorate_peer_urls_unlisted',
   rejectedCertificate: 'quorate_peer_certificate_rejected',
@@ -87,6 +91,8 @@ export type Vitals = { readonly [Name in keyof typeof vitalMetrics]?: number } &
   readonly certificates?: Expirations;
   /** The largest share that any tenant uses of a limit. */
   readonly tenantShare?: number;
+  /** The share of the last seconds that the member's thread has spent on each class of work. */
+  readonly threadShares?: { readonly [Name in WorkClass]?: number };
   /** The peer URLs in its flags, if the member list has others. */
   readonly unlistedPeerUrls?: string;
   /** By the peer's ID: whose certificate was rejected, `peer` or `own`. */
@@ -107,8 +113,12 @@ export function vitalsOf(samplesOf: SamplesOf): Vitals {
   const rejected = samplesOf(peerMetrics.rejectedCertificate).map(([{ peer, certificate }]) => [peer, certificate]);
   const offsets = samplesOf(peerMetrics.clockOffset).map(([{ peer }, seconds]) => [peer, seconds]);
   const shares = samplesOf(tenantShareMetric).flatMap(([, share]) => (Number.isFinite(share) ? share : []));
+  const threadShares = samplesOf(threadShareMetric).filter(([, share]) => Number.isFinite(share));
   return {
     ...Object.fromEntries<number>(values),
+    ...(threadShares.length > 0 && {
+      threadShares: Object.fromEntries(threadShares.map(([labels, share]) => [labels.class, share])),
+    }),
     ...(shares.length > 0 && { tenantShare: shares.reduce((a, b) => Math.max(a, b)) }),
     certificates: Object.fromEntries(certificates),
     ...(unlistedPeerUrls !== undefined && { unlistedPeerUrls }),
@@ -132,6 +142,23 @@ export function samplesIn(page: string): SamplesOf {
       ),
       Number(value),
     ]);
+}
+
+export interface ThreadUse {
+  /** The share of the time in which the thread was busy. */
+  readonly share: number;
+  /** The classes with at least 1 %, the largest first. */
+  readonly classes: readonly { readonly name: WorkClass; readonly share: number }[];
+}
+
+export function threadUseOf({ threadShares }: Vitals = {}): ThreadUse | undefined {
+  if (threadShares === undefined) return undefined;
+  const all = workClasses.map((name) => ({ name, share: Math.min(1, threadShares[name] ?? 0) }));
+  const share = Math.min(
+    1,
+    all.reduce((sum, each) => sum + each.share, 0),
+  );
+  return { share, classes: all.filter((each) => each.share >= 0.01).sort((a, b) => b.share - a.share) };
 }
 
 /** Only a running replica says what it is. One that has stopped looks like any other learner. */

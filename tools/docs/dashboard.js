@@ -144,6 +144,7 @@ const rows = [
     [
       ['Delay of the event loop, 99th percentile', 's', [[slowest('quorate_loop_delay_seconds'), '{{instance}}']]],
       ['Event loop in use', 'percentunit', [[rate('quorate_loop_busy_seconds_total'), '{{instance}}']]],
+      ['Thread by class of work', 'percentunit', [[rate('quorate_thread_seconds_total'), '{{instance}} {{class}}']]],
       [
         'Proposals per batch',
         'short',

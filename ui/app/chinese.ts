@@ -747,6 +747,22 @@ export const chinese = {
   'Check whether its volume is full, frozen or detached:': '请检查它的卷是否已满、被冻结或已断开：',
   '{name} takes {n} ms to respond to the leader.': '{name} 应答领导者需要 {n} ms。',
   'Check its disk, network and log.': '请检查它的磁盘、网络和日志。',
+  'The thread of {name} is saturated, and spends {n}% of its time in the class {class}.':
+    '{name} 的线程已饱和，{n}% 的时间用于 {class} 类工作。',
+  'Requests wait longer. More cores do not help, because a member serves them on one thread.':
+    '请求的等待时间会变长。成员只用一个线程处理请求，增加核数没有帮助。',
+  'That is network I/O, TLS, Raft and short requests. Spread clients over all members, or move reads to replicas.':
+    '这部分是网络 I/O、TLS、Raft 和短请求。请把客户端分散到所有成员，或把读请求转到只读副本。',
+  'That is applying writes, which every member does. Write less, or delete in smaller ranges.':
+    '这部分是应用写入，每个成员都要执行。请减少写入，或按更小的范围删除。',
+  'That is sending events to watchers. Spread watchers over all members, or put a gRPC proxy or replicas in front.':
+    '这部分是向监听者发送事件。请把监听者分散到所有成员，或在前面部署 gRPC 代理或只读副本。',
+  'That is requests that arrive faster than they are served, usually reads. Cache them with a watch, or move them to replicas.':
+    '这部分是来不及处理而排队的请求，通常是读请求。请用监听来缓存，或把它们转到只读副本。',
+  'That is large lists and snapshots for clients. List less often, or move those clients to replicas.':
+    '这部分是客户端的大范围读取和快照。请降低读取频率，或把这些客户端转到只读副本。',
+  'That is compaction and hash checks. They end by themselves, and requests get their share meanwhile.':
+    '这部分是压缩和哈希校验。它们会自行结束，期间请求仍能得到应有的份额。',
   'A two-member cluster stops if either member fails.': '两个成员的集群，任一成员故障都会导致停止。',
   'A three-member cluster tolerates one failure.': '三个成员则可容忍一个故障。',
   'The etcd on {name} permits transactions that Quorate refuses.': '{name} 上的 etcd 会允许 Quorate 拒绝的事务。',
@@ -809,6 +825,7 @@ export const chinese = {
     '从 etcd {version} 的迁移尚未最终确认：集群保持该版本，成员仍可回退。',
   'When you no longer need to roll back:': '确定不再回退时：',
   'Free up disk space on {name}': '为 {name} 的磁盘腾出空间',
+  'Thread in use': '线程占用',
   'Free disk': '磁盘剩余',
   'of {diskBytes}': '共 {diskBytes}',
   'low memory': '内存不足',

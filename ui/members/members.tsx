@@ -1,8 +1,10 @@
 /** The members page: one column per member for easy comparison, and membership actions. */
+
 import { useState } from 'preact/hooks';
 import { shellCommand } from '../../src/base/shell-word';
 import { visibleText } from '../../src/base/visible-text';
 import { learnerLimitFault, limitForNewMember, withUnknownLimit } from '../../src/cluster/replica-limit';
+import { type ThreadUse, threadUseOf } from '../../src/diagnosis/vitals';
 import type { Member } from '../../src/http/ui-api/views';
 import { canManage } from '../api/access';
 import { fetchJson } from '../api/api';
@@ -37,6 +39,7 @@ function facts(): readonly Fact[] {
     [t('Disk sync, p99'), ({ id, view }) => withMs(view === null ? null : (lastOf(id, 'syncP99')?.value ?? null))],
     [t('Database'), ({ view }) => (view === null ? '–' : size(view.sizeBytes))],
     ['CPU', ({ view }) => (view?.cpuCores == null ? '–' : `${whole(view.cpuCores * 100)} %`)],
+    [t('Thread in use'), ({ view }) => threadText(threadUseOf(view?.vitals))],
     [t('Memory'), ({ view }) => partOf(view?.vitals?.residentBytes, view?.vitals?.memoryLimitBytes)],
     [
       t('Free disk'),
@@ -49,6 +52,13 @@ function facts(): readonly Fact[] {
     [t('Peer URLs'), ({ peerUrls }) => peerUrls.join(' '), true],
     ['ID', ({ id }) => id, true],
   ];
+}
+
+function threadText(use: ThreadUse | undefined): string {
+  if (use === undefined) return '–';
+  const percent = (share: number) => `${whole(share * 100)} %`;
+  const classes = use.classes.map(({ name, share }) => `${name} ${percent(share)}`).join(', ');
+  return classes === '' ? percent(use.share) : `${percent(use.share)}: ${classes}`;
 }
 
 function partOf(bytes: number | undefined, allBytes = 0): string {

@@ -1,7 +1,9 @@
 /** Metrics of the member that etcd does not have. Those of the process are in `process-metrics.ts`. */
 
 import type { ClientCounters, Counters, DiskCounters, MvccCounters, ServerCounters } from '../../base/counters.js';
+import { workClasses } from '../../base/thread-time.js';
 import { productVersion } from '../../base/version.js';
+import { threadShareMetric } from '../../diagnosis/vitals.js';
 import { reasons } from '../../member/proposals/admission.js';
 import { backupRows } from '../backup-status.js';
 import { areaFamilies, type Rows } from './metric-rows.js';
@@ -172,6 +174,23 @@ function verdictsFamily({ admissionVerdicts }: ServerCounters): Family {
   };
 }
 
+function threadFamilies({ threadMs, threadShares }: ServerCounters): Family[] {
+  return [
+    {
+      name: 'quorate_thread_seconds_total',
+      help: "Time of the member's thread, by class of work.",
+      type: 'counter',
+      samples: () => workClasses.map((name) => [{ class: name }, threadMs[name] / 1000]),
+    },
+    {
+      name: threadShareMetric,
+      help: "The share of the last 5 s that the member's thread has spent on each class of work.",
+      type: 'gauge',
+      samples: () => workClasses.map((name) => [{ class: name }, Number(threadShares[name].toFixed(3))]),
+    },
+  ];
+}
+
 const buildFamily: Family = {
   name: 'quorate_build_info',
   help: "Always 1. The label 'version' is the release of Quorate that this member runs.",
@@ -191,6 +210,7 @@ export function ownFamilies({ server, client, disk, mvcc, backup }: Counters): r
     buildFamily,
     ...areaFamilies(server, serverRows),
     verdictsFamily(server),
+    ...threadFamilies(server),
     ...areaFamilies(client, clientRows),
     ...areaFamilies(disk, diskRows),
     deferredFamily,

@@ -67,6 +67,23 @@ test('CPU, memory, free disk and backups are shown as far as each member reports
   ]);
 });
 
+test('the use of each thread is shown by class, and a saturated one names its largest', () => {
+  const members = [
+    { ...member(1), vitals: { threadShares: { inline: 0.2, watch: 0.72, apply: 0.05 } } },
+    { ...member(2), vitals: { threadShares: { inline: 0.03 } } },
+    member(3),
+  ];
+  const lines = textOf([sample(0, members)]);
+  deepEqual(lines.slice(-3), [
+    'MEMBER        THREAD INLINE  APPLY  WATCH QUEUED   LONG BACKGROUND',
+    'm1               97%    20%     5%    72%     0%     0%         0%',
+    'm2                3%     3%     0%     0%     0%     0%         0%',
+  ]);
+  const findings = lines.join(' ').replaceAll(/ +/g, ' ');
+  ok(findings.includes('The thread of m1 is saturated, and spends 72% of its time in the class watch.'), findings);
+  deepEqual(findings.match(/That is \w+ \w+/g), ['That is sending events']);
+});
+
 test('members with the same requests and other revisions have other data', () => {
   const at = (revision: number) => ({ header: { clusterId: 9n, memberId: 1n, revision, raftTerm: 3 } });
   const says = (first: readonly MemberInfo[], second: readonly MemberInfo[]) =>

@@ -10,10 +10,11 @@
 import { printBytes } from '../../../base/go-text.js';
 import { shortNames } from '../../../base/short-names.js';
 import { alignLeft, alignRight, elided, leading, widthOf } from '../../../base/text-width.js';
+import { workClasses } from '../../../base/thread-time.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { backupAgesOf } from '../../../diagnosis/backups.js';
 import type { ClusterUsage } from '../../../diagnosis/usage.js';
-import { isReplica, quotaUsedBytesOf } from '../../../diagnosis/vitals.js';
+import { isReplica, quotaUsedBytesOf, threadUseOf } from '../../../diagnosis/vitals.js';
 import { type Color, colored } from '../color.js';
 import type { Addressing } from '../context/addressing.js';
 import { syncMsOf } from './counter-sample.js';
@@ -55,6 +56,10 @@ const resources: Columns = [
   { head: 'MEMORY', width: 9 },
   { head: 'LIMIT', width: 9 },
   { head: 'FREE DISK', width: 10 },
+];
+const threadColumns: Columns = [
+  { head: 'MEMBER', width: -nameWidth },
+  ...['thread', ...workClasses].map((name) => ({ head: name.toUpperCase(), width: Math.max(6, name.length) })),
 ];
 
 const headOf = (columns: Columns): Line => ({
@@ -102,6 +107,7 @@ export function renderFrame(samples: readonly Sample[], width = 80, address?: Ad
     // Print usage after the findings, because a small terminal cuts off the last lines.
     ...(now.usage === undefined ? [] : usageLines(now.usage)),
     ...resourceLines(shown, before),
+    ...threadLines(shown),
     ...fullNames(members, names),
   ];
   return lines.flatMap((line) =>
@@ -196,6 +202,19 @@ function resourceLines(now: Sample, before: Sample | undefined): Line[] {
     return { text: row([name, cpu, size(vitals.residentBytes), size(vitals.memoryLimitBytes), freeDisk], resources) };
   });
   return rows.length === 0 ? [] : [{ text: '' }, headOf(resources), ...rows];
+}
+
+/** Formats the use of each member's thread, in all and by class of work. Empty if no member reports it. */
+function threadLines({ members }: Sample): Line[] {
+  const rows = members.flatMap(({ name, vitals }) => {
+    const use = threadUseOf(vitals);
+    if (use === undefined) return [];
+    const shares = workClasses.map((each) => use.classes.find((used) => used.name === each)?.share ?? 0);
+    return {
+      text: row([name, ...[use.share, ...shares].map((share) => `${Math.round(100 * share)}%`)], threadColumns),
+    };
+  });
+  return rows.length === 0 ? [] : [{ text: '' }, headOf(threadColumns), ...rows];
 }
 
 const findingLines = ({ level, text, remedy }: Finding): Line[] => [

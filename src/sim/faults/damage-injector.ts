@@ -91,13 +91,15 @@ export class DamageInjector {
       ({ id, up }) => up && !network.likeEtcd.has(id) && known.some((each) => each.id === id),
     );
     const liveRowsOf = (state: StoredState | undefined) => state?.blocks.flatMap(({ liveRows }) => liveRows) ?? [];
-    const copies = peers.map(({ host, world }) => ({ host, rows: new Set(liveRowsOf(world.files.read())) }));
+    const copies = peers.map(({ host, world }) => ({ host, world, rows: new Set(liveRowsOf(world.files.read())) }));
     const intact = files.read();
     const own = intact ?? files.beforeCatalogDamage;
     if (own === undefined || disk.peekNames(valuesFolder).length === 0) return false;
     const isCopied = ({ rows }: StoredBlock) => copies.some((copy) => rows.every((row) => copy.rows.has(row)));
     if (intact && files.damagedBlocks.every((block) => block.how === 'flipped' && isCopied(block))) return true;
-    return copies.some(({ host, rows }) => {
+    return copies.some(({ host, world, rows }) => {
+      // A peer cannot send a database that has a damaged block.
+      if (world.files.damagedBlocks.length > 0) return false;
       const { member } = host?.assembled ?? {};
       const isAhead = member?.node.abstains === false && member.applied >= own.applied;
       return isAhead && liveRowsOf(own).some((row) => rows.has(row));

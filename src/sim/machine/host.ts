@@ -242,7 +242,9 @@ export class SimHost implements PeerProcess {
     const method = this.server.services.methods.get(path);
     if (method === undefined) throw new Error(`there is no ${path}`);
     const hasCertificate = this.#world.options.member?.usersByCertificate === true;
-    return new RecordingCall(method, path, headers, hasCertificate ? certificateUser : undefined);
+    const call = new RecordingCall(method, path, headers, hasCertificate ? certificateUser : undefined);
+    call.receivedMs = this.assembled.member.nowMs();
+    return call;
   }
 
   /**

@@ -48,6 +48,7 @@ test('a lag in applying and a backlog of writes are different reasons', () => {
 
 test('the manual lists the reasons in their order', () => {
   const page = readFileSync(new URL('../../../docs/how-to/monitoring.md', import.meta.url), 'utf8');
-  const listed = [...page.matchAll(/^\| `(\w+)` +\| (?:[a-z, ]+|`[a-z ]+`) +\|/gm)].map(([, reason]) => reason);
+  const section = page.slice(page.indexOf('## Why a request waited'));
+  const listed = [...section.matchAll(/^\| `(\w+)` +\| (?:[a-z, ]+|`[a-z ]+`) +\|/gm)].map(([, reason]) => reason);
   deepEqual(listed, Object.keys(reasons));
 });

@@ -9,6 +9,7 @@
 import type { Passwords } from '../../auth/passwords.js';
 import type { MemberId } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
+import { Random } from '../../base/random.js';
 import type { Storage } from '../../disk/storage.js';
 import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
 import { closeStorage, snapshotStoreOf, watchStorage } from '../../host/server-storage.js';
@@ -114,7 +115,9 @@ export class SimHost implements PeerProcess {
       }),
     );
     const { sliceCost } = memberOptions(world);
-    this.thread = new SimThread(world.random.fork(), { sliceCost, isSteady: options.slowdown !== undefined });
+    // The thread draws from a generator of its own, so that its times change no other draw of a run.
+    const random = new Random(world.random.seed + counts.starts);
+    this.thread = new SimThread(random, { sliceCost, isSteady: options.slowdown !== undefined });
     const port = this.#portOf(witness);
     this.server = new Server(serverOptions(world), {
       world: port,
@@ -356,9 +359,7 @@ export class SimHost implements PeerProcess {
   }
 
   readonly #endSlice = () => {
-    this.thread.sliceEnded();
-    // Production ends a turn only after a slice with output.
-    if (this.#world.random.oneIn(2)) this.server.endTurn();
+    if (this.thread.sliceEnded()) this.server.endTurn();
   };
 }
 

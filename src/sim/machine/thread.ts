@@ -55,7 +55,9 @@ export class SimThread {
     this.#spentMs += this.#random.below(isPaused ? 200_000 : 300) / 1000;
   }
 
-  sliceEnded(): void {
+  /** Returns true if a turn ends too. In production, that happens after each slice that has output. */
+  sliceEnded(): boolean {
     this.#spentMs += (sliceMs * (250 + this.#random.below(1000))) / 1000;
+    return this.#random.oneIn(2);
   }
 }

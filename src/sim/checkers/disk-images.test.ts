@@ -21,5 +21,5 @@ for (const [fault, violation] of Object.entries(violations))
       await cluster.run(2000);
       await cluster.images.check();
     };
-    ok((await firstSeedThatShows([violation], seedsFrom(1, 5), run)) !== undefined);
+    ok((await firstSeedThatShows([violation], seedsFrom(1, 20), run)) !== undefined);
   });

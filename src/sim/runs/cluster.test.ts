@@ -10,7 +10,7 @@ import { checkTotals, forRuns } from './runs.js';
 
 test('a cluster keeps its rules under faults, and recovers', async () => {
   const totals = noClusterTotals();
-  await forRuns('node tools/sim.js cluster --profile broad --seconds 30', [3, 13], (seed) =>
+  await forRuns('node tools/sim.js cluster --profile broad --seconds 30', [3, 23], (seed) =>
     simulateCluster(seed, totals, { profile: 'broad', ms: 30_000 }),
   );
   checkTotals(totals, { elections: 2, entries: 100, answers: 50, starts: 4, v2Changes: 30, v2Events: 30 });
@@ -19,7 +19,8 @@ test('a cluster keeps its rules under faults, and recovers', async () => {
 
 // A member rightly refuses requests while the leader changes, and the checker once took that for a fault.
 test('the final inspection waits for the end of a leadership transfer', async () => {
-  const cluster = new SimCluster(1, { ...planOf(1, 'broad'), founders: 3, faults: [], ambushes: [] });
+  const operator = { changes: 'any', everyMs: 0 } as const;
+  const cluster = new SimCluster(1, { ...planOf(1, 'broad'), founders: 3, faults: [], ambushes: [], operator });
   await cluster.run(3000);
   // The clients stop, so that only the transfer can delay the inspection.
   cluster.healing = true;

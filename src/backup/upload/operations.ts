@@ -188,7 +188,7 @@ export class Operations {
     }
     // Refresh `chain.json`, or any age-based lifecycle rule would eventually delete it.
     if (this.#writer?.oldestIndex !== 0) await this.#rewriteInfo(chain);
-    await removeUnfinished(repository, chain, this.#writer?.head.index ?? 0, nowMs).catch(() => {});
+    await removeUnfinished(repository, chain, this.#writer?.head.index ?? 0, nowMs);
     try {
       const { sizeBytes, ...mark } = await member.openSnapshot();
       await this.#saveChanges(chain, mark.index);

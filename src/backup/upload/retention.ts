@@ -107,6 +107,7 @@ async function* allButLast(files: AsyncIterable<StoredChanges>, isOld: (file: St
   }
 }
 
+/** Never rejects, because this needs an optional permission, and stores reject it in many ways. */
 export async function removeUnfinished(
   { store }: Repository,
   chain: string,
@@ -114,7 +115,7 @@ export async function removeUnfinished(
   nowMs: number,
 ): Promise<void> {
   for (const folder of [snapshotsFolder(chain), changesFolder(chain) + subfolderOf(index)])
-    await store.removeUnfinished(folder, nowMs - dayMs);
+    await store.removeUnfinished(folder, nowMs - dayMs).catch(() => {});
 }
 
 /** Returns a chain and its predecessors, newest first. Stops at any chain that this version may not understand. */

@@ -37,6 +37,7 @@ const kinds = {
     if (!(key || (query.get('prefix') ?? '')).startsWith('etcd/') || query.has('uploads')) return denied;
     if (method === 'GET' && key !== '' && !objects.has(key)) return denied;
   },
+  'no listing of uploads': ({ query }) => (query.has('uploads') ? refusal(404, 'NoSuchUpload') : undefined),
   'no deletions': ({ method }) => (method === 'DELETE' ? denied : undefined),
 };
 

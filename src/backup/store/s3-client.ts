@@ -1,5 +1,5 @@
 /** Sends signed requests to one bucket, and retries transient failures, as AWS's SDKs do. */
-import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
+import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import aws4 from 'aws4';
 import { silentLogger } from '../../base/logger.js';
@@ -62,6 +62,7 @@ const transientCodes = ['InternalError', 'RequestTimeout', 'SlowDown', 'ServiceU
 const expiredCodes = ['ExpiredToken', 'InvalidToken', 'TokenRefreshRequired', 'InvalidAccessKeyId'];
 /** The response size limit. A page of a listing has 1,000 keys of at most 1 KiB. */
 const answerBytesMax = 8 << 20;
+const writeBytes = 64 << 10;
 
 /** What the settings resolve to. Only the address changes, if the store reports another region. */
 interface Connection {
@@ -132,8 +133,11 @@ export class S3Client {
       let response: IncomingMessage | undefined;
       try {
         response = await this.#open(to, request);
-        // A store may ignore the range.
-        let skip = response.statusCode === 206 ? 0 : received;
+        let skip = received - startOf(response, received);
+        if (skip < 0) {
+          response.destroy();
+          throw new S3Error(`${describe(to, request)}: the store sent another range than was requested`, '', false);
+        }
         for await (const piece of response as AsyncIterable<Buffer>) {
           const fresh = piece.subarray(Math.min(skip, piece.length));
           skip -= piece.length - fresh.length;
@@ -226,7 +230,7 @@ export class S3Client {
         clearTimeout(dialing);
         reject(cause);
       });
-      sent.end(body);
+      sendBody(sent, body);
     });
   }
 
@@ -257,6 +261,18 @@ export class S3Client {
     if (follows) to.address = to.config.addressIn(region);
     return new S3Error(`${text} (the bucket is in the region ${region})`, code, follows);
   }
+}
+
+/** Writes piece by piece, because over TLS only a completed write resets the idle timeout. */
+function sendBody(request: ClientRequest, body: Buffer | undefined): void {
+  if (body === undefined || body.length <= writeBytes) request.end(body);
+  else request.write(body.subarray(0, writeBytes), (error) => error || sendBody(request, body.subarray(writeBytes)));
+}
+
+/** The offset in the object at which a response begins. rclone sends a range with status 200, and others ignore it. */
+function startOf({ statusCode, headers }: IncomingMessage, requested: number): number {
+  const start = /^bytes (\d+)-/.exec(headers['content-range'] ?? '')?.[1];
+  return start !== undefined ? Number(start) : statusCode === 206 ? requested : 0;
 }
 
 const describe = ({ address }: Connection, { method, key }: S3Request): string => `${method} ${address.url.href}${key}`;

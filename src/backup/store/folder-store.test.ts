@@ -1,6 +1,7 @@
 // Proves: files are listed in order across subfolders, and an entry that cannot be examined hides only itself.
-import { deepEqual, match } from 'node:assert/strict';
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs';
+import { deepEqual, equal, match } from 'node:assert/strict';
+import fs, { mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { syncBuiltinESMExports } from 'node:module';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
@@ -8,6 +9,7 @@ import { readChain } from '../chain.js';
 import { chainFiles, putChain } from '../fixtures/memory-store.js';
 import { Repository } from '../repository.js';
 import { FolderStore } from './folder-store.js';
+import { wholeOf } from './object-store.js';
 
 test('links that loop, in place of a foreign file, an old subfolder and the newest one', async (t) => {
   const path = mkdtempSync(join(tmpdir(), 'quorate-folder-'));
@@ -36,4 +38,20 @@ test('links that loop, in place of a foreign file, an old subfolder and the newe
   );
   loop(`${chain}/changes/0000000100000000`);
   match((await readChain(repository, chain)).unreadable ?? '', /0000000100000000 cannot be read/);
+});
+
+test('a file is found although the mount hides it until its folder is opened, as NFS does', async (t) => {
+  const path = mkdtempSync(join(tmpdir(), 'quorate-folder-'));
+  const { opendirSync } = fs;
+  const opened = t.mock.method(fs, 'opendirSync', (folder: string) => {
+    writeFileSync(join(folder, 'request'), 'new');
+    return opendirSync(folder);
+  });
+  syncBuiltinESMExports();
+  t.after(() => {
+    opened.mock.restore();
+    syncBuiltinESMExports();
+    rmSync(path, { recursive: true });
+  });
+  equal(String(await wholeOf(new FolderStore(path).get('request'))), 'new');
 });

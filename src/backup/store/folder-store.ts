@@ -102,7 +102,12 @@ export class FolderStore implements ObjectStore {
   }
 
   async *get(path: string): AsyncIterable<Uint8Array> {
-    const file = this.#read(path, (full) => openSync(full, 'r'));
+    const open = () => this.#read(path, (full) => openSync(full, 'r'));
+    let file = open();
+    if (file === undefined) {
+      revalidate(dirname(join(this.name, path)));
+      file = open();
+    }
     if (file === undefined) throw new Missing(path);
     try {
       for (;;) {
@@ -201,6 +206,15 @@ export class FolderStore implements ObjectStore {
     }
     this.#seenMs = performance.now();
     return found ?? statSync(this.name);
+  }
+}
+
+/** NFS caches a failed lookup for up to a minute. Opening the folder makes it ask the server whether that has changed. */
+function revalidate(folder: string): void {
+  try {
+    opendirSync(folder).closeSync();
+  } catch {
+    // The folder is missing too, or may not be listed.
   }
 }
 

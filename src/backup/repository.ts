@@ -198,12 +198,12 @@ export class Repository {
 
   /** Reads the coverage trailer, which needs no key. Returns undefined for format 1. */
   async readCoverage({ path }: StoredChanges): Promise<readonly Span[] | undefined> {
-    return splitTrailer(path, await wholeOf(this.store.get(path))).coverage;
+    return splitTrailer(path, await wholeOf(this.store.get(path, true))).coverage;
   }
 
   async readChanges({ path, first, index }: StoredChanges): Promise<Changes> {
     const plainPath = path.endsWith(encryptedSuffix) ? path.slice(0, -encryptedSuffix.length) : path;
-    const { body, coverage } = splitTrailer(path, await wholeOf(this.store.get(path)));
+    const { body, coverage } = splitTrailer(path, await wholeOf(this.store.get(path, true)));
     const plain = await wholeOf(this.#decrypted(path, [body]));
     const changes = decodeChanges(plainPath, plain);
     if (coverage === undefined && !isFormat1(plain)) throw new Damage(path, 'is damaged: it is truncated');
@@ -238,7 +238,7 @@ export class Repository {
 
   /** Throws if a file is missing or archived. */
   async probe({ path }: StoredFile): Promise<void> {
-    for await (const _ of this.store.get(path)) return;
+    for await (const _ of this.store.get(path, true)) return;
   }
 
   /** Streams a plain snapshot file. The data is valid only if the iteration ends without an error. */
@@ -247,7 +247,7 @@ export class Repository {
     const digestBytes = 32;
     const sum = createHash('sha256');
     let tail = Buffer.alloc(0);
-    const content = this.#decrypted(path, this.store.get(path));
+    const content = this.#decrypted(path, this.store.get(path, true));
     for await (const piece of isCompressed(file)
       ? gunzip(path, content, databaseBytesOf(file) + digestBytes)
       : content) {

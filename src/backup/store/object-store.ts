@@ -30,8 +30,11 @@ export interface ObjectStore {
    * listed in place of its files.
    */
   walk(folder: string, after: string): AsyncIterable<ListedObject>;
-  /** Throws `Missing` if the file does not exist, and `Unreadable` if the error is specific to this file. */
-  get(path: string): AsyncIterable<Uint8Array>;
+  /**
+   * Throws `Missing` if the file does not exist, and `Unreadable` if the error is specific to this file. `isListed` says
+   * that the path comes from a listing, so that its absence is worth a second look.
+   */
+  get(path: string, isListed?: boolean): AsyncIterable<Uint8Array>;
   /** Writes a file atomically and durably. `sizeBytes` may be approximate. */
   put(path: string, pieces: Pieces, sizeBytes: number): Promise<void>;
   /** Removes a file, if it exists. */
@@ -40,7 +43,7 @@ export interface ObjectStore {
   makeFolder(folder: string): Promise<void>;
   /** Removes a folder if it is empty. */
   removeFolder(folder: string): Promise<void>;
-  /** Removes the leftovers of interrupted `put` calls that are older than the given time. */
+  /** Removes the leftovers of interrupted `put` calls that are older than the given time. A store may not allow this. */
   removeUnfinished(folder: string, beforeMs: number): Promise<void>;
   close(): void;
 }

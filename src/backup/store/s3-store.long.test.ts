@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
 import crypto from 'node:crypto';
 import { once } from 'node:events';
-import { createServer, type IncomingMessage, type ServerResponse } from 'node:http';
+import { ClientRequest, createServer, type IncomingMessage, type ServerResponse } from 'node:http';
 import { syncBuiltinESMExports } from 'node:module';
 import type { AddressInfo } from 'node:net';
 import { buffer } from 'node:stream/consumers';
@@ -165,4 +165,51 @@ test('an upload has an MD5, or else a SHA-256 that a multipart upload announces 
   );
   equal(requests[2]?.headers['x-amz-checksum-algorithm'], 'SHA256');
   deepEqual(elementsOf(String(bodies[5]), 'ChecksumSHA256'), [ab, c]);
+});
+
+const listingOf = (inner: string) => xml(200, `<ListBucketResult>${inner}</ListBucketResult>`);
+const contents = (...keys: string[]) => keys.map((key) => `<Contents><Key>${key}</Key></Contents>`).join('');
+const more = (token: string) =>
+  `<IsTruncated>true</IsTruncated><NextContinuationToken>${token}</NextContinuationToken>`;
+
+async function namesIn({ store }: { readonly store: S3Store }): Promise<string[]> {
+  const names: string[] = [];
+  for await (const { name } of store.list('')) names.push(name);
+  return names;
+}
+
+test('a listing that cannot be used is blamed on the store', async (t) => {
+  const list = async (...pages: string[]) => namesIn(await scripted(t, pages.map(listingOf)));
+  deepEqual(await list('<CommonPrefixes><Prefix>p/a/</Prefix><Prefix>p/b/</Prefix></CommonPrefixes>'), ['a', 'b']);
+  await rejects(list(contents('p%2Fa')), /^S3Error: .* the key p%2Fa lacks the prefix p\//);
+  await rejects(list('<IsTruncated>true</IsTruncated>'), /^S3Error: .*ListObjectsV2/);
+  const late = [contents('p/b') + more('1'), contents('p/c') + more('2'), contents('p/a')];
+  await rejects(list(...late), /^S3Error: .* not sorted by name: a comes after b/);
+});
+
+test('a resumed download goes by the range that the store says it sends', async (t) => {
+  const cut: Answer = ({ socket }) => socket?.end('HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\nabc');
+  const from = (status: number, start: number) =>
+    xml(status, 'abcdef'.slice(start), { 'Content-Range': `bytes ${start}-5/6` });
+  const read = async (rest: Answer) => String(await wholeOf((await scripted(t, [cut, rest])).store.get('a')));
+  for (const rest of [from(200, 3), from(206, 1), xml(200, 'abcdef')]) equal(await read(rest), 'abcdef');
+  await rejects(read(from(206, 4)), /^S3Error: .* another range/);
+});
+
+test('a file is missing only if the listing agrees, unless the store says so of one that was never listed', async (t) => {
+  const absent = xml(404, error('NoSuchKey'));
+  const read = async (isListed: boolean, ...answers: Answer[]) =>
+    String(await wholeOf((await scripted(t, answers)).store.get('a', isListed)));
+  equal(await read(true, absent, listingOf(contents('p/a')), xml(200, 'written')), 'written');
+  await rejects(read(true, absent, listingOf('')), /a is missing/);
+  await rejects(read(false, xml(404), listingOf('')), /a is missing/);
+});
+
+test('a large body is written in pieces, so that a slow link is not taken for an idle one', async (t) => {
+  const { store, bodies } = await scripted(t, [xml(200)]);
+  const [write, end] = [t.mock.method(ClientRequest.prototype, 'write'), t.mock.method(ClientRequest.prototype, 'end')];
+  const body = crypto.randomBytes(1_000_000);
+  await store.put('a', [body], body.length);
+  deepEqual(bodies, [body]);
+  for (const call of [...write.mock.calls, ...end.mock.calls]) ok((call.arguments[0] as Buffer).length <= 64 << 10);
 });

@@ -1,16 +1,24 @@
 /** Stores backups in S3 or an S3-compatible service. */
-import { BackupError, Missing, Unreadable } from '../errors.js';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { visibleText } from '../../base/visible-text.js';
+import { Missing, Unreadable } from '../errors.js';
 import { defaultPartBytes, type S3Options } from '../options.js';
 import { type ListedObject, type ObjectStore, type Pieces, wholeOf } from './object-store.js';
 import { checksumOf, multipartHeaders } from './s3-checksum.js';
 import { type S3Client, S3Error } from './s3-client.js';
-import { elementsOf, elementText, escapeXml } from './xml.js';
+import { sortedListing, UnsortedListing } from './sorted-listing.js';
+import { elementsOf, elementText, escapeXml, unescapeXml } from './xml.js';
 
 /** S3 allows up to 10,000 parts. All but the last must be at least 5 MiB, and some stores require equal sizes. */
 const partsMax = 9000;
 
+/** The waits for a file that is listed but not served. `rclone serve s3` lists a file while it is still writing it. */
+const unservedWaitsMs = [50, 200, 750, 2000, 4000];
+
 export const partBytesFor = (sizeBytes: number, partBytesMin = defaultPartBytes): number =>
   Math.max(partBytesMin, Math.ceil(sizeBytes / partsMax));
+
+type Query = Readonly<Record<string, string>>;
 
 export class S3Store implements ObjectStore {
   readonly name: string;
@@ -45,31 +53,51 @@ export class S3Store implements ObjectStore {
     return this.#list(folder, after, {});
   }
 
-  async *#list(folder: string, after: string, grouping: { readonly delimiter?: string }): AsyncIterable<ListedObject> {
-    const prefix = this.#prefix + folder;
-    let from: Readonly<Record<string, string>> = after === '' ? {} : { 'start-after': prefix + after };
+  async *#list(folder: string, after: string, grouping: Query): AsyncIterable<ListedObject> {
+    try {
+      yield* sortedListing(this.#pages(this.#prefix + folder, after, grouping));
+    } catch (cause) {
+      throw cause instanceof UnsortedListing ? this.#listingError(`it is not sorted by name: ${cause.message}`) : cause;
+    }
+  }
+
+  async *#pages(prefix: string, after: string, grouping: Query): AsyncIterable<ListedObject[]> {
+    // Start just before `after`. If it names a folder, SeaweedFS skips that, and if it names a file, rclone skips others.
+    let from: Query = after === '' ? {} : { 'start-after': prefix + after.slice(0, -1) };
+    const nameOf = (key: string) => {
+      if (!key.startsWith(prefix)) throw this.#listingError(`the key ${key} lacks the prefix ${prefix}`);
+      return key.slice(prefix.length);
+    };
     for (;;) {
       const query = { 'list-type': '2', prefix, ...grouping, ...from };
       const { xml } = await this.#client.call({ method: 'GET', key: '', query, expects: 'ListBucketResult' });
-      for (const object of elementsOf(xml, 'Contents')) {
-        const name = elementText(object, 'Key').slice(prefix.length);
-        // Some tools create an empty object for each folder.
-        if (name > after && !name.endsWith('/'))
-          yield { name, isFolder: false, sizeBytes: Number(elementText(object, 'Size')) };
-      }
-      for (const common of elementsOf(xml, 'CommonPrefixes'))
-        yield { name: elementText(common, 'Prefix').slice(prefix.length, -1), isFolder: true, sizeBytes: 0 };
+      const files = elementsOf(xml, 'Contents').map((object) => ({
+        name: nameOf(elementText(object, 'Key')),
+        isFolder: false,
+        sizeBytes: Number(elementText(object, 'Size')),
+      }));
+      const folders = elementsOf(xml, 'CommonPrefixes')
+        .flatMap((common) => elementsOf(common, 'Prefix'))
+        .map((key) => ({ name: nameOf(unescapeXml(key)).replace(/\/$/, ''), isFolder: true, sizeBytes: 0 }));
+      // Some tools create an empty object for each folder.
+      yield [...files.filter(({ name }) => name > after && !name.endsWith('/')), ...folders];
       // A page may be short, or even empty, without being the last.
       if (elementText(xml, 'IsTruncated') !== 'true') return;
       const token = elementText(xml, 'NextContinuationToken');
       if (token === '' || token === from['continuation-token'])
-        throw new BackupError(`${this.name} cannot paginate its listing: the store must support ListObjectsV2`);
+        throw this.#listingError('it does not continue: the store must support ListObjectsV2');
       from = { 'continuation-token': token };
     }
   }
 
-  async *get(path: string): AsyncIterable<Uint8Array> {
+  /** An `S3Error`, because it says nothing about the backup. */
+  #listingError(reason: string): S3Error {
+    return new S3Error(`cannot use the store's listing of ${this.name}: ${visibleText(reason)}`, '', false);
+  }
+
+  async *get(path: string, isListed = false): AsyncIterable<Uint8Array> {
     let received = 0;
+    const waitsMs = [...unservedWaitsMs];
     for (let failedAt = -1; ; failedAt = received) {
       try {
         for await (const piece of this.#client.download(this.#prefix + path, received)) {
@@ -78,12 +106,16 @@ export class S3Store implements ObjectStore {
         }
         return;
       } catch (cause) {
-        if (isNoSuchKey(cause)) throw new Missing(path);
+        if (isNoSuchKey(cause) && !isListed) throw new Missing(path);
         if (!(cause instanceof S3Error) || !objectRefusal.test(cause.s3Code)) throw cause;
         // Under a policy that limits listings to a prefix, a missing key is also denied.
         if (!(await this.#exists(path))) throw new Missing(path);
+        if (isNoSuchKey(cause)) {
+          if (waitsMs.length === 0) throw new Unreadable(path, 'the store lists it, but may still be writing it');
+          await sleep(waitsMs.shift());
+        }
         // Blame the object for a server error only if it fails at the same byte before and after a successful listing.
-        if (!cause.isTransient || failedAt === received) throw new Unreadable(path, cause.message);
+        else if (!cause.isTransient || failedAt === received) throw new Unreadable(path, cause.message);
       }
     }
   }
@@ -117,17 +149,21 @@ export class S3Store implements ObjectStore {
   /** The parts of an interrupted upload cost money until it is aborted. Each call handles one page of uploads. */
   async removeUnfinished(folder: string, beforeMs: number): Promise<void> {
     const prefix = this.#prefix + folder;
-    try {
-      const { xml } = await this.#client.call({ method: 'GET', key: '', query: { uploads: '', prefix } });
-      for (const upload of elementsOf(xml, 'Upload')) {
-        const key = elementText(upload, 'Key');
-        if (key.startsWith(prefix) && Date.parse(elementText(upload, 'Initiated')) < beforeMs)
-          await this.#abort(key, elementText(upload, 'UploadId'));
-      }
-    } catch (cause) {
-      // This cleanup needs an optional permission.
-      if (!(cause instanceof S3Error && ['AccessDenied', 'NotImplemented'].includes(cause.s3Code))) throw cause;
+    const { xml } = await this.#client.call({ method: 'GET', key: '', query: { uploads: '', prefix } });
+    for (const upload of elementsOf(xml, 'Upload')) {
+      const [key, uploadId] = [elementText(upload, 'Key'), elementText(upload, 'UploadId')];
+      if (!key.startsWith(prefix) || uploadId === '') continue;
+      // SeaweedFS does not say when an upload began.
+      const activeMs = Date.parse(elementText(upload, 'Initiated')) || (await this.#lastPartMs(key, uploadId));
+      if (activeMs < beforeMs) await this.#abort(key, uploadId);
     }
+  }
+
+  /** When an upload last received a part. Without any, it counts as active now. */
+  async #lastPartMs(key: string, uploadId: string): Promise<number> {
+    const { xml } = await this.#client.call({ method: 'GET', key, query: { uploadId }, expects: 'ListPartsResult' });
+    const times = elementsOf(xml, 'LastModified').map(Date.parse);
+    return times.length === 0 ? Date.now() : Math.max(...times);
   }
 
   close(): void {
@@ -168,8 +204,9 @@ export class S3Store implements ObjectStore {
   }
 }
 
-/** Errors specific to one object: it is denied, archived, lost by the store, or encrypted with a disabled KMS key. */
-const objectRefusal = /^(AccessDenied|InvalidObjectState|InternalError|IncompleteBody|SlowDownRead|403|500|KMS\..*)$/;
+/** Errors specific to one object: it is absent, denied, archived, lost, or encrypted with a disabled KMS key. */
+const objectRefusal =
+  /^(NoSuchKey|404|AccessDenied|InvalidObjectState|InternalError|IncompleteBody|SlowDownRead|403|500|KMS\..*)$/;
 
 const isNoSuchKey = (cause: unknown): boolean => cause instanceof S3Error && cause.s3Code === 'NoSuchKey';
 

@@ -11,8 +11,9 @@ export function elementsOf(xml: string, name: string): string[] {
 }
 
 /** The text of the first element with this name; empty if there is none. */
-export function elementText(xml: string, name: string): string {
-  const [inner = ''] = elementsOf(xml, name);
+export const elementText = (xml: string, name: string): string => unescapeXml(elementsOf(xml, name)[0] ?? '');
+
+export function unescapeXml(inner: string): string {
   return inner.replace(/&(?:#(x[0-9a-f]{1,5}|\d{1,6})|([a-z]+));/gi, (whole, code?: string, entity?: string) =>
     code === undefined ? (entities.get(entity ?? '') ?? whole) : String.fromCodePoint(Number(`0${code}`)),
   );

@@ -1,5 +1,4 @@
 /** Opens a backup and restores it to a chosen point in a temporary directory. */
-import { mkdtempSync, rmSync } from 'node:fs';
 import { constants, tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -18,6 +17,7 @@ import { writeFailure } from '../disk/offline/tool-failure.js';
 import { outlivesHangup } from '../host/process/signals.js';
 import type { BackupSource } from './backup-flags.js';
 import type { Output } from './command-tree.js';
+import { makeScratchFolder, removeAbandonedFolders, type ScratchFolder } from './scratch-folder.js';
 import { ProgressLine } from './utl/progress-line.js';
 
 export async function withRepository<T>(source: BackupSource, use: (repository: Repository) => Promise<T>): Promise<T> {
@@ -32,8 +32,8 @@ export async function withRepository<T>(source: BackupSource, use: (repository: 
 
 /** Runs `use` with a temporary directory. It holds decrypted data, so it is removed even if the command is interrupted. */
 export async function withTempDirectory<T>(parent: string, use: (folder: string) => Promise<T>): Promise<T> {
-  const folder = makeScratch(parent);
-  const remove = () => rmSync(folder, { recursive: true, force: true, maxRetries: 3 });
+  removeAbandonedFolders(parent);
+  const { path: folder, remove } = makeScratch(parent);
   const interrupted = (signal: NodeJS.Signals) => {
     remove();
     process.exit(128 + constants.signals[signal]);
@@ -52,9 +52,9 @@ export async function withTempDirectory<T>(parent: string, use: (folder: string)
   }
 }
 
-function makeScratch(parent: string): string {
+function makeScratch(parent: string): ScratchFolder {
   try {
-    return mkdtempSync(join(parent, '.quorate-restore-'));
+    return makeScratchFolder(parent);
   } catch (cause) {
     const advice = parent === tmpdir() ? '; set TMPDIR to another directory' : '';
     throw new BackupError(`cannot unpack the backup in ${parent}: ${faultText(cause).replace(/.*: /, '')}${advice}`);

@@ -13,6 +13,7 @@ import { saveSnapshotFile } from '../../../disk/snapshot-file.js';
 import { pointFlags } from '../../backup-flags.js';
 import { findPoint, pointText, stateText, withPoint, withTempDirectory } from '../../backup-reading.js';
 import { isRelativeTime } from '../../backup-time.js';
+import { removeAbandonedFolders } from '../../scratch-folder.js';
 import { restoreFlags, restoreTarget } from '../restore-flags.js';
 import { BadArguments, backupSubcommand, type Invocation } from './subcommand.js';
 
@@ -55,6 +56,8 @@ export async function restoreMember(
 ): Promise<{ chain: string; bumpRevision: number }> {
   const { dataDir, founders } = target;
   const { point, chains } = await findPoint(repository, choice);
+  // A killed restore may have unpacked in the parent, and then created the directory.
+  removeAbandonedFolders(dirname(resolve(dataDir)));
   // Unpack next to the data directory, because the system's temp directory is often in memory.
   return withTempDirectory(nearestFolder(dataDir), async (scratchIn) => {
     const file = join(scratchIn, 'snapshot.db');

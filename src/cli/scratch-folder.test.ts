@@ -1,0 +1,28 @@
+// Proves: a command removes the scratch folder of a killed one, and nothing else.
+import { deepEqual } from 'node:assert/strict';
+import { mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { basename, join } from 'node:path';
+import { test } from 'node:test';
+import { withTempDirectory } from './backup-reading.js';
+
+test('only a folder whose lock is free is removed', async (t) => {
+  const parent = mkdtempSync(join(tmpdir(), 'quorate-scratch-'));
+  t.after(() => rmSync(parent, { recursive: true }));
+  const make = (folder: string, ...files: string[]) => {
+    mkdirSync(join(parent, folder));
+    for (const file of files) writeFileSync(join(parent, folder, file), '');
+  };
+  make('other', 'lock');
+  make('.quorate-restore-nolock', 'snapshot.db');
+  symlinkSync(join(parent, 'other'), join(parent, '.quorate-restore-linked'), 'junction');
+  const kept = readdirSync(parent);
+  const has = (...folders: string[]) =>
+    deepEqual(readdirSync(parent).sort(), [...kept, ...folders.map((path) => basename(path))].sort());
+  await withTempDirectory(parent, async (running) => {
+    make('.quorate-restore-killed', 'lock', 'snapshot.db');
+    await withTempDirectory(parent, async (second) => has(running, second));
+  });
+  has();
+  deepEqual(readdirSync(join(parent, 'other')), ['lock']);
+});

@@ -1,0 +1,91 @@
+/**
+ * The hidden folders in which a backup is unpacked. They hold decrypted data, which a killed command leaves behind, so the
+ * next command removes it.
+ *
+ * Invariant: a folder's `lock` file appears already locked, and stays locked while its command runs.
+ */
+import { closeSync, lstatSync, mkdtempSync, openSync, readdirSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { renameNow, tryLock, whyNoLocks } from '../disk/platform.js';
+
+const prefix = '.quorate-restore-';
+const lockName = 'lock';
+
+export interface ScratchFolder {
+  readonly path: string;
+  remove(): void;
+}
+
+export interface FoundFolder {
+  /** A real directory of this user, and not a link. */
+  readonly isOwn: boolean;
+  /** `unknown` if there is no lock file, or if it cannot be tested. */
+  readonly lock: 'held' | 'free' | 'unknown';
+}
+
+export const isAbandoned = ({ isOwn, lock }: FoundFolder): boolean => isOwn && lock === 'free';
+
+export function makeScratchFolder(parent: string): ScratchFolder {
+  const path = mkdtempSync(join(parent, prefix));
+  let lock = takeLock(path);
+  return {
+    path,
+    remove() {
+      // NFS cannot remove a folder while one of its files is open.
+      if (lock !== undefined) closeSync(lock);
+      lock = undefined;
+      removeFolder(path);
+    },
+  };
+}
+
+/** Returns undefined where files cannot be locked. The folder then has no lock file, so no other command removes it. */
+function takeLock(folder: string): number | undefined {
+  if (whyNoLocks() !== undefined) return undefined;
+  const unlocked = join(folder, `${lockName}.new`);
+  let file: number | undefined;
+  try {
+    file = openSync(unlocked, 'wx', 0o600);
+    if (tryLock(file, 'exclusive')) renameNow(unlocked, join(folder, lockName));
+  } catch {
+    // The file system has no locks.
+  }
+  return file;
+}
+
+/** Removes the folders in `parent` that killed commands have left. Never throws. */
+export function removeAbandonedFolders(parent: string): void {
+  for (const name of orElse(() => readdirSync(parent), [])) {
+    const path = join(parent, name);
+    if (name.startsWith(prefix)) orElse(() => isAbandoned(examine(path)) && removeFolder(path), undefined);
+  }
+}
+
+function examine(path: string): FoundFolder {
+  const stats = lstatSync(path);
+  const isOwn = stats.isDirectory() && stats.uid === (process.geteuid?.() ?? stats.uid);
+  return { isOwn, lock: isOwn && whyNoLocks() === undefined ? orElse(() => testLock(path), 'unknown') : 'unknown' };
+}
+
+function testLock(folder: string): FoundFolder['lock'] {
+  const file = openSync(join(folder, lockName), 'r+');
+  try {
+    return tryLock(file, 'exclusive') ? 'free' : 'held';
+  } finally {
+    closeSync(file);
+  }
+}
+
+/** The lock file goes last, so that an interrupted removal is continued. */
+function removeFolder(folder: string): void {
+  const contents = orElse(() => readdirSync(folder), []).filter((name) => name !== lockName);
+  for (const name of [...contents, '']) rmSync(join(folder, name), { recursive: true, force: true, maxRetries: 3 });
+}
+
+function orElse<T>(act: () => T, fallback: T): T {
+  try {
+    return act();
+  } catch {
+    return fallback;
+  }
+}

@@ -1,6 +1,6 @@
 /** The uploader thread. Its settings are in `workerData`. */
 import { randomBytes } from 'node:crypto';
-import { rmSync } from 'node:fs';
+import { readlinkSync, rmSync } from 'node:fs';
 import { parentPort, workerData } from 'node:worker_threads';
 import { BackupError } from './errors.js';
 import { readClocks } from './member/clocks.js';
@@ -48,6 +48,11 @@ const member: MemberSource = {
   demands: remote('demands'),
 };
 
+try {
+  send({ kind: 'started', procPath: `/proc/${readlinkSync('/proc/thread-self')}` });
+} catch {
+  // Only Linux has this link.
+}
 lowerThreadPriority();
 // Remove scratch files left by a member that was killed during a verification.
 rmSync(settings.scratch, { recursive: true, force: true });

@@ -3,6 +3,7 @@
  * here waits for the store, so a slow store delays no request.
  */
 import { createHash } from 'node:crypto';
+import { channel } from 'node:diagnostics_channel';
 import { join, resolve } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { text } from '../../base/bytes.js';
@@ -29,6 +30,7 @@ import {
   type ToWorker,
   type WorkerSettings,
 } from './source.js';
+import { type UploaderThread, uploaderThreadChannel } from './thread-channel.js';
 import { confirmEveryMs } from './timeline.js';
 
 export interface MemberBackup extends BackupOptions {
@@ -229,6 +231,8 @@ export class BackupService {
       case 'call':
         void this.#answer(worker, message);
         return;
+      case 'started':
+        return channel(uploaderThreadChannel).publish({ worker, procPath: message.procPath } satisfies UploaderThread);
       case 'report':
         return this.#reported(message.report);
       case 'log':

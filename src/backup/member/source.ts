@@ -143,6 +143,7 @@ export type SourceMethod = keyof MemberSource;
 
 export type FromWorker =
   | { readonly kind: 'call'; readonly id: number; readonly method: SourceMethod; readonly args: readonly unknown[] }
+  | { readonly kind: 'started'; readonly procPath: string }
   | Notice;
 
 export type ToWorker =

@@ -21,6 +21,7 @@ import { exitOnUncaughtError, exitWithPanic } from '../../host/process/crash.js'
 import { extendStartOnProgress, notifyReady } from '../../host/process/notify-init.js';
 import { stopOnSignals } from '../../host/process/signals.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
+import { killIfExitBlocks } from './blocked-exit.js';
 import type { Origins } from './config-file/config-text.js';
 import type { Config } from './options.js';
 import { defaultLogSettings } from './settings/log-settings.js';
@@ -54,6 +55,7 @@ export async function launch(start: StartDecision, startMember: StartMember, sta
   }
   const { config } = start;
   exitOnUncaughtError(log);
+  killIfExitBlocks(log);
   handleLogSignals(log);
   try {
     const use = useOf(config, log);

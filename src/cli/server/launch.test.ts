@@ -14,5 +14,6 @@ test('a full disk and missing permission have a way out', () => {
     adviceOn('Permission denied: Attempting to setup locks'),
     /^make the server's user the owner of all files in \/data/,
   );
+  match(adviceOn("EXDEV: cross-device link not permitted, rename '/data/a' -> '/data/b'"), /overlayfs: .* a volume$/);
   deepEqual(fileAdvice('unmatched member', '/data'), {});
 });

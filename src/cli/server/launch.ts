@@ -237,10 +237,14 @@ function handleLogSignals(log: LineLogger): void {
   if (log.writesFile && !isatty(0)) process.on('SIGHUP', () => log.reopen());
 }
 
-/** Suggests a fix for a full disk or a permission error, as an extra log field. */
+/** Suggests a fix for a full disk, a container's image layer or a permission error, as an extra log field. */
 export function fileAdvice(error: string, dataDir: string): { readonly 'what-to-do'?: string } {
   if (/no space left|quota exceeded/i.test(error))
     return { 'what-to-do': `free up space on the disk of ${dataDir}, and restart: no acknowledged write is lost` };
+  if (/EXDEV|cross-device/.test(error))
+    return {
+      'what-to-do': `a folder in ${dataDir} cannot be renamed, as in a lower layer of overlayfs: copy the data directory to a volume`,
+    };
   if (/permission denied|not permitted/i.test(error))
     return {
       'what-to-do': `make the server's user the owner of all files in ${dataDir}; see docs/how-to/recovery.md`,

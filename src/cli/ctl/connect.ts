@@ -46,7 +46,7 @@ export function usesDiscovery(session: Session): boolean {
 export async function endpointsOf(session: Session): Promise<readonly string[]> {
   const domain = session.text('discovery-srv');
   const given = session.text('endpoints').split(',');
-  if (!usesDiscovery(session)) return given.map((endpoint) => endpoint.trim());
+  if (!usesDiscovery(session)) return given.map((endpoint) => endpoint.trim().replace(/^"(.*)"$/, '$1'));
   const { srvEndpoints } = await import('../../client/srv-endpoints.js');
   const found = await srvEndpoints(domain, session.text('discovery-srv-name')).catch((cause: unknown) => {
     throw new Failure(faultText(cause), exitCode.error);

@@ -11,11 +11,8 @@ import type { Session } from './session.js';
 
 export type Metrics = (name: string) => number | undefined;
 
-const withScheme = (endpoint: string, isSecure: boolean): string =>
-  endpoint.includes('://') ? endpoint : urlOf(isSecure ? 'https' : 'http', endpoint);
-
 export const endpointUrl = (session: Session, endpoint: string): string =>
-  withScheme(endpoint, securityOf(session).tls !== undefined);
+  endpoint.includes('://') ? endpoint : urlOf(securityOf(session).tls === undefined ? 'http' : 'https', endpoint);
 
 /** Fetches the body of a page. Rejects if the member does not respond. */
 export async function fetchPage(session: Session, endpoint: string, path: string, timeoutMs: number): Promise<string> {
@@ -39,7 +36,10 @@ export async function requestWith(
   const { request } = await import('../../net/http-client.js');
   const { SecureDialing } = await import('../../net/tls/secure-dialing.js');
   const dialing = new SecureDialing(tls ?? {}, silentLogger);
-  return request(withScheme(endpoint, tls !== undefined), { ...sent, dialing });
+  const { endpointsOf } = await import('../../client/channel/endpoint.js');
+  // Pages come from the address that calls go to, which has the port 2379 by default.
+  const [found] = endpointsOf(endpoint, tls !== undefined);
+  return request(found?.url ?? endpoint, { ...sent, dialing });
 }
 
 /** Returns the member's repair progress, or undefined if it reports none. */

@@ -2,6 +2,7 @@
 import { deepEqual, equal, throws } from 'node:assert/strict';
 import { test } from 'node:test';
 import { endpointsOf } from './endpoint.js';
+import { portNamed } from './named-port.js';
 
 const urls = (given: string | readonly string[], isSecure = false) =>
   endpointsOf(given, isSecure).map(({ url }) => url);
@@ -22,6 +23,12 @@ test('URLs, addresses, and lists of them', () => {
     ['[::1]:2379', 'http://[::1]:2379'],
     ['unix:///run/etcd.sock', 'unix:///run/etcd.sock'],
     ['unix:/run/etcd.sock', 'unix:///run/etcd.sock'],
+    ['http://a:1/v3?b#c', 'http://a:1'],
+    ['http://me@a:1', 'http://a:1'],
+    ['"a:1"', 'http://a:1'],
+    ['[10.0.0.1]:+1', 'http://10.0.0.1:1'],
+    ['a:https', 'http://a:443'],
+    ['[fe80::1%eth0]:1', 'http://[fe80::1%25eth0]:1'],
     ['unixs://etcd.sock', 'unixs://etcd.sock'],
   ] as const)
     deepEqual(urls(given), [url], given);
@@ -36,6 +43,15 @@ test('where to connect, and which name the certificate must have', () => {
   equal(six?.authority, '[::1]:1');
   deepEqual(unix?.place, { path: '/run/etcd.example' });
   equal(unix?.serverName, 'etcd.example');
+  equal(endpointsOf('unixs://127.0.0.1:0', false)[0]?.serverName, '127.0.0.1');
+});
+
+test('a port may have any name of a TCP service', () => {
+  const services = 'etcd 1/udp\n# etcd 2/tcp\netcd-client\t2379/tcp  etcd # comment';
+  deepEqual(
+    ['etcd-client', 'ETCD', 'comment'].map((name) => portNamed(name, services)),
+    ['2379', '2379', undefined],
+  );
 });
 
 test('what is no endpoint', () => {
@@ -43,7 +59,9 @@ test('what is no endpoint', () => {
     ['', 'no endpoints were given'],
     ['tcp://a:1', 'invalid endpoint "tcp://a:1": its scheme must be http, https, unix or unixs'],
     ['a:b', 'invalid endpoint "a:b": it must have the form "host:port"'],
-    ['http://a:1/v3', 'invalid endpoint "http://a:1/v3": it must not have a path'],
+    ['me:secret@a:1', 'invalid endpoint "a:1": pass the user and password as separate options'],
+    ['http://me:1/secret@a:1', 'invalid endpoint "a:1": pass the user and password as separate options'],
+    ['a:1/v3', 'invalid endpoint "a:1/v3": it must not have a path'],
     ['http://me:secret@a:1', 'invalid endpoint "a:1": pass the user and password as separate options'],
   ] as const)
     throws(() => endpointsOf(given, false), { message });

@@ -1,10 +1,15 @@
-/** Reads endpoints as users write them: `http://10.0.0.1:2379`, `10.0.0.1:2379`, `unix:///run/etcd.sock`. */
+/**
+ * Reads endpoints as users write them: `http://10.0.0.1:2379`, `10.0.0.1:2379`, `unix:///run/etcd.sock`. It accepts what
+ * etcd's client accepts, except as docs/reference/compatibility.md says.
+ */
 import { basename } from 'node:path';
 import { quote } from '../../base/go-text.js';
 import { canonicalHost, joinHostPort } from '../../base/ip.js';
-import { urlAddress, urlOf } from '../../base/urls.js';
-import { addressOfUrl, isSecure } from '../../net/address.js';
+import { splitHostPort, urlAddress, urlOf } from '../../base/urls.js';
+import { isSecure } from '../../net/address.js';
 import { asciiName } from '../../net/dns/resolver.js';
+import { portNamed } from './named-port.js';
+import { socketPathOf } from './socket-path.js';
 
 export interface Endpoint {
   /** The normalized URL, with scheme and port. It identifies the endpoint. */
@@ -27,8 +32,10 @@ const portDefault = 2379;
 export function endpointsOf(given: string | readonly string[], isSecureByDefault: boolean): readonly Endpoint[] {
   const endpoints = new Map<string, Endpoint>();
   for (const text of [given].flat().flatMap((list) => list.split(','))) {
-    if (text.trim() === '') continue;
-    const endpoint = endpointOf(text.trim(), isSecureByDefault);
+    // etcdctl reads its list as CSV, in which an item may be quoted.
+    const item = text.trim().replace(/^"(.*)"$/, '$1');
+    if (item === '') continue;
+    const endpoint = endpointOf(item, isSecureByDefault);
     endpoints.set(endpoint.url, endpoint);
   }
   if (endpoints.size === 0) throw new Error('no endpoints were given');
@@ -36,26 +43,43 @@ export function endpointsOf(given: string | readonly string[], isSecureByDefault
 }
 
 function endpointOf(text: string, isSecureByDefault: boolean): Endpoint {
-  const unix = /^(unixs?):(?:\/\/)?(.+)$/.exec(text);
-  if (unix !== null) return unixEndpoint(`${unix[1]}://${unix[2]}`);
+  const unix = /^(unixs?):(?:\/\/)?(.+)$/.exec(text) ?? /^(unixs?):\/\/(.+)$/i.exec(text);
+  if (unix !== null) return unixEndpoint(String(unix[1]).toLowerCase(), String(unix[2]));
   const scheme = /^([^:/]*):\/\//.exec(text)?.[1]?.toLowerCase();
   if (scheme !== undefined && scheme !== 'http' && scheme !== 'https')
     throw new Error(`invalid endpoint ${quote(text)}: its scheme must be http, https, unix or unixs`);
   const rest = scheme === undefined ? text : text.slice(`${scheme}://`.length);
-  return tcpEndpoint(scheme ?? (isSecureByDefault ? 'https' : 'http'), rest, text);
-}
-
-function unixEndpoint(url: string): Endpoint {
-  const { path } = addressOfUrl(url);
-  return { url, place: { path }, isSecure: isSecure(url), authority: 'localhost', serverName: basename(path) };
-}
-
-/** `rest` is what follows the scheme in `text`. */
-function tcpEndpoint(scheme: string, rest: string, text: string): Endpoint {
-  if (/^[^/?#]*@/.test(rest))
+  // A URL may name a user, which is ignored.
+  if ((scheme === undefined ? /^[^/?#]*@/ : /:.*@/).test(rest))
     throw new Error(
-      `invalid endpoint ${quote(rest.replace(/^.*@|\/$/g, ''))}: pass the user and password as separate options`,
+      `invalid endpoint ${quote(text.replace(/^.*@|\/$/g, ''))}: pass the user and password as separate options`,
     );
+  // etcd's client takes only the host and port from a URL.
+  if (scheme !== undefined) return tcpEndpoint(scheme, rest.replace(/[/?#].*/, ''), text);
+  return tcpEndpoint(isSecureByDefault ? 'https' : 'http', asInUrl(text), text);
+}
+
+function unixEndpoint(scheme: string, written: string): Endpoint {
+  const [url, name] = [`${scheme}://${written}`, basename(written)];
+  // The socket may not exist yet, so each attempt to connect looks for it.
+  const place = {
+    get path() {
+      return socketPathOf(written);
+    },
+  };
+  // Sockets are often named like `127.0.0.1:0`, and their certificates have only the host.
+  return { url, place, isSecure: isSecure(url), authority: 'localhost', serverName: splitHostPort(name)?.host || name };
+}
+
+/** Go's dialer accepts more than a URL may have: brackets around any host, and a port with a sign or a name. */
+function asInUrl(address: string): string {
+  const { host, port } = splitHostPort(address) ?? {};
+  if (host === undefined || port === undefined) return address;
+  return `${host.includes(':') ? `[${host}]` : host}:${(/^[a-z]/i.test(port) && portNamed(port)) || port.replace(/^\+/, '')}`;
+}
+
+/** `rest` is the address in `text`. */
+function tcpEndpoint(scheme: string, rest: string, text: string): Endpoint {
   const address = urlAddress(urlOf(scheme, rest));
   if (!address.ok || /^(?:$|\/)/.test(rest))
     throw new Error(`invalid endpoint ${quote(text)}: it must have the form "host:port"`);

@@ -2,6 +2,7 @@
 
 import type { Output } from '../../command-tree.js';
 import { Failure as InputFailure } from '../../ctl/failure.js';
+import { calledName } from '../../version-command.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { Session } from '../session.js';
 import { type Command, type Group, isGroup, type Program } from './command.js';
@@ -41,7 +42,7 @@ class LineRun {
     if (typeof line === 'string') throw this.#misused('Incorrect Usage.', line, help);
     const { given, args } = line;
     if (given.has('help')) return this.#output.out(help);
-    if (given.has('version')) return this.#output.out(`${name} version: ${version}\nAPI version: 2\n`);
+    if (given.has('version')) return this.#output.out(`${calledName(name)} version: ${version}\nAPI version: 2\n`);
     const [word, ...rest] = args;
     if (word === undefined) return this.#output.out(help);
     if (helpWords.includes(word)) return this.#showHelp(name, rest[0], commands, help);

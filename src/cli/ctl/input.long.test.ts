@@ -61,6 +61,14 @@ test('import reports what it wrote before the cluster refused a key', async () =
   equal(await etcd.count({ prefix: 'half/' }), 200);
 });
 
+test('import warns if a dump without values empties keys', async () => {
+  await ctl(line('dump/a') + line('dump/b') + line('dump/empty', ''), 'import');
+  const dump = await ctl('', 'get', 'dump/', '--prefix', '--keys-only', '-w', 'json');
+  equal(await ctl(dump, 'import', '--keep-existing'), 'put 0 keys; left out: 3 already existed\n');
+  match(await ctl(dump, 'import'), /Warning: the input has no values.* empties 2 existing keys, starting with dump\/a/);
+  equal(await ctl(dump, 'import'), 'put 3 keys\n');
+});
+
 test('import reads pretty-printed JSON', async () => {
   const pretty = (key: string) => `${JSON.stringify({ key, value: '}' }, null, 2)}\n`;
   equal(await ctl(pretty('a') + pretty('b'), 'import'), 'put 2 keys\n');

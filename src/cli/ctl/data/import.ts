@@ -15,6 +15,7 @@ import { groups } from '../groups.js';
 import { warnOfQuotas } from '../quota-forecast.js';
 import { inSession, type Session } from '../session.js';
 import { readChunks } from '../stdin.js';
+import { warnOfEmptiedValues } from './emptied-values.js';
 import { batchesOf, InvalidRecord, PairReader, type ReadPair } from './pair-file.js';
 import { textLines } from './text-lines.js';
 
@@ -35,17 +36,21 @@ Keys that had a lease are skipped, because without it they would never expire.`,
     const [file = '-'] = session.args;
     if (session.args.length > 1) throw badArguments('import takes at most one file');
     const open = await rereadable(file);
+    let hasValues = false;
     try {
-      for await (const _ of pairsIn(open()));
+      for await (const { value } of pairsIn(open())) hasValues ||= value.length > 0;
     } catch (cause) {
       throw withNote(cause, 'Nothing was imported.');
     }
+    async function* written() {
+      for await (const pair of pairsIn(open())) if (!pair.hasLease || session.isOn('with-leased')) yield pair;
+    }
+    if (!hasValues && !session.isOn('keep-existing')) await warnOfEmptiedValues(session, written());
     await warnOfQuotas(session, {
       under: noBytes,
       async *writes() {
         const modRevision = session.isOn('keep-existing') ? 0 : undefined;
-        for await (const { key, value, hasLease } of pairsIn(open()))
-          if (!hasLease || session.isOn('with-leased')) yield { key, modRevision, put: { value } };
+        for await (const { key, value } of written()) yield { key, modRevision, put: { value } };
       },
     });
     await writeAll(session, pairsIn(open()));

@@ -1,0 +1,34 @@
+/** Warns before an import empties keys. The output of `get --keys-only -w json` looks like one of empty values. */
+import type { Bytes } from '../../../base/bytes.js';
+import { countText } from '../../../base/count-text.js';
+import { visibleText } from '../../../base/visible-text.js';
+import { EtcdError } from '../../../client/errors.js';
+import { kvService } from '../../../gen/api.js';
+import type { Session } from '../session.js';
+import { batchesOf, type ReadPair } from './pair-file.js';
+import { drive, lookUp } from './relocation.js';
+
+/** `pairs` are the ones to be written, and have no values. */
+export async function warnOfEmptiedValues(session: Session, pairs: AsyncIterable<ReadPair>): Promise<void> {
+  const warn = (effect: string) =>
+    session.output.err(
+      `Warning: the input has no values, as if it was made with --keys-only. ${effect} Use --keep-existing to avoid that.\n`,
+    );
+  await session.channel();
+  const cluster = session.bulkCaller();
+  let first: Bytes | undefined;
+  let count = 0;
+  try {
+    for await (const batch of batchesOf(pairs))
+      for (const pair of await drive(lookUp(batch.map(({ key }) => key)), (txn) => cluster.call(kvService.txn, txn))) {
+        if (pair === undefined || pair.value.length === 0) continue;
+        first ??= pair.key;
+        count++;
+      }
+  } catch (cause) {
+    // The user may be allowed to write, but not to read.
+    if (!(cause instanceof EtcdError)) throw cause;
+    return warn('It empties any of its keys that exist.');
+  }
+  if (first !== undefined) warn(`It empties ${countText(count, 'existing key')}, starting with ${visibleText(first)}.`);
+}

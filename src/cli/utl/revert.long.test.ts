@@ -115,3 +115,30 @@ test('a member with a separate WAL is referred to a command that converts it', a
   await refuses(dir, /use "quorateutl export" with --wal-dir/);
   equal((await runUtility('export', dir, '--wal-dir', `${dir}.wal`, '--data-dir', `${dir}.new`)).code, 0);
 });
+
+test('a log in the folder "wal" goes back there, also after an interruption at each rename', async () => {
+  const renames = [
+    ['reverting/member/wal', 'reverting/wal'],
+    ['member', 'member.quorate'],
+    ['wal', 'wal.quorate'],
+    ['reverting/wal', 'wal'],
+  ] as const;
+  for (let done = 0; done <= renames.length; done++) {
+    const dir = await filled();
+    const log = join(dir, 'wal');
+    renameSync(join(dir, 'member', 'wal'), log);
+    if (done > 0) await runUtility('export', dir, '--wal-dir', log, '--data-dir', join(dir, 'reverting'));
+    for (const [from, to] of renames.slice(0, done)) renameSync(join(dir, from), join(dir, to));
+    for (let run = 0; run < 2; run++) await reverts(dir, ['member', 'member.quorate', 'wal', 'wal.quorate']);
+    renameSync(log, join(dir, 'member', 'wal'));
+    equal(await addKeys(dir, 0), 100);
+  }
+});
+
+test('an outdated log in the folder "wal" is not used', async () => {
+  const dir = await filled();
+  cpSync(join(dir, 'member', 'wal'), join(dir, 'wal'), { recursive: true });
+  await addKeys(dir, 100, 100);
+  rmSync(join(dir, 'member', 'wal'), { recursive: true });
+  await refuses(dir, /log/);
+});

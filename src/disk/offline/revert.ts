@@ -5,6 +5,9 @@
  *     2. member.quorate      Quorate's `member`, by a rename; a later one gets a number
  *     3. member              the result of step 1, by a rename
  *
+ * A member whose `--wal-dir` is the folder `wal` of its data directory, as in etcd's manual, gets its log back there.
+ * Step 1 then leaves it in `reverting/wal`, and step 3 first renames `wal` to `wal.quorate`, and that log to `wal`.
+ *
  * Rule: none of Quorate's files is changed or deleted, and a repeated run completes an interrupted one. etcd must not
  * start before a run has succeeded, because it would find no data between steps 2 and 3.
  */
@@ -44,6 +47,16 @@ export function revertStep({ member, hasExport, hasKept }: RevertState): RevertS
   }
 }
 
+export interface LogPlaces {
+  readonly inMember: boolean;
+  readonly besideMember: boolean;
+}
+
+/** Which log is the member's. The export rejects one that is older than the data. */
+export const logToRevert = ({ inMember, besideMember }: LogPlaces): keyof LogPlaces | 'none' =>
+  inMember ? 'inMember' : besideMember ? 'besideMember' : 'none';
+
+const logName = 'wal';
 const keptName = 'member.quorate';
 
 export function revertStateOf(dataDir: string): RevertState {
@@ -71,13 +84,16 @@ export async function exportAside(
   // The directory may have changed while this waited for the lock.
   if (revertStep(revertStateOf(dataDir)) !== 'export') throw new Error(`${dataDir} has changed; try again`);
   const logFolder = logFolderOf({ dataDir, walDir: '' });
-  if (!logExists(logFolder))
+  const beside = join(dataDir, logName);
+  const log = logToRevert({ inMember: logExists(logFolder), besideMember: logExists(beside) });
+  if (log === 'none')
     throw new Error(
       `there is no log in ${logFolder}. If the member keeps it elsewhere, use "quorateutl export" with --wal-dir instead`,
     );
   const to = revertFolderOf(dataDir);
-  for (const name of ['member', 'unfinished']) rmSync(join(to, name), { recursive: true, force: true });
-  const { clusterVersion = '', hasV2Store } = await exportDirectory({ from: dataDir, walDir: '', to, progress });
+  for (const name of ['member', logName, 'unfinished']) rmSync(join(to, name), { recursive: true, force: true });
+  const walDir = log === 'besideMember' ? beside : '';
+  const { clusterVersion = '', hasV2Store } = await exportDirectory({ from: dataDir, walDir, to, progress });
   const needed = parseVersion(clusterVersion);
   if (needed !== undefined && compareVersions(needed, etcd) > 0) {
     rmSync(to, { recursive: true });
@@ -85,8 +101,11 @@ export async function exportAside(
       `the cluster has version ${shortVersion(clusterVersion)}, which this etcd cannot run (--etcd-version is ${shortVersion(versionText(etcd))}); nothing was changed`,
     );
   }
-  let kept = join(dataDir, keptName);
-  for (let number = 2; existsSync(kept); number++) kept = join(dataDir, `${keptName}.${number}`);
+  if (walDir !== '') {
+    renameNow(join(to, 'member', logName), join(to, logName));
+    for (const folder of [join(to, 'member'), to]) syncFolderNow(folder);
+  }
+  const kept = unusedPath(join(dataDir, keptName));
   renameNow(join(dataDir, 'member'), kept);
   syncFolderNow(dataDir);
   return { kept, hasV2Store };
@@ -95,7 +114,20 @@ export async function exportAside(
 /** Step 3. */
 export function finishRevert(dataDir: string): void {
   const exported = revertFolderOf(dataDir);
+  if (existsSync(join(exported, logName))) {
+    const log = join(dataDir, logName);
+    if (existsSync(log)) renameNow(log, unusedPath(`${log}.quorate`));
+    syncFolderNow(dataDir);
+    renameNow(join(exported, logName), log);
+    for (const folder of [dataDir, exported]) syncFolderNow(folder);
+  }
   renameNow(join(exported, 'member'), join(dataDir, 'member'));
   syncFolderNow(dataDir);
   removeEmpty(exported, exported);
+}
+
+function unusedPath(first: string): string {
+  let path = first;
+  for (let number = 2; existsSync(path); number++) path = `${first}.${number}`;
+  return path;
 }

@@ -82,7 +82,8 @@ export class PodSettings {
 
   /** @param {{ fieldPath: string }} reference */
   #field({ fieldPath }) {
-    return this.#pod.metadata[fieldPath.replace('metadata.', '')];
+    const [, name = '', key] = /^metadata\.(\w+)(?:\['(.+)'\])?$/.exec(fieldPath) ?? [];
+    return key === undefined ? this.#pod.metadata[name] : this.#pod.metadata[name]?.[key];
   }
 
   /** @param {string} name */

@@ -425,3 +425,23 @@ test('a hand-written StatefulSet moves the same way', async (t) => {
   await guide.follow('Go back');
   await runs('etcd', 'back');
 });
+
+test("a StatefulSet in the layout of etcd's manual moves, goes back, and moves again", async (t) => {
+  const manifest = join(import.meta.dirname, 'separate-log.yaml');
+  const { guide, runs } = await startOld(t, 'log', {}, (guide) => guide.shell(`kubectl apply -f ${manifest}`));
+  for (const heading of ['Get the values', 'Check the cluster', 'Move']) await guide.follow(heading);
+  await runs('quorate', 'move');
+  await guide.follow('Go back');
+  await runs('etcd', 'back');
+  await guide.shell('helm upgrade $NEW $CHART -f values.yaml --set takeover.enabled=false,skipQuorumCheck=true');
+  await guide.shell('kubectl rollout status statefulset/$NAME');
+  await runs('quorate', 'again');
+  await rejects(
+    guide.shell('helm upgrade $NEW $CHART --reuse-values --set extraArgs={--log-level=warn}'),
+    /must keep --wal-dir/,
+  );
+  await rejects(
+    guide.shell('helm upgrade $NEW $CHART --reuse-values --set backup.to=s3://b,backup.restoreTo=latest'),
+    /remove --wal-dir/,
+  );
+});

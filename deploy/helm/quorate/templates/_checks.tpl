@@ -119,12 +119,21 @@
 {{- end -}}
 {{- end -}}
 
+{{- /* A takeover may have added this flag. */ -}}
+{{- $walDir := printf "--wal-dir=%s/wal" (include "quorate.dataDir" .) -}}
+{{- if and $v.backup.restoreTo (has $walDir $v.extraArgs) -}}
+{{- fail "backup.restoreTo puts the log in its default place: remove --wal-dir from extraArgs" -}}
+{{- end -}}
+
 {{- /* With another path, the members would start empty or replace themselves. Only a takeover is safe from that. */ -}}
 {{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
 {{- range dig "spec" "template" "spec" "containers" list $live -}}
 {{- if and (eq .name "quorate") (not $v.takeover.enabled) -}}
 {{- if not (has (print "--data-dir=" (include "quorate.dataDir" $)) .args) -}}
 {{- fail "persistence.path cannot be changed, because the members would not find their data" -}}
+{{- end -}}
+{{- if and (has $walDir .args) (not (or (has $walDir $v.extraArgs) $v.backup.restoreTo)) -}}
+{{- fail (printf "extraArgs must keep %s, because the members would not find their logs" $walDir) -}}
 {{- end -}}
 {{- $hasMoved := and (dig "status" "updatedReplicas" 0 $live) (dig "status" "readyReplicas" 0 $live) -}}
 {{- if and (has "--require-data" .args) (eq (int $v.replicaCount) 1) (not (or $hasMoved $v.takeover.revert $v.skipQuorumCheck)) -}}

@@ -9,7 +9,7 @@ import type { Workload } from './workload.js';
 
 /** The chart sets these itself, or they matter only at a cluster's first start. */
 const ofChart =
-  /^(name|data-dir|listen-(client|peer|metrics)-urls|advertise-client-urls|initial-(cluster|advertise).*|discovery.*|auto-compaction-.*)$/;
+  /^(name|(data|wal)-dir|listen-(client|peer|metrics)-urls|advertise-client-urls|initial-(cluster|advertise).*|discovery.*|auto-compaction-.*)$/;
 
 export class MemberValues {
   readonly findings: Finding[] = [];
@@ -33,16 +33,18 @@ export class MemberValues {
       ({ flag }) => !ofChart.test(flag) && (flag !== 'quota-backend-bytes' || quotaBytes < 0),
     );
     const tools = clients.isSecure ? this.#toolSettings() : { env: [], isVerified: true };
+    const persistence = this.#persistence();
+    const args = passed.filter(({ entry }) => entry === undefined).map(({ flag, portable }) => `--${flag}=${portable}`);
     return {
       peerDomain: peers.domain,
       clientDomain: clients.domain ?? peers.domain,
-      persistence: this.#persistence(),
+      persistence,
       compaction: this.#compaction(),
       quotaBackendBytes: quotaBytes < 0 ? 'auto' : quotaBytes,
       tls: { custom: { clients: clients.isSecure, peers: peers.isSecure } },
       auth: this.#auth(),
       replaceLostMembers: tools.isVerified,
-      extraArgs: passed.filter(({ entry }) => entry === undefined).map(({ flag, portable }) => `--${flag}=${portable}`),
+      extraArgs: [...this.#logArgs(persistence.path ?? ''), ...args],
       extraEnv: [...this.#env(passed), ...tools.env],
       extraVolumeMounts: this.#mounts(passed),
     };
@@ -53,7 +55,7 @@ export class MemberValues {
   }
 
   #checkSettings(): void {
-    const { name, walDir, forceNewCluster, listenClientHttpUrls } = this.config;
+    const { name, forceNewCluster, listenClientHttpUrls } = this.config;
     if (name !== this.workload.firstPod)
       this.#block(`Each member must have its pod's name, but the first is named ${name}.`);
     const recovery = this.found.variables.get('ETCD_DISASTER_RECOVERY')?.value ?? '';
@@ -62,7 +64,6 @@ export class MemberValues {
         'Disaster recovery is on, so an old pod that restarts while another member is down may restore a snapshot over its data.',
         "In Bitnami's chart, set disasterRecovery.enabled=false.",
       );
-    if (walDir !== '') this.#block('The chart does not support --wal-dir.');
     if (listenClientHttpUrls.length > 0) this.#block('The chart does not support --listen-client-http-urls.');
     if (forceNewCluster)
       this.#block('--force-new-cluster is set, so each restart would drop the other members.', 'Remove it.');
@@ -110,6 +111,21 @@ export class MemberValues {
       size: claim.spec.resources?.requests?.storage,
       storageClass: storageClassName === '' ? '-' : storageClassName,
     };
+  }
+
+  /** `path` is that of the data directory on its volume. `quorateutl revert` finds the log only in these two places. */
+  #logArgs(path: string): string[] {
+    const { dataDir, walDir } = this.config;
+    if (walDir === '') return [];
+    const isSameMount = this.workload.placeOf(walDir)?.mount === this.workload.placeOf(dataDir)?.mount;
+    const inner = isSameMount && posix.isAbsolute(walDir) ? posix.relative(dataDir, walDir) : undefined;
+    if (inner === 'member/wal') return [];
+    if (inner === 'wal') return [`--wal-dir=${posix.join('/var/lib/quorate', path, inner)}`];
+    this.#block(
+      `The chart supports --wal-dir only as ${posix.join(dataDir, 'wal')} on the data volume, but it is ${walDir}.`,
+      'Migrate by a backup: see docs/how-to/moving.md',
+    );
+    return [];
   }
 
   #compaction() {

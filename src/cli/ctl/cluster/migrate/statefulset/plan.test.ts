@@ -77,6 +77,33 @@ test('names, paths and the old pod carry over', () => {
   );
 });
 
+const fromField = (name: string, fieldPath: string) => ({ name, valueFrom: { fieldRef: { fieldPath } } });
+
+test("the template's labels and annotations are resolved, and a pod's address is passed on", () => {
+  const found = namespace();
+  Object.assign(found.set.spec.template.metadata, { annotations: { service: 'peers' } });
+  const address = fromField('IP', 'status.podIP');
+  found.etcd.env.push(address, fromField('APP', "metadata.labels['app']"));
+  found.etcd.env.push(fromField('SERVICE', "metadata.annotations['service']"));
+  const urls = ['--initial-advertise-peer-urls=http://$(POD).$(SERVICE):2380', '--listen-peer-urls=http://$(IP):2380'];
+  Object.assign(found.etcd, { args: ['--data-dir=/data/$(APP)', '--distributed-tracing-address=$(IP):4317', ...urls] });
+  const { peerDomain, persistence, extraArgs, extraEnv } = valuesOf(found);
+  deepEqual(
+    [peerDomain, persistence.path, extraArgs, extraEnv],
+    ['peers', 'db', ['--distributed-tracing-address=$(IP):4317'], [address]],
+  );
+});
+
+test('a log in the data directory carries over', () => {
+  const argsFor = (walDir: string) => {
+    const found = namespace();
+    Object.assign(found.etcd, { args: ['--data-dir=/data/$(POD)', `--wal-dir=${walDir}`] });
+    return valuesOf(found).extraArgs;
+  };
+  deepEqual(argsFor('/data/$(POD)/wal/'), ['--wal-dir=/var/lib/quorate/$(NAME)/wal']);
+  equal(argsFor('/data/$(POD)/member/wal'), undefined);
+});
+
 const retentions: [mode: string, retention: string, expected: object][] = [
   ['', '', { mode: 'none' }],
   ['periodic', '0', { mode: 'none' }],
@@ -207,7 +234,24 @@ const refusals: [RegExp, (found: Namespace) => unknown][] = [
   [/deleted with its owner/, ({ claims }) => change(claims[0]?.metadata, owned)],
   [/missing or being deleted/, ({ claims }) => change(claims[1]?.metadata, { deletionTimestamp: 'now' })],
   [/not on a volume from a claim template/, ({ setEnv }) => setEnv({ ETCD_DATA_DIR: '/database' })],
-  [/--wal-dir/, ({ setEnv }) => setEnv({ ETCD_WAL_DIR: '/data/wal' })],
+  [/--wal-dir only as \/data\/etcd\/wal/, ({ setEnv }) => setEnv({ ETCD_WAL_DIR: '/data/wal' })],
+  [
+    /on the data volume, but it is \/data\/etcd\/wal/,
+    ({ setEnv, etcd }) => {
+      setEnv({ ETCD_WAL_DIR: '/data/etcd/wal' });
+      etcd.volumeMounts.push({ name: 'fast', mountPath: '/data/etcd/wal' });
+    },
+  ],
+  ...['spec.nodeName', 'status.podIP', "metadata.labels['apps.kubernetes.io/pod-index']"].map(
+    (field): (typeof refusals)[number] => [
+      new RegExp(`--data-dir depends on the pod's ${field.slice(0, 12)}`),
+      ({ etcd, setEnv }) => {
+        etcd.env.push(fromField('FIELD', field));
+        setEnv({ FOLDER: 'at-$(FIELD)' });
+        change(etcd, { args: ['--data-dir=/data/$(FOLDER)'] });
+      },
+    ],
+  ),
   [/Disaster recovery is on/, ({ setEnv }) => setEnv({ ETCD_DISASTER_RECOVERY: 'yes' })],
   [/--force-new-cluster/, ({ setEnv }) => setEnv({ ETCD_FORCE_NEW_CLUSTER: 'true' })],
   [/configuration file/, ({ setEnv }) => setEnv({ ETCD_CFG_NAME: 'x' })],

@@ -12,6 +12,8 @@ interface Text {
   readonly value: string;
   /** As the chart's pods need it. It refers to their variable `NAME`, and to variables that have no fixed value. */
   readonly portable: string;
+  /** A field of the pod that it depends on, and that the template does not give. `value` then has a placeholder. */
+  readonly unresolved?: string | undefined;
 }
 
 export interface Variable extends Text {
@@ -51,7 +53,7 @@ export function settingsOf(workload: Workload, given: readonly string[]): Settin
     const flags = settingsIn(given, textOf, findings);
     // A script passes its variables on to etcd, and they may be what demands client certificates.
     const inherited = readsFile ? [] : fromVariables.filter(({ flag }) => !flags.some((each) => each.flag === flag));
-    return { settings: [...inherited, ...flags], variables, findings };
+    return { settings: [...inherited, ...flags], variables, findings: [...findings, ...unresolvedIn(inherited)] };
   }
   const [first = '-'] = words;
   const isDirect = first.startsWith('-') || posix.basename(first) === 'etcd';
@@ -60,7 +62,7 @@ export function settingsOf(workload: Workload, given: readonly string[]): Settin
   const settings = [...fromVariables.toReversed(), ...settingsIn(flags, (text) => expanded(text, variables), findings)];
   if (readsFile)
     findings.push(obstacle('etcd reads a configuration file, so its variables have no effect.', giveFlags));
-  return { settings, variables, findings };
+  return { settings, variables, findings: [...findings, ...unresolvedIn(settings)] };
 }
 
 /** Bitnami's image uses a file at a fixed path, and writes one from the variables that begin with `ETCD_CFG_`. */
@@ -84,8 +86,12 @@ function settingsIn(words: readonly string[], textOf: (text: string) => Text, fi
 }
 
 function expanded(text: string, variables: Settings['variables']): Text {
-  const as = (form: keyof Text) => text.replace(/\$\(([\w.-]+)\)/g, (all, name) => variables.get(name)?.[form] ?? all);
-  return { value: as('value'), portable: as('portable') };
+  const reference = /\$\(([\w.-]+)\)/g;
+  const as = (form: 'value' | 'portable') => text.replace(reference, (all, name) => variables.get(name)?.[form] ?? all);
+  const unresolved = [...text.matchAll(reference)]
+    .map(([, name = '']) => variables.get(name)?.unresolved)
+    .find(Boolean);
+  return { value: as('value'), portable: as('portable'), unresolved };
 }
 
 function variablesOf(workload: Workload, findings: Finding[]): Map<string, Variable> {
@@ -110,17 +116,39 @@ function variablesOf(workload: Workload, findings: Finding[]): Map<string, Varia
   const textOf = ({ name, value = '', valueFrom }: EnvEntry): Text => {
     if (valueFrom === undefined) return expanded(value, variables);
     const { fieldRef, secretKeyRef, configMapKeyRef } = valueFrom;
-    if (fieldRef?.fieldPath === 'metadata.name') return { value: workload.firstPod, portable: '$(NAME)' };
     const portable = `$(${name})`;
     const key = secretKeyRef ?? configMapKeyRef;
     if (key !== undefined) return { value: dataOf(secretKeyRef !== undefined, key)[key.key] ?? '', portable };
-    // Other fields are mostly addresses, which differ from pod to pod.
-    return {
-      value: fieldRef?.fieldPath === 'metadata.namespace' ? (workload.set.metadata.namespace ?? '') : '0.0.0.0',
-      portable,
-    };
+    return fieldText(workload, fieldRef?.fieldPath ?? 'resources', portable);
   };
   for (const entry of [...imported, ...(workload.etcd.env ?? [])])
     variables.set(entry.name, { entry, ...textOf(entry) });
   return variables;
 }
+
+/** `reference` names the variable that has the field at `path`. */
+function fieldText({ set, firstPod }: Workload, path: string, reference: string): Text {
+  if (path === 'metadata.name' || path === "metadata.labels['statefulset.kubernetes.io/pod-name']")
+    return { value: firstPod, portable: '$(NAME)' };
+  if (path === 'metadata.namespace') return { value: set.metadata.namespace ?? '', portable: reference };
+  const [, kind, key = ''] = /^metadata\.(labels|annotations)\['(.+)'\]$/.exec(path) ?? [];
+  const value = kind === 'labels' || kind === 'annotations' ? set.spec.template.metadata?.[kind]?.[key] : undefined;
+  // The new pods do not keep every label and annotation, so they get the value itself.
+  if (value !== undefined) return { value, portable: value };
+  // Other fields are mostly addresses. This one lets the flags be checked, and never reaches the chart's values.
+  return { value: '0.0.0.0', portable: reference, unresolved: path };
+}
+
+/** The settings from which the chart's values are derived. All others are passed on as written, or dropped. */
+const needsValue =
+  /^(name|(data|wal)-dir|initial-advertise-peer-urls|auto-compaction-.*|quota-backend-bytes|((client-)?(cert|key)|trusted-ca)-file)$/;
+
+const unresolvedIn = (settings: readonly Setting[]): Finding[] =>
+  settings
+    .filter(({ flag, unresolved }) => unresolved !== undefined && needsValue.test(flag))
+    .map(({ flag, unresolved }) =>
+      obstacle(
+        `--${flag} depends on the pod's ${unresolved}, which the StatefulSet does not give.`,
+        'It may depend only on the name and namespace, and on the labels and annotations of the template.',
+      ),
+    );

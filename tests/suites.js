@@ -690,6 +690,18 @@ export const suites = [
     proves: 'every feature of backups works with Object Lock, with a policy for one prefix, and without deletions',
   },
   {
+    name: 'backup-stores',
+    args: nodeTest('tests/e2e/backup/stores.test.js'),
+    needs: ['micromamba'],
+    proves: 'on SeaweedFS and rclone, a backup is uploaded in parts, rotated, pruned, copied, verified and restored',
+  },
+  {
+    name: 'backup-hung-location',
+    args: nodeTest('tests/e2e/backup/hung-location.test.js'),
+    needs: ['mkfifo'],
+    proves: 'a member exits while a call to its backup folder hangs',
+  },
+  {
     name: 'backup-credentials',
     args: nodeTest('tests/e2e/backup/credentials.test.js'),
     needs: ['unshare', 'ip'],
@@ -813,6 +825,12 @@ export const suites = [
     needs: ['go'],
     release: true,
     proves: 'quoratectl prints and returns the same as etcdctl, whatever one types',
+  },
+  {
+    name: 'endpoints',
+    args: nodeTest('tests/differential/endpoints.test.js'),
+    needs: ['go'],
+    proves: 'quoratectl and the client connect by every spelling of an endpoint that etcdctl connects by',
   },
   {
     name: 'screens',

@@ -99,7 +99,7 @@ export const rules = [
   rule(
     'the client',
     'src/client/ src/*.ts',
-    `simulator-applications client-* recipes* replicas services ctl operators grpc-proxy certificates-in-programs network backup-restore ${packed}`,
+    `simulator-applications client-* recipes* replicas services ctl endpoints operators grpc-proxy certificates-in-programs network backup-restore ${packed}`,
   ),
   rule('the recipes', 'src/recipes/', `simulator-applications recipes* services operators client-faults ${packed}`),
   rule(

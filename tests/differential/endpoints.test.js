@@ -1,10 +1,11 @@
 // @ts-check
 // Proves: quoratectl and the client reach etcd by every spelling of an endpoint with which etcdctl does, except for the
 // differences in docs/reference/compatibility.md.
-import { deepEqual, ok } from 'node:assert/strict';
+import { deepEqual, match, ok, rejects } from 'node:assert/strict';
 import { symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { requestWith } from '../../dist/cli/ctl/metrics.js';
 import { connect } from '../../dist/client/index.js';
 import { freePort } from '../../dist/net/fixtures/free-ports.js';
 import { Certificates } from '../harness/certificates.js';
@@ -102,4 +103,11 @@ test('an abstract socket', async (t) => {
   defer(t, () => relay.stop('SIGKILL'));
   for (const endpoint of [`unix:@etcd-${port}`, `unix://@etcd-${port}`])
     for (const program of ['etcdctl', 'quoratectl']) ok(await toolConnects(program, endpoint, false, '15s'), program);
+});
+
+test("quoratectl's HTTP requests go where its calls go, and verify the same name", async () => {
+  const page = (/** @type {string} */ endpoint) => requestWith({ ca }, endpoint, { method: 'GET', path: '/version' });
+  for (const endpoint of ['unix:plain.sock', 'unixs://127.0.0.1:0', `[127.0.0.1]:${tlsPort}`])
+    match((await page(endpoint)).body, /etcdserver/);
+  await rejects(page('unixs://other:0'), /other/);
 });

@@ -39,7 +39,7 @@ export async function requestWith(
   const { endpointsOf } = await import('../../client/channel/endpoint.js');
   // Pages come from the address that calls go to, which has the port 2379 by default.
   const [found] = endpointsOf(endpoint, tls !== undefined);
-  return request(found?.url ?? endpoint, { ...sent, dialing });
+  return request(found?.url ?? endpoint, { ...sent, dialing, serverName: found?.serverName });
 }
 
 /** Returns the member's repair progress, or undefined if it reports none. */

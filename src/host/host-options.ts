@@ -3,6 +3,7 @@ import type { Tokens } from '../auth/tokens.js';
 import type { DiskStorageOptions } from '../disk/disk-storage.js';
 import type { MemberOptions } from '../member/config/options.js';
 import type { StreamTimeouts } from '../net/peers/peer-setup.js';
+import type { ProcessMemory } from '../net/tls/buffer-policy.js';
 import type { ServerOptions } from '../server/server.js';
 import type { HostBackup } from './backups.js';
 import type { BootstrapOptions } from './bootstrap/bootstrap.js';
@@ -16,6 +17,8 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'httpApart' 
   readonly tls: MemberTls;
   /** The present memory limit. Without it, `member.memoryLimitBytes` holds throughout. */
   readonly memoryLimitBytes?: (() => number) | undefined;
+  /** An embedded member has none, because the memory of its process is not its own. */
+  readonly processMemory?: ProcessMemory | undefined;
   /** The bcrypt cost, from 4 to 31. Each increment doubles the time of a password check. */
   readonly bcryptCost: number;
   /** Default: simple tokens. */

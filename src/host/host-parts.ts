@@ -54,6 +54,7 @@ export class HostParts {
       limit: fdLimit(),
       files: () => this.storage?.openFiles ?? 0,
       memoryBytes: () => this.#connectionBytes(),
+      processMemory: options.processMemory,
       isSecure: [...urls.listenClientUrls, ...urls.listenClientHttpUrls].some((url) => /^(https|unixs):/.test(url)),
       counters: counters.client,
       log,

@@ -15,7 +15,8 @@
  */
 import type { ClientCounters } from '../base/counters.js';
 import type { Logger } from '../base/logger.js';
-import { KeptBuffers } from './tls/kept-buffers.js';
+import type { ProcessMemory } from './tls/buffer-policy.js';
+import { KeptBuffers, secureConnectionBytes } from './tls/kept-buffers.js';
 
 const filesReserved = 100;
 const othersReserved = 34;
@@ -24,8 +25,8 @@ const reserved = filesReserved + othersReserved + visitorsMax;
 /** The part of the unreserved descriptors that is for peers and metrics. */
 const othersPart = 1 / 8;
 /** The memory that an idle connection takes after messages of a few kilobytes, as measured on Linux. */
-const connectionBytes = { plain: 16 * 1024, secure: 96 * 1024 };
-/** The buffers of large messages get the memory that clients leave, and at least this part of it. */
+const connectionBytes = { plain: 16 * 1024, secure: secureConnectionBytes };
+/** The buffers of large messages may always take the memory that clients leave, and at least this part of it. */
 const buffersPartMin = 1 / 4;
 /** Minimum interval between two log lines about closed connections. */
 const logEveryMs = 60_000;
@@ -145,6 +146,8 @@ export interface DescriptorShares {
   files(): number;
   /** The memory that connections may take now. By default, it sets no limit. */
   readonly memoryBytes?: (() => number) | undefined;
+  /** Lets TLS connections keep their buffers until memory is really short. Only for a process that runs nothing else. */
+  readonly processMemory?: ProcessMemory | undefined;
   /** Whether clients may use TLS. */
   readonly isSecure?: boolean;
   readonly counters: ClientCounters;
@@ -152,7 +155,8 @@ export interface DescriptorShares {
   nowMs(): number;
 }
 
-export function shareDescriptors({ limit, files, memoryBytes, isSecure, counters, log, nowMs }: DescriptorShares) {
+export function shareDescriptors(shares: DescriptorShares) {
+  const { limit, files, memoryBytes, processMemory, isSecure, counters, log, nowMs } = shares;
   if (limit > 0 && limit <= reserved) {
     log.error('file descriptor limit of etcd process is too low; please set higher', {
       limit,
@@ -187,7 +191,7 @@ export function shareDescriptors({ limit, files, memoryBytes, isSecure, counters
     unlogged = 0;
   };
   const roomBytes = (): number => Math.max(budgetBytes() - clients.count * eachBytes, budgetBytes() * buffersPartMin);
-  const buffers = new KeptBuffers(roomBytes, () => closed(true));
+  const buffers = new KeptBuffers(roomBytes, () => closed(true), processMemory, nowMs);
   const clients = new Connections(clientsMax, visitorsMax, closed, buffers);
   const others = new Connections(() => othersReserved + Math.floor(left() * othersPart), 0, closed);
   let fitted = fitting();

@@ -246,11 +246,16 @@ export class Listener {
     this.#http1Sockets.add(socket);
     socket.on('close', () => this.#http1Sockets.delete(socket));
     const connection = http1.connect(socket);
-    this.#countBuffers(socket, () => connection.leave());
+    this.#countBuffers(
+      socket,
+      () => connection.leave(),
+      () => connection.isServing,
+    );
   }
 
-  #countBuffers(socket: Socket, leave: () => void): void {
-    if (isEncrypted(socket)) this.#options.connections?.buffers?.observe(socket, socketBeneath(socket), leave);
+  #countBuffers(socket: Socket, leave: () => void, isWaiting: () => boolean): void {
+    if (isEncrypted(socket))
+      this.#options.connections?.buffers?.observe(socket, socketBeneath(socket), leave, isWaiting);
   }
 
   /** `acceptedMs` is when the connection was accepted. The timeout for the client's preface runs from then. */
@@ -266,7 +271,11 @@ export class Listener {
     held.onUrgent = () => this.#ticker.wake();
     this.#sockets.add(held);
     held.attach(machine);
-    this.#countBuffers(socket, () => this.#drain([held]));
+    this.#countBuffers(
+      socket,
+      () => this.#drain([held]),
+      () => machine.hasWaitingCall,
+    );
   }
 
   /** Returns whether the next tick is needed soon. */

@@ -17,6 +17,7 @@ import { exitOnUncaughtError } from '../../host/process/crash.js';
 import { limitGarbage } from '../../host/process/garbage-limit.js';
 import { followedConnectionBytes, followedMemoryLimit } from '../../host/process/memory-limit.js';
 import { notifyReady } from '../../host/process/notify-init.js';
+import { processMemory } from '../../host/process/process-memory.js';
 import { fdLimit, ProcessWatch } from '../../host/process/process-stats.js';
 import { stopOnSignals } from '../../host/process/signals.js';
 import { type DebugParts, debugRoutes } from '../../http/debug/debug-pages.js';
@@ -57,10 +58,12 @@ export async function startGrpcProxy(flags: FlagValues, output: Output): Promise
 async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
   const { listenAddr, metricsAddr, upstreamTls, advertised, ofClients, hasPprof } = settings;
   const listenTls = listenTlsOf(settings, log);
+  const memoryLimitBytes = followedMemoryLimit();
   const { clients: connections } = shareDescriptors({
     limit: fdLimit(),
     files: () => 0,
     memoryBytes: followedConnectionBytes(),
+    processMemory: processMemory(memoryLimitBytes),
     isSecure: listenTls !== undefined,
     counters: new ClientCounters(),
     log,
@@ -70,7 +73,6 @@ async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
   const channel = new Channel({ ...(await endpointsOf(settings, log)), ...upstreamOf(settings, log) }, upstreamLimits);
   await Promise.all(channel.endpoints.map((endpoint) => refuseLoop(endpoint, listenAddr)));
   const { minTimeMs, intervalMs, timeoutMs, streamsMax } = ofClients;
-  const memoryLimitBytes = followedMemoryLimit();
   limitGarbage(memoryLimitBytes);
   const proxy = new GrpcProxy({
     ...settings,

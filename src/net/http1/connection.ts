@@ -94,6 +94,11 @@ export class Http1Connection implements Flushable, Carrier {
     });
   }
 
+  /** Whether a request is being served, such as a watch or a long poll. */
+  get isServing(): boolean {
+    return this.#exchange !== undefined;
+  }
+
   /** Ends the connection as soon as no request is being served. */
   leave(): void {
     this.isLeaving = true;

@@ -73,7 +73,7 @@ export class Http1Server implements Http1Parts {
     readonly turn = new Turn(),
   ) {}
 
-  connect(socket: Duplex): Pick<Http1Connection, 'leave'> {
+  connect(socket: Duplex): Pick<Http1Connection, 'leave' | 'isServing'> {
     this.#timer ??= new Ticker(Math.min(tickMs, this.limits.requestTimeoutMs), () => this.#tick()).unref();
     if (this.#connections.size === 0) this.#tick();
     const connection = new Http1Connection(this, socket, factsOf(socket));

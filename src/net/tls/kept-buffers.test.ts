@@ -3,22 +3,25 @@ import { equal } from 'node:assert/strict';
 import { once } from 'node:events';
 import { Duplex } from 'node:stream';
 import { test } from 'node:test';
+import type { ProcessMemory } from './buffer-policy.js';
 import { KeptBuffers } from './kept-buffers.js';
 
-function port(roomBytes: number) {
+function port(roomBytes: number, memory?: ProcessMemory) {
   const buffers = new KeptBuffers(
     () => roomBytes,
     () => {},
+    memory,
+    () => Date.now(),
   );
   const sockets: Duplex[] = [];
-  const connect = () => {
+  const connect = (leave = (socket: Duplex): unknown => socket.destroy()) => {
     const socket = new Duplex({
       read() {},
       write: (_chunk, _encoding, done) => done(),
       writev: (_chunks, done) => done(),
     });
     const beneath = { bytesRead: 0 };
-    buffers.observe(socket, beneath, () => socket.destroy());
+    buffers.observe(socket, beneath, () => leave(socket));
     sockets.push(socket);
     return {
       socket,
@@ -63,5 +66,48 @@ test('a closed connection gives back its room', async () => {
   for (const { send } of [first, second]) send(50_000);
   await once(second.socket.destroy(), 'close');
   connect().send(50_000);
+  equal(await open(), 'o-o');
+});
+
+/** Memory is short above 75 MB. */
+function measured(bytes: number) {
+  const memory = {
+    bytes,
+    measurements: 0,
+    limitBytes: () => 100e6,
+    anonymousBytes() {
+      memory.measurements++;
+      return memory.bytes;
+    },
+    trim() {},
+  };
+  return memory;
+}
+
+test('a shortage is found within 50 ms, and the checks end when the connections have left', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+  const memory = measured(75e6);
+  const { connect, open } = port(0, memory);
+  const connections = [connect(), connect(), connect(), connect()];
+  for (const { send } of connections) send(50_000);
+  t.mock.timers.tick(50);
+  equal(await open(), 'oooo');
+  memory.bytes += 150_000;
+  t.mock.timers.tick(50);
+  equal(await open(), '--oo');
+  for (const { socket } of connections) socket.destroy();
+  await open();
+  const { measurements } = memory;
+  for (let i = 0; i < 5; i++) t.mock.timers.tick(50);
+  equal(memory.measurements, measurements);
+});
+
+test('a connection that is slow to close spares the others for a second', async (t) => {
+  t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
+  const { connect, open } = port(0, measured(75e6 + 1));
+  for (const { send } of [connect(() => {}), connect(), connect()]) send(50_000);
+  for (let i = 0; i < 20; i++) t.mock.timers.tick(50);
+  equal(await open(), 'ooo');
+  t.mock.timers.tick(50);
   equal(await open(), 'o-o');
 });

@@ -613,6 +613,18 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     for (const call of [...this.http2.all()]) this.#endIfLongLived(call);
   }
 
+  /**
+   * Whether `drain` would end a watch or a wait for a lock. Any open HTTP request may be one. Renewals and health checks
+   * do not count, because they resume on a new connection without loss.
+   */
+  get hasWaitingCall(): boolean {
+    for (const { ended, plain, method, path } of this.http2.all()) {
+      if (ended || path === keepAlivePath || path === healthWatchPath) continue;
+      if (plain !== undefined || method?.isLongLived === true) return true;
+    }
+    return false;
+  }
+
   #endIfLongLived(call: ServerCall): void {
     if (call.ended || call.method?.isLongLived !== true) return;
     const { code, text } = errors.stopped;
@@ -628,5 +640,6 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
 }
 
 const keepAlivePath = '/etcdserverpb.Lease/LeaseKeepAlive';
+const healthWatchPath = '/grpc.health.v1.Health/Watch';
 const noMessage = 'cardinality violation: received no request message from non-client-streaming RPC';
 const manyMessages = 'cardinality violation: received multiple request messages for non-client-streaming RPC';

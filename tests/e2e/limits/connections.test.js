@@ -1,6 +1,7 @@
 // Proves, under a real limit of 256 MiB: leaked connections end neither a member nor a proxy, whatever they have carried,
-// and clients of other hosts are still served.
-import { equal, ok } from 'node:assert/strict';
+// and clients of other hosts are still served. Connections are closed only if memory is short, and watches last.
+import { deepEqual, equal, ok } from 'node:assert/strict';
+import { once } from 'node:events';
 import { readFileSync } from 'node:fs';
 import http from 'node:http';
 import http2 from 'node:http2';
@@ -8,7 +9,7 @@ import https from 'node:https';
 import { test } from 'node:test';
 import { createSecureContext } from 'node:tls';
 import { create, toBinary } from '@bufbuild/protobuf';
-import { KV } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
+import { KV, Watch } from '../../../dist/gen/etcdserverpb/rpc_pb.js';
 import { Certificates } from '../../harness/certificates.js';
 import { ControlGroup } from '../../harness/control-group.js';
 import { freePort, Member } from '../../harness/member.js';
@@ -20,15 +21,18 @@ import { waitFor } from '../../harness/wait.js';
 
 requireRoot('for control groups');
 const limitBytes = 256 << 20;
-const [tiny, small, medium, large] = [100, 7500, 100_000, 1_000_000];
+const [tiny, small, half, medium, large] = [100, 7500, 50_000, 100_000, 1_000_000];
 
 /** A transaction that sends a value of this size and receives one, without making the database grow. */
 function exchangeOf(bytes) {
   const key = Buffer.from(String(bytes));
   const compare = [{ key, target: 3, targetUnion: { case: 'value', value: Buffer.alloc(bytes) } }];
   const failure = [{ request: { case: 'requestRange', value: { key } } }];
-  const { input } = KV.method.txn;
-  const framed = Buffer.concat([Buffer.alloc(5), toBinary(input, create(input, { compare, failure }))]);
+  return frame(KV.method.txn, { compare, failure });
+}
+
+function frame({ input }, request) {
+  const framed = Buffer.concat([Buffer.alloc(5), toBinary(input, create(input, request))]);
   framed.writeUInt32BE(framed.length - 5, 1);
   return framed;
 }
@@ -63,6 +67,33 @@ const protocols = {
   },
 };
 
+/** Each resolves to the stream of a watch that has got a large event. */
+const watches = {
+  gRPC(t, url, options) {
+    const session = http2.connect(url, options).on('error', () => {});
+    defer(t, () => session.destroy());
+    const head = { ':method': 'POST', ':path': '/etcdserverpb.Watch/Watch', 'content-type': 'application/grpc' };
+    const stream = session.request(head);
+    const value = { key: Buffer.from(String(medium)), startRevision: 1n };
+    stream.write(frame(Watch.method.watch, { requestUnion: { case: 'createRequest', value } }));
+    return untilEvent(stream);
+  },
+  async JSON(t, url, options) {
+    const agent = new https.Agent({ ...options, keepAlive: true });
+    defer(t, () => agent.destroy());
+    const request = https.request(`${url}/v3/watch`, { method: 'POST', agent });
+    request.end(JSON.stringify({ create_request: { key: btoa(medium), start_revision: 1 } }));
+    return untilEvent((await once(request, 'response'))[0]);
+  },
+};
+
+async function untilEvent(stream) {
+  let bytes = 0;
+  stream.on('data', ({ length }) => (bytes += length)).on('error', () => {});
+  await waitFor('the event', () => bytes >= medium);
+  return stream;
+}
+
 /** Resolves to the number of requests that were served. */
 async function repeat(count, request) {
   let [begun, served] = [0, 0];
@@ -76,7 +107,7 @@ async function repeat(count, request) {
 async function fill(member) {
   await member.start().ready();
   const etcd = member.connect();
-  for (const bytes of [tiny, small, medium, large]) await etcd.put(String(bytes), 'x'.repeat(bytes));
+  for (const bytes of [tiny, small, half, medium, large]) await etcd.put(String(bytes), 'x'.repeat(bytes));
   await etcd.close();
 }
 
@@ -85,7 +116,8 @@ async function startMember(t, bytes = limitBytes) {
   const member = await Member.create(t, { certificates });
   new ControlGroup(t, 'memory', member).limitMemory(bytes);
   await fill(member);
-  return { server: member.process, url: member.url, secureContext: createSecureContext(certificates.client('good')) };
+  const secureContext = createSecureContext(certificates.client('good'));
+  return { server: member.process, url: member.url, secureContext, connect: () => member.connect() };
 }
 
 async function survives(t, { server, url, secureContext }, open) {
@@ -126,6 +158,41 @@ for (const [mib, admitted] of [
     if (mib === 256) await survives(t, member, protocols.gRPC);
     else equal(await repeat(1600, (at) => opened[at](small)), 1600);
   });
+
+test('a member of 512 MiB closes none of 1,400 connections whose buffers fit into its memory', async (t) => {
+  const { url, secureContext } = await startMember(t, 512 * 2 ** 20);
+  const opened = Array.from({ length: 1400 });
+  await repeat(opened.length, (at) => {
+    opened[at] = protocols.gRPC(t, url, { secureContext });
+    return opened[at](half);
+  });
+  equal(await repeat(opened.length, (at) => opened[at](tiny)), opened.length);
+});
+
+test('leaked connections are closed before older ones with watches', async (t) => {
+  const member = await startMember(t);
+  const { url, secureContext } = member;
+  const streams = await Promise.all(Object.values(watches).map((watch) => watch(t, url, { secureContext })));
+  await repeat(700, () => protocols.gRPC(t, url, { secureContext })(large));
+  await survives(t, member, protocols.gRPC);
+  deepEqual(
+    streams.map((stream) => stream.readableEnded || stream.destroyed),
+    [false, false],
+  );
+});
+
+test('a member survives new keys that take the memory of leaked connections', async (t) => {
+  const { server, url, secureContext, connect } = await startMember(t);
+  await repeat(900, () => protocols.gRPC(t, url, { secureContext })(medium));
+  const etcd = connect();
+  let count = 0;
+  const key = () => [...String(count++)].reverse().join('').padEnd(1000, 'k');
+  while (server.isRunning && !server.stderr.includes('refusing new keys')) {
+    ok(count < 200_000, 'new keys are never rejected');
+    await Promise.allSettled(Array.from({ length: 400 }, () => etcd.put(key(), 'v')));
+  }
+  ok(server.isRunning, 'it was killed');
+});
 
 const proxies = {
   'gRPC proxy': {

@@ -15,6 +15,7 @@ import type { HostOptions } from '../../../host/host-options.js';
 import { openAuditFile } from '../../../host/logging/audit-file.js';
 import { loadDashboard } from '../../../host/page-files.js';
 import { followedMemoryLimit, followedPageCache } from '../../../host/process/memory-limit.js';
+import { processMemory } from '../../../host/process/process-memory.js';
 import { QuotasFile } from '../../../host/quotas-file.js';
 import { advisedBytesMin, fullBuffersBytes, memoryPlanOf, sizesFor } from '../../../member/config/memory-plan.js';
 import { memberDefaults, requestDefaults } from '../../../member/config/options.js';
@@ -65,6 +66,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
       memoryLimitBytes: config.memoryLimitBytes < 0 ? Number.POSITIVE_INFINITY : limitBytes,
     },
     memoryLimitBytes: config.memoryLimitBytes === 0 ? limit : undefined,
+    processMemory: config.memoryLimitBytes < 0 ? undefined : processMemory(limit),
     tokens: tokensOf(config.authToken, log),
     bcryptCost: bcryptCostOf(config.bcryptCost, log),
     cluster: () => ({

@@ -6,7 +6,8 @@ import { lookUpBoth } from '../../../client/srv-endpoints.js';
 import { initialMembers } from '../../../cluster/initial.js';
 import { clusterAtUrl } from '../../../host/bootstrap/discovery/by-url.js';
 import { openToClients } from '../../../host/listener-fault.js';
-import { followedConnectionBytes } from '../../../host/process/memory-limit.js';
+import { followedConnectionBytes, followedMemoryLimit } from '../../../host/process/memory-limit.js';
+import { processMemory } from '../../../host/process/process-memory.js';
 import { fdLimit, ProcessWatch } from '../../../host/process/process-stats.js';
 import { processFamilies } from '../../../http/metrics/process-metrics.js';
 import { shareDescriptors } from '../../../net/connections.js';
@@ -38,6 +39,7 @@ export async function startProxy(config: Config, log: Logger): Promise<RunningMe
     // Reserve one descriptor per client for its upstream connection.
     files: () => connections.count,
     memoryBytes: followedConnectionBytes(),
+    processMemory: processMemory(followedMemoryLimit()),
     isSecure: hasCertificate(tls.client),
     counters: new ClientCounters(),
     log,

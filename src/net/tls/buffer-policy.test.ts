@@ -1,0 +1,68 @@
+// Proves: connections are closed only for a shortage that remains after a trim, never below their room, and watches last.
+import { deepEqual, equal } from 'node:assert/strict';
+import { test } from 'node:test';
+import { BufferPolicy, chooseToClose } from './buffer-policy.js';
+
+/** With a limit of 3,200, memory is short above 2,400, and a step is 100. */
+function policyWith(measured: number | undefined, trimmed = measured) {
+  const calls: string[] = [];
+  let bytes = measured;
+  const policy = new BufferPolicy({
+    limitBytes: () => 3200,
+    anonymousBytes() {
+      calls.push('measure');
+      return bytes;
+    },
+    trim() {
+      calls.push('trim');
+      bytes = trimmed;
+    },
+  });
+  return { policy, calls };
+}
+
+const keeping = (keptBytes: number) => ({ keptBytes, heldBytes: keptBytes, roomBytes: 500 });
+const all = ['measure', 'trim', 'measure'];
+
+for (const [what, { kept, measured, trimmed, closing = 0 }, excess, wanted] of [
+  ['buffers that fit into their room are not even measured', { kept: 500, measured: 3100 }, 0, []],
+  ['buffers beyond their room stay while memory is not short', { kept: 2000, measured: 2400 }, 0, ['measure']],
+  ['a shortage that a trim ends closes nothing', { kept: 2000, measured: 3000, trimmed: 2400 }, 0, all],
+  ['only the excess that a trim leaves is closed', { kept: 2000, measured: 3000, trimmed: 2600 }, 200, all],
+  ['no shortage closes buffers that fit into their room', { kept: 550, measured: 3000 }, 50, all],
+  ['connections that are closing count as freed', { kept: 2000, measured: 2600, closing: 150 }, 50, all],
+  ['without a measurement, the estimate decides', { kept: 2000 }, 1500, ['measure']],
+] as [string, { kept: number; measured?: number; trimmed?: number; closing?: number }, number, string[]][])
+  test(what, () => {
+    const { policy, calls } = policyWith(measured, trimmed);
+    deepEqual([policy.excessBytes(keeping(kept), closing), calls], [excess, wanted]);
+  });
+
+test('in a process that is not its own, the estimate decides at once', () => {
+  const policy = new BufferPolicy();
+  equal(policy.grow(keeping(501), 1), true);
+  equal(policy.excessBytes(keeping(501), 100), 1);
+  equal(policy.needsChecks(keeping(501)), false);
+});
+
+test('growth by a step does not wait for the next regular check', () => {
+  const { policy } = policyWith(1000);
+  deepEqual([policy.grow(keeping(500), 500), policy.grow(keeping(510), 10)], [false, true]);
+  policy.excessBytes(keeping(510), 0);
+  deepEqual([policy.grow(keeping(600), 90), policy.grow(keeping(610), 10)], [false, true]);
+  equal(policy.needsChecks(keeping(610)), true);
+});
+
+test('the memory of connections that have closed is returned once, and then the checks end', () => {
+  const { policy, calls } = policyWith(1000);
+  policy.grow(keeping(400), 400);
+  deepEqual([policy.needsChecks(keeping(301)), policy.needsChecks(keeping(300))], [false, true]);
+  deepEqual([policy.excessBytes(keeping(300), 0), calls], [0, all]);
+  equal(policy.needsChecks(keeping(300)), false);
+});
+
+test('the oldest are closed first, those that wait last, and the newest never', () => {
+  const holders = new Set([...'AbCde'].map((name) => ({ name, bytes: 10, isWaiting: () => name < 'a' })));
+  const chosen = (bytes: number) => chooseToClose(holders, bytes).reduce((names, { name }) => names + name, '');
+  deepEqual([0, 10, 11, 30, 1000].map(chosen), ['', 'b', 'bd', 'bdA', 'bdAC']);
+});

@@ -37,6 +37,11 @@ export class Namespace {
     return { ...inside, keys: keys.map((key: Bytes) => key.subarray(this.#prefix.length)) };
   }
 
+  /** The number of bytes to strip from a key. */
+  prefixBytesOf(key: Bytes): number {
+    return this.#has(key) ? this.#prefix.length : 0;
+  }
+
   #has(key: Bytes): boolean {
     return equalBytes(key.subarray(0, this.#prefix.length), this.#prefix);
   }

@@ -9,9 +9,12 @@ import { type ResponseHeader, WatchResponse } from '../../../gen/api.js';
 import { decodeFailure } from '../../../wire/proto/failure.js';
 import { Reader } from '../../../wire/proto/reader.js';
 import { decode, encode, Undecodable } from '../../../wire/proto/table-codec.js';
+import { varintSize, Writer } from '../../../wire/proto/writer.js';
 import type { Namespace } from '../namespace.js';
 
-const tags = { events: 0x5a, kv: 0x12, key: 0x0a, modRevision: 0x18 };
+const tags = { events: 0x5a, kv: 0x12, prevKv: 0x1a, key: 0x0a, modRevision: 0x18 };
+/** The fields that lead to a key, for each level of nesting. */
+const pathToKeys = [[tags.events], [tags.kv, tags.prevKv], [tags.key]];
 
 /** The size of a member's fragments, by default. */
 export const fragmentBytes = 2 << 20;
@@ -146,18 +149,46 @@ export function decodeUpstream(bytes: Bytes, namespace?: Namespace): UpstreamRes
     else return decodeUpstream(encode(WatchResponse, decode(WatchResponse, bytes)).slice(), namespace);
   }
   if (firstEnd === 0 || reader.failure !== decodeFailure.none) return decode(WatchResponse, bytes);
+  // The channel reads the first event's key back to detect a restore, so that key keeps its prefix.
   const response = decode(WatchResponse, namespace ? new Uint8Array(bytes.subarray(0, firstEnd)) : bytes, 0, firstEnd);
   const events = bytes.subarray(start);
   return { ...response, batch: new EventBatch(namespace ? withoutPrefix(events, namespace) : events, response.header) };
 }
 
-/** Overwrites the events, which only get shorter, because a copy would double the memory of a large response. */
+/** Overwrites the events, which only get shorter. Nothing collects garbage meanwhile, so it must allocate none. */
 function withoutPrefix(events: Bytes, namespace: Namespace): Bytes {
-  let length = 0;
-  for (const { bytes } of new EventBatch(events, undefined).fragments(1 << 16)) {
-    const part = encode(WatchResponse, namespace.response(decode(WatchResponse, bytes)));
-    events.set(part, length);
-    length += part.length;
-  }
-  return events.subarray(0, length);
+  const [reader, writer] = [new Reader(), new Writer(0)];
+  reader.open(events, 0, events.length);
+  writer.bytes = events;
+  const keep = (start: number) => {
+    events.copyWithin(writer.at, start, reader.at);
+    writer.at += reader.at - start;
+  };
+  const rewrite = (depth: number) => {
+    for (let start = reader.at, tag = reader.tag(); tag !== 0; start = reader.at, tag = reader.tag()) {
+      if (!pathToKeys[depth]?.includes(tag)) {
+        reader.skip(tag);
+        if (reader.failure === decodeFailure.none) keep(start);
+        continue;
+      }
+      const outer = reader.enter();
+      writer.byte(tag);
+      const [lengthAt, contentAt] = [writer.at, writer.at + varintSize(reader.end - reader.at)];
+      writer.at = contentAt;
+      if (tag === tags.key) {
+        const keyAt = reader.at + namespace.prefixBytesOf(events.subarray(reader.at, reader.end));
+        reader.at = reader.end;
+        keep(keyAt);
+      } else rewrite(depth + 1);
+      reader.leave(outer);
+      const length = writer.at - contentAt;
+      writer.at = lengthAt;
+      writer.varint(length);
+      if (writer.at < contentAt) events.copyWithin(writer.at, contentAt, contentAt + length);
+      writer.at += length;
+    }
+  };
+  rewrite(0);
+  if (reader.failure !== decodeFailure.none) throw new Undecodable('mvccpb.Event: malformed');
+  return events.subarray(0, writer.at);
 }

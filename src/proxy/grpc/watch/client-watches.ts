@@ -10,6 +10,7 @@ import { requiresLeader } from '../identity.js';
 import { Span } from '../span.js';
 import { ClientWatcher, type WatchSpec } from './client-watcher.js';
 import { type EventBatch, fragmentBytes } from './event-batch.js';
+import { Fifo } from './fifo.js';
 import type { JoinedWatches } from './joined-watches.js';
 import { Outbox } from './outbox.js';
 import { Replay } from './replay.js';
@@ -32,10 +33,12 @@ export class ClientWatches {
   readonly watchers = new Map<Int64, ClientWatcher>();
   readonly outbox: Outbox;
   isClosed = false;
+  /** Whether it is in the scheduler's queue. */
+  isWoken = false;
   /** Undefined until a watcher needs it. */
   replay: Replay | undefined;
-  /** The watchers that are behind, longest waiting first. */
-  readonly #behind = new Set<ClientWatcher>();
+  /** The watchers that are behind, longest waiting first. Some may have changed their state since. */
+  readonly #behind = new Fifo<ClientWatcher>();
   #steps: Step[] = [];
   #nextId = 0;
   #isPumping = false;
@@ -148,10 +151,9 @@ export class ClientWatches {
     // The replay gets a turn even if the other watchers fill the stream again.
     const { isDrained } = outbox;
     while (outbox.isIdle && this.#steps[0]?.respond !== undefined) this.#steps.shift()?.respond?.();
-    for (const watcher of this.#behind) {
-      if (!outbox.isIdle) break;
-      this.#behind.delete(watcher);
-      if (watcher.state === 'behind') this.#catchUp(watcher);
+    while (this.#behind.size > 0 && outbox.isIdle) {
+      const watcher = this.#behind.shift();
+      if (watcher?.state === 'behind') this.#catchUp(watcher);
       outbox.flush();
     }
     this.replay?.pace(isDrained);
@@ -164,11 +166,11 @@ export class ClientWatches {
     if (feed === undefined || next < feed.from) return this.#missedCache(watcher);
     const bytesMax = spec.fragment ? fragmentBytes : responseLimits.bytes;
     const cached = feed.since(next, watcher.isResuming ? responseLimits.revisions : 1);
-    const batches = fitting(cached, bytesMax).map((batch) => batch.since(next));
+    const batches = fitting(cached, next, bytesMax);
     const parts = spec.fragment && batches.length === 1 ? batches[0]?.fragments(bytesMax) : undefined;
-    for (const part of parts ?? []) this.outbox.add(watcher, [part], part !== parts?.at(-1));
-    if (parts === undefined && batches.length > 0) this.outbox.add(watcher, batches, false);
-    if (feed.since(watcher.next, 1).length > 0) return void this.#behind.add(watcher);
+    if (parts !== undefined) for (const part of parts) this.outbox.add(watcher, [part], part !== parts.at(-1));
+    else if (batches.length > 0) this.outbox.add(watcher, batches, false);
+    if (watcher.next <= feed.lastCached) return this.#behind.push(watcher);
     watcher.state = 'live';
     watcher.isResuming = false;
   }
@@ -184,7 +186,7 @@ export class ClientWatches {
   /** Called when a watcher's feed has events for it. */
   fellBehind(watcher: ClientWatcher): void {
     watcher.state = 'behind';
-    this.#behind.add(watcher);
+    this.#behind.push(watcher);
     this.joined.scheduler.wake(this);
   }
 
@@ -215,7 +217,6 @@ export class ClientWatches {
     // Its response cannot be completed. The client learns the reason when it resumes.
     if (this.outbox.awaited === watcher) return this.interrupt('a watch has ended while its events were being sent');
     this.watchers.delete(watcher.spec.id);
-    this.#behind.delete(watcher);
     this.joined.detach(watcher, 'ended');
     this.outbox.control({ header: this.joined.header ?? {}, watchId: watcher.spec.id, canceled: true, ...why });
   }
@@ -260,7 +261,6 @@ export class ClientWatches {
   close(): void {
     this.isClosed = true;
     this.#steps = [];
-    this.#behind.clear();
     this.outbox.discard();
     this.replay?.close();
     for (const watcher of this.watchers.values()) this.joined.detach(watcher, 'ended');
@@ -269,12 +269,16 @@ export class ClientWatches {
   }
 }
 
-/** The first batches that fit into one response, and at least one. */
-function fitting(batches: readonly EventBatch[], bytesMax: number): readonly EventBatch[] {
-  let [revisions, bytes] = [0, 0];
-  return batches.filter((batch, at) => {
+/** The events from revision `next` on, of the first batches that fit into one response, and of at least one. */
+function fitting(batches: readonly EventBatch[], next: number, bytesMax: number): EventBatch[] {
+  const taken: EventBatch[] = [];
+  let revisions = 0;
+  let bytes = 0;
+  for (const batch of batches) {
     revisions += batch.revisions;
     bytes += batch.bytes.length;
-    return at === 0 || (revisions <= responseLimits.revisions && bytes <= bytesMax);
-  });
+    if (taken.length > 0 && (revisions > responseLimits.revisions || bytes > bytesMax)) break;
+    taken.push(batch.since(next));
+  }
+  return taken;
 }

@@ -33,6 +33,11 @@ export class Feed implements StreamWatch {
     return this.next > 0;
   }
 
+  /** The revision of the newest event in the cache, or 0. */
+  get lastCached(): number {
+    return this.#batches.at(-1)?.last ?? 0;
+  }
+
   get resumesAt() {
     return { key: this.interest.span.key, revision: this.next || Number.MAX_SAFE_INTEGER };
   }

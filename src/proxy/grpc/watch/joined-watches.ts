@@ -95,7 +95,7 @@ export class JoinedWatches implements Shared {
     const { client, state } = watcher;
     const feed = this.feedOf(watcher.spec);
     if (!feed?.hasStarted || watcher.next < feed.from || client.outbox.awaited === watcher) return false;
-    watcher.isResuming = feed.since(watcher.next, 1).length > 0;
+    watcher.isResuming = watcher.next <= feed.lastCached;
     this.detach(watcher, 'live');
     this.#attach(watcher, feed);
     watcher.served();

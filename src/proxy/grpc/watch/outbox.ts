@@ -7,9 +7,9 @@
  * Invariant: nothing comes between the parts of a message, or between the fragments of a response, which Go's client
  * would lose otherwise.
  */
-import { type Bytes, concatBytes } from '../../../base/bytes.js';
+import type { Bytes } from '../../../base/bytes.js';
 import type { Init, Table } from '../../../base/message-table.js';
-import { WatchResponse } from '../../../gen/api.js';
+import { type ResponseHeader, WatchResponse } from '../../../gen/api.js';
 import type { Call } from '../../../wire/grpc/service.js';
 import { chunkBytes } from '../../../wire/http2/output.js';
 import type { Int64 } from '../../../wire/proto/int64.js';
@@ -40,6 +40,18 @@ interface Message {
   offset: number;
   /** The number of events at its end that were discarded, and have not been fetched again. */
   missing: number;
+}
+
+/** Has room for a head beside the events. */
+const scratch = new Uint8Array(2 * chunkBytes);
+
+let lastHead: { header: ResponseHeader | undefined; watchId: Int64; fragment: boolean; bytes: Bytes } | undefined;
+
+/** Most watchers of an event have the same ID, and so the same head. */
+function headOf(header: ResponseHeader | undefined, watchId: Int64, fragment: boolean): Bytes {
+  if (lastHead?.watchId !== watchId || lastHead.header !== header || lastHead.fragment !== fragment)
+    lastHead = { header, watchId, fragment, bytes: encode(ClientResponse, { header, watchId, fragment }) };
+  return lastHead.bytes;
 }
 
 const sizeOf = (batches: readonly EventBatch[]): number => batches.reduce((sum, { bytes }) => sum + bytes.length, 0);
@@ -111,12 +123,13 @@ export class Outbox {
     const from = watcher.position;
     const { header, last } = batches.at(-1) as EventBatch;
     const count = batches.reduce((sum, batch) => sum + batch.count, 0);
-    const head = encode(ClientResponse, { header, watchId: watcher.spec.id, fragment });
+    const head = headOf(header, watcher.spec.id, fragment);
     const sizeBytes = sizeOf(batches);
-    for (const batch of batches) this.#budget.hold(batch);
-    this.#messages.push({ watcher, from, head, count, sizeBytes, sentBytes: 0, batches, offset: 0, missing: 0 });
     watcher.position = fragment ? { next: from.next, events: from.events + count } : { next: last + 1, events: 0 };
     this.#fragmenting = fragment ? watcher : undefined;
+    if (sizeBytes < chunkBytes && this.#messages.length === 0 && this.#call.writable) return this.#send(head, batches);
+    for (const batch of batches) this.#budget.hold(batch);
+    this.#messages.push({ watcher, from, head, count, sizeBytes, sentBytes: 0, batches, offset: 0, missing: 0 });
   }
 
   /**
@@ -155,7 +168,7 @@ export class Outbox {
     message.head = undefined;
     if (head !== undefined && sizeBytes < chunkBytes) {
       message.sentBytes = sizeBytes;
-      this.#call.send(joined([head, ...batches.map((batch) => batch.bytes)]));
+      this.#send(head, batches);
       this.#release(batches.splice(0));
     } else if (head !== undefined) {
       this.#call.beginMessage(head.length + sizeBytes);
@@ -168,6 +181,17 @@ export class Outbox {
       message.sentBytes += part.length;
       this.#call.sendPart(part);
     }
+  }
+
+  /** Sends a message whose events are smaller than `chunkBytes`. */
+  #send(head: Bytes, batches: readonly EventBatch[]): void {
+    let length = head.length;
+    scratch.set(head);
+    for (const { bytes } of batches) {
+      scratch.set(bytes, length);
+      length += bytes.length;
+    }
+    this.#call.send(scratch.subarray(0, length));
   }
 
   #release(batches: readonly EventBatch[]): void {
@@ -199,17 +223,4 @@ function partOf(batch: EventBatch, start: number): Bytes {
   const part = new Uint8Array(batch.bytes.subarray(start, start + partBytes));
   queuedParts.set(batch, parts.set(start, new WeakRef(part)));
   return part;
-}
-
-const scratch = new Uint8Array(chunkBytes);
-
-/** The result is valid until the next call. */
-function joined(parts: readonly Bytes[]): Bytes {
-  let length = 0;
-  for (const part of parts) {
-    if (length + part.length > scratch.length) return concatBytes(parts);
-    scratch.set(part, length);
-    length += part.length;
-  }
-  return scratch.subarray(0, length);
 }

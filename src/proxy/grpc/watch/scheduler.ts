@@ -8,6 +8,7 @@ import type { Bytes } from '../../../base/bytes.js';
 import type { ClientWatches } from './client-watches.js';
 import type { EventBatch } from './event-batch.js';
 import type { Feed } from './feed.js';
+import { Fifo } from './fifo.js';
 import { MemoryBudget } from './memory-budget.js';
 import type { Replay } from './replay.js';
 
@@ -42,7 +43,7 @@ export class Scheduler {
   /** The number of client responses that reused an upstream response. */
   joinedResponses = 0;
   /** Clients with something to send, longest waiting first. */
-  readonly #due = new Set<ClientWatches>();
+  readonly #due = new Fifo<ClientWatches>();
   /** The size of the events that were cached since no client was due. */
   #dueBytes = 0;
   #isScheduled = false;
@@ -74,15 +75,16 @@ export class Scheduler {
 
   /** Gives the client a turn soon. */
   wake(client: ClientWatches): void {
-    this.#due.add(client);
+    if (!client.isWoken) this.#due.push(client);
+    client.isWoken = true;
   }
 
   /** Gives up to `count` clients their turn now, and the others later. */
   deliver(count = this.#due.size): void {
-    let left = count;
-    for (const client of this.#due) {
-      if (left-- === 0) break;
-      this.#due.delete(client);
+    for (let left = count; left > 0; left--) {
+      const client = this.#due.shift();
+      if (client === undefined) break;
+      client.isWoken = false;
       client.pump();
     }
     if (this.#due.size === 0) this.#dueBytes = 0;

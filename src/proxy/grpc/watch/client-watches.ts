@@ -14,11 +14,10 @@ import { Fifo } from './fifo.js';
 import type { JoinedWatches } from './joined-watches.js';
 import { Outbox } from './outbox.js';
 import { Replay } from './replay.js';
+import { stalledMs } from './scheduler.js';
 
 /** The limits of a member's response to a watcher that resumes. */
 const responseLimits = { bytes: 32 << 20, revisions: 1000 };
-/** A fragment has at most 4,096 of these, so it costs etcd little. */
-const largeEventBytes = 512;
 /** A client is paused when it has more queued requests than this. */
 const stepsMax = 1_000;
 /** The watch ID in responses that concern no watcher, or the whole stream. */
@@ -179,7 +178,7 @@ export class ClientWatches {
   #missedCache(watcher: ClientWatcher): void {
     const [oldest] = watcher.feed?.since(watcher.next, 1) ?? [];
     this.replay ??= new Replay(this);
-    if (oldest !== undefined && oldest.bytes.length > largeEventBytes * oldest.count) this.replay.wantsFragments = true;
+    if (oldest?.hasLargeEvents) this.replay.wantsFragments = true;
     this.joined.replay(watcher);
   }
 
@@ -228,7 +227,8 @@ export class ClientWatches {
   release(mayEnd: boolean): void {
     const { isHeldByCall } = this.outbox;
     if (isHeldByCall && !mayEnd) return;
-    this.replay?.close();
+    // Otherwise clients that read would displace each other as fast as the member can respond.
+    if (this.replay?.close()) this.replay.stream.delay(stalledMs);
     const movedBack = this.outbox.discard();
     const { awaited } = this.outbox;
     if (isHeldByCall || awaited?.state === 'ended') this.interrupt('the client does not read, and memory is short');

@@ -19,6 +19,9 @@ const pathToKeys = [[tags.events], [tags.kv, tags.prevKv], [tags.key]];
 /** The size of a member's fragments, by default. */
 export const fragmentBytes = 2 << 20;
 
+/** etcd's work for a fragment is quadratic in its events: seconds for small ones, and milliseconds for those of this size. */
+export const largeEventBytes = 2048;
+
 /** An upstream response. `events` has only the first event, and `batch` has all. */
 export interface UpstreamResponse extends WatchResponse {
   readonly batch?: EventBatch;
@@ -41,6 +44,10 @@ export class EventBatch {
       this.first ||= event.revision;
       this.last = event.revision;
     }
+  }
+
+  get hasLargeEvents(): boolean {
+    return this.bytes.length > largeEventBytes * this.count;
   }
 
   *keys(): Iterable<Bytes> {

@@ -15,7 +15,7 @@ import { chunkBytes } from '../../../wire/http2/output.js';
 import type { Int64 } from '../../../wire/proto/int64.js';
 import { encode } from '../../../wire/proto/table-codec.js';
 import type { ClientWatcher, Position } from './client-watcher.js';
-import type { EventBatch } from './event-batch.js';
+import { type EventBatch, fragmentBytes, largeEventBytes } from './event-batch.js';
 import type { MemoryBudget } from './memory-budget.js';
 
 /** Clients can choose their watch IDs, so the ID may be any 64-bit number. */
@@ -110,6 +110,12 @@ export class Outbox {
     return { next: message.from.next, events: message.from.events + message.count - message.missing };
   }
 
+  /** Whether the watcher's incomplete message may be too large to be fetched again in one response. */
+  needsFragments(watcher: ClientWatcher): boolean {
+    const message = this.#incomplete;
+    return message?.watcher === watcher && message.sizeBytes > Math.min(fragmentBytes, largeEventBytes * message.count);
+  }
+
   control(response: Init<ClientResponse>): void {
     const bytes = encode(ClientResponse, response);
     if (this.#messages.length > 0 || this.#fragmenting !== undefined) this.#controls.push(bytes.slice());
@@ -139,7 +145,8 @@ export class Outbox {
   refill(batch: EventBatch): EventBatch | undefined {
     const message = this.#incomplete;
     if (message === undefined || batch.count === 0) return batch;
-    const [taken, others] = batch.split(message.missing);
+    const [wanted, others] = batch.split(message.missing);
+    const taken = others.bytes.length > fragmentBytes ? wanted.copy() : wanted;
     const lackingBytes = message.sizeBytes - message.offset - sizeOf([...message.batches, taken]);
     if (Math.sign(lackingBytes) !== Math.sign(message.missing - taken.count)) return undefined;
     this.#budget.hold(taken);

@@ -4,9 +4,8 @@
  * The stream is paused while the client has not taken the last response. So these watchers are served as at a member: they
  * delay nobody else, and fetch their history once. Each joins its feed as soon as that has its next revision.
  *
- * A member's response can have 32 MiB. When memory is short or its events are known to be large, a replay asks for
- * fragments instead, and passes on the complete revisions of each. It does not always ask, because etcd's work for a
- * fragment is quadratic in its events.
+ * A member's response can have 32 MiB. When memory is short, a replay keeps only its beginning, and fetches the rest again.
+ * If the events are large, it asks for fragments then, and passes on the complete revisions of each.
  */
 import type { StreamWatch } from '../../../client/watch/stream.js';
 import type { WatchResponse } from '../../../gen/api.js';
@@ -47,7 +46,7 @@ class ReplayWatch implements StreamWatch {
     this.repeated = events;
     this.isLate = this.replay.stream.hasAskedProgress;
     const { progressNotify } = spec;
-    const fragment = spec.fragment || this.replay.wantsFragments || client.outbox.awaited === this.watcher;
+    const fragment = spec.fragment || this.replay.wantsFragments || client.outbox.needsFragments(this.watcher);
     return { ...createRequestOf(spec), startRevision: next, progressNotify, fragment, watchId };
   }
 
@@ -185,14 +184,14 @@ export class Replay {
     else this.#passResponse(watch.watcher, fresh);
   }
 
-  /** If memory is short, it keeps only the beginning of a large response, and fetches the rest in fragments. */
+  /** If memory is short, it keeps only the beginning of a large response, and fetches the rest again. */
   #passResponse(watcher: ClientWatcher, batch: EventBatch): void {
     const { outbox, joined } = this.client;
     const isTooLarge = joined.scheduler.budget.isHalfFull && batch.bytes.length > 2 * fragmentBytes;
     const kept = isTooLarge ? batch.revisionsWithin(fragmentBytes) : undefined;
     if (!kept?.count) return outbox.add(watcher, [batch], false);
     outbox.add(watcher, [kept.copy()], false);
-    this.#reopen({ wantsFragments: true });
+    this.#reopen({ wantsFragments: batch.hasLargeEvents });
   }
 
   /** Passes on the revisions that a fragment completes, to a client that accepts no fragments. */
@@ -204,6 +203,7 @@ export class Replay {
     const parts = [unfinished ?? [], isFragment ? batch.before(batch.last) : batch].flat();
     const complete = parts.filter(({ count }) => count > 0);
     if (complete.length > 0) this.client.outbox.add(watcher, complete, false);
+    if (isFragment && !batch.hasLargeEvents) this.#reopen({ wantsFragments: false });
   }
 
   /** It does not wait for the client to read, because a compaction could come first. */

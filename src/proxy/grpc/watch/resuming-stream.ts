@@ -57,6 +57,11 @@ export class ResumingStream<Watch extends StreamWatch> {
     this.#end();
   }
 
+  /** It is not opened again for this long. */
+  delay(ms: number): void {
+    this.#retryAtMs = this.#events.nowMs() + ms;
+  }
+
   /** A member ignores the request while any watch of the stream is behind, or starts at a future revision. */
   askProgress(): void {
     this.#progress = this.#progress === 'tooEarly' || this.#progress === 'deferred' ? 'deferred' : 'asked';
@@ -110,7 +115,7 @@ export class ResumingStream<Watch extends StreamWatch> {
     this.#end();
     const delayMs = resumeDelayMs(cause, this.#backoff);
     // It is never opened again at once, so that the watches cannot be rejected in a loop.
-    this.#retryAtMs = this.#events.nowMs() + Math.max(1, delayMs ?? 0);
+    this.delay(Math.max(1, delayMs ?? 0));
     if (cause !== undefined && delayMs === undefined && !isClientClosed(cause))
       for (const watch of [...this.#watches]) this.#rejected(watch, cause);
     this.#events.lost();

@@ -25,7 +25,7 @@ export interface WatchDeps {
 /** Otherwise one event would fill thousands of buffers at once. Matches the size of the connections' buffer pool. */
 const clientsEachTurn = 64;
 /** A client that has read nothing for this long loses its upstream stream to a replay that has waited half as long. */
-const stalledMs = 1_000;
+export const stalledMs = 1_000;
 /** Socket buffers can hide a client's reading for seconds, so a call is ended only after this long. */
 const abandonedMs = 10_000;
 /** How long a feed without watchers waits for a client to reconnect, unless there are too many. */

@@ -4,15 +4,15 @@
  * They are never decoded as a whole, because objects take twenty times the memory of small events. All watchers are sent
  * the same bytes.
  */
-import type { Bytes } from '../../../base/bytes.js';
-import { type ResponseHeader, WatchResponse } from '../../../gen/api.js';
+import { type Bytes, noBytes } from '../../../base/bytes.js';
+import { WatchResponse } from '../../../gen/api.js';
 import { decodeFailure } from '../../../wire/proto/failure.js';
 import { Reader } from '../../../wire/proto/reader.js';
 import { decode, encode, Undecodable } from '../../../wire/proto/table-codec.js';
 import { varintSize, Writer } from '../../../wire/proto/writer.js';
 import type { Namespace } from '../namespace.js';
 
-const tags = { events: 0x5a, kv: 0x12, prevKv: 0x1a, key: 0x0a, modRevision: 0x18 };
+const tags = { header: 0x0a, events: 0x5a, kv: 0x12, prevKv: 0x1a, key: 0x0a, modRevision: 0x18 };
 /** The fields that lead to a key, for each level of nesting. */
 const pathToKeys = [[tags.events], [tags.kv, tags.prevKv], [tags.key]];
 
@@ -37,7 +37,8 @@ export class EventBatch {
   /** `bytes` are `events` fields of a `WatchResponse`. Throws `Undecodable`. */
   constructor(
     readonly bytes: Bytes,
-    readonly header: ResponseHeader | undefined,
+    /** The response's `header` field, as it was encoded. */
+    readonly header: Bytes,
   ) {
     for (const event = new EventCursor(bytes); event.next(); this.count++) {
       if (event.revision !== this.last) this.revisions++;
@@ -71,7 +72,7 @@ export class EventBatch {
 
   /** A copy does not keep the rest of the response in memory. */
   copy(): EventBatch {
-    return new EventBatch(new Uint8Array(this.bytes), this.header);
+    return new EventBatch(new Uint8Array(this.bytes), new Uint8Array(this.header));
   }
 
   /** The first `count` events, and the others. */
@@ -147,9 +148,10 @@ class EventCursor {
 export function decodeUpstream(bytes: Bytes, namespace?: Namespace): UpstreamResponse {
   const reader = new Reader();
   reader.open(bytes, 0, bytes.length);
-  let [start, firstEnd] = [0, 0];
+  let [start, firstEnd, header] = [0, 0, noBytes];
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     reader.skip(tag);
+    if (tag === tags.header) header = bytes.subarray(start, reader.at);
     if (tag === tags.events) firstEnd ||= reader.at;
     else if (firstEnd === 0) start = reader.at;
     // Protobuf allows any order of fields, and our encoder puts the events last.
@@ -159,7 +161,7 @@ export function decodeUpstream(bytes: Bytes, namespace?: Namespace): UpstreamRes
   // The channel reads the first event's key back to detect a restore, so that key keeps its prefix.
   const response = decode(WatchResponse, namespace ? new Uint8Array(bytes.subarray(0, firstEnd)) : bytes, 0, firstEnd);
   const events = bytes.subarray(start);
-  return { ...response, batch: new EventBatch(namespace ? withoutPrefix(events, namespace) : events, response.header) };
+  return { ...response, batch: new EventBatch(namespace ? withoutPrefix(events, namespace) : events, header) };
 }
 
 /** Overwrites the events, which only get shorter. Nothing collects garbage meanwhile, so it must allocate none. */

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
 import { utf8 } from '../../../base/bytes.js';
-import { WatchResponse } from '../../../gen/api.js';
+import { EventEventType, WatchResponse } from '../../../gen/api.js';
 import { encode } from '../../../wire/proto/table-codec.js';
 import { Namespace } from '../namespace.js';
 import { decodeUpstream, type EventBatch } from './event-batch.js';
@@ -50,11 +50,20 @@ test('the budget is an eighth of the memory limit, up to 128 MiB', () => {
   );
 });
 
-test('a namespace is removed from events without a copy of the response', () => {
+test('a namespace is removed from events in place, without garbage', () => {
+  // The lengths of some messages get a byte shorter.
+  const sizes = [...Array.from({ length: 80 }, (_, at) => 50 + at), ...Array<number>(10).fill(1_000_000)];
   const eventsOf = (prefix: string) =>
-    [...'abc'].map((key) => ({ kv: { key: utf8(prefix + key), value: utf8(key.repeat(50_000)), modRevision: 2 } }));
+    sizes.map((size, at) => {
+      const kv = { key: utf8(`${prefix}${at}`), value: new Uint8Array(size).fill(at), modRevision: 2 };
+      return at % 2 ? { kv } : { type: EventEventType.DELETE, kv: { key: kv.key, modRevision: 2 }, prevKv: kv };
+    });
   const bytes = encode(WatchResponse, { events: eventsOf('ns/') }).slice();
-  const { batch } = decodeUpstream(bytes, new Namespace(utf8('ns/')));
+  usedBytes();
+  const before = process.memoryUsage().arrayBuffers;
+  const { batch, events } = decodeUpstream(bytes, new Namespace(utf8('ns/')));
+  ok(process.memoryUsage().arrayBuffers - before < 100_000);
   ok(batch?.bytes.buffer === bytes.buffer);
   ok(Buffer.compare(batch.bytes, encode(WatchResponse, { events: eventsOf('') })) === 0);
+  deepEqual(events[0]?.kv?.key, utf8('ns/0'), 'the channel checks for a restore with this key');
 });

@@ -29,6 +29,7 @@ class Member implements Caller {
   readonly history: Init<Event>[][] = [[], []];
   readonly streams = new Set<MemberStream>();
   sentBytes = 0;
+  readonly created: Init<WatchCreateRequest>[] = [];
 
   constructor(
     readonly random: Random,
@@ -83,6 +84,7 @@ class Member implements Caller {
     const isSynced = () => watches.size > 0 && [...watches.values()].every(({ next }) => next === header.revision + 1);
     for (const { createRequest: create, cancelRequest, progressRequest } of requests.splice(0)) {
       if (create) watches.set(create.watchId ?? 0, { ...create, next: create.startRevision || header.revision + 1 });
+      if (create) this.created.push(create);
       if (create) responses.push({ header, watchId: create.watchId ?? 0, created: true });
       if (cancelRequest) watches.delete(cancelRequest.watchId ?? 0);
       if (progressRequest && isSynced()) responses.push({ header, watchId: -1 });
@@ -107,9 +109,9 @@ class Member implements Caller {
 
 /** A JSON call: it takes each message whole. */
 class WholeCall extends RecordingCall {
-  override send(message: Bytes): void {
-    super.send(message);
-    this.writable = message.length < 1000;
+  override send(message: Bytes, start = 0, end = message.length): void {
+    super.send(message, start, end);
+    this.writable = end - start < 1000;
   }
 }
 
@@ -120,9 +122,9 @@ class PacedCall extends RecordingCall {
   #lackingBytes = 0;
   #parts: Bytes[] = [];
 
-  override send(message: Bytes): void {
-    this.beginMessage(message.length);
-    this.sendPart(message.slice());
+  override send(message: Bytes, start = 0, end = message.length): void {
+    this.beginMessage(end - start);
+    this.sendPart(message.slice(start, end));
   }
 
   override beginMessage(length: number): void {
@@ -343,6 +345,24 @@ test('large replays run side by side, and fetch their history at most twice', as
   run(120, clients);
   for (const client of clients) equalEvents(client.eventsOf(0), member.eventsOf('a', 2));
   ok(member.sentBytes < 2 * 5 * 6_000_000);
+});
+
+test('replays of small events ask for no fragments, which would cost etcd seconds each', async () => {
+  const { member, resume, run } = withLargeHistory(1, () => Array<number>(100).fill(1000));
+  const clients = await Promise.all(Array.from({ length: 3 }, () => resume('a')));
+  run(60, clients, 5);
+  for (const client of clients) equalEvents(client.eventsOf(0), member.eventsOf('a', 2));
+  ok(member.created.length > 4 && !member.created.some(({ fragment }) => fragment));
+});
+
+test('clients that read and exceed the budget lose their upstream watches at most once a second', async () => {
+  const { member, method, clients } = await resuming(10);
+  for (let step = 0; step < 100; step++) {
+    member.step();
+    for (const client of clients) client.read();
+  }
+  method.close();
+  ok(member.created.length <= clients.length + 1, `${member.created.length} upstream watches while no time passed`);
 });
 
 test('replays in fragments pass on complete revisions of any size, while the member fails', async () => {

@@ -9,11 +9,12 @@
  */
 import type { Bytes } from '../../../base/bytes.js';
 import type { Init, Table } from '../../../base/message-table.js';
-import { type ResponseHeader, WatchResponse } from '../../../gen/api.js';
+import { WatchResponse } from '../../../gen/api.js';
 import type { Call } from '../../../wire/grpc/service.js';
 import { chunkBytes } from '../../../wire/http2/output.js';
 import type { Int64 } from '../../../wire/proto/int64.js';
 import { encode } from '../../../wire/proto/table-codec.js';
+import { Writer } from '../../../wire/proto/writer.js';
 import type { ClientWatcher, Position } from './client-watcher.js';
 import { type EventBatch, fragmentBytes, largeEventBytes } from './event-batch.js';
 import type { MemoryBudget } from './memory-budget.js';
@@ -42,17 +43,9 @@ interface Message {
   missing: number;
 }
 
-/** Has room for a head beside the events. */
-const scratch = new Uint8Array(2 * chunkBytes);
-
-let lastHead: { header: ResponseHeader | undefined; watchId: Int64; fragment: boolean; bytes: Bytes } | undefined;
-
-/** Most watchers of an event have the same ID, and so the same head. */
-function headOf(header: ResponseHeader | undefined, watchId: Int64, fragment: boolean): Bytes {
-  if (lastHead?.watchId !== watchId || lastHead.header !== header || lastHead.fragment !== fragment)
-    lastHead = { header, watchId, fragment, bytes: encode(ClientResponse, { header, watchId, fragment }) };
-  return lastHead.bytes;
-}
+const tags = { watchId: 0x10, fragment: 0x38 };
+/** Small messages are assembled here, because an event may be sent to thousands of clients. */
+const writer = new Writer();
 
 const sizeOf = (batches: readonly EventBatch[]): number => batches.reduce((sum, { bytes }) => sum + bytes.length, 0);
 
@@ -129,11 +122,15 @@ export class Outbox {
     const from = watcher.position;
     const { header, last } = batches.at(-1) as EventBatch;
     const count = batches.reduce((sum, batch) => sum + batch.count, 0);
-    const head = headOf(header, watcher.spec.id, fragment);
     const sizeBytes = sizeOf(batches);
     watcher.position = fragment ? { next: from.next, events: from.events + count } : { next: last + 1, events: 0 };
     this.#fragmenting = fragment ? watcher : undefined;
-    if (sizeBytes < chunkBytes && this.#messages.length === 0 && this.#call.writable) return this.#send(head, batches);
+    writer.reset();
+    writer.raw(header, 0, header.length);
+    writer.int64Field(tags.watchId, watcher.spec.id);
+    writer.boolField(tags.fragment, fragment);
+    if (sizeBytes < chunkBytes && this.#messages.length === 0 && this.#call.writable) return this.#send(batches);
+    const head = writer.copy();
     for (const batch of batches) this.#budget.hold(batch);
     this.#messages.push({ watcher, from, head, count, sizeBytes, sentBytes: 0, batches, offset: 0, missing: 0 });
   }
@@ -175,11 +172,13 @@ export class Outbox {
     message.head = undefined;
     if (head !== undefined && sizeBytes < chunkBytes) {
       message.sentBytes = sizeBytes;
-      this.#send(head, batches);
+      writer.reset();
+      writer.raw(head, 0, head.length);
+      this.#send(batches);
       this.#release(batches.splice(0));
     } else if (head !== undefined) {
       this.#call.beginMessage(head.length + sizeBytes);
-      this.#call.sendPart(head.slice());
+      this.#call.sendPart(head);
     } else if (start >= bytes.length) {
       message.offset += bytes.length;
       this.#release(batches.splice(0, 1));
@@ -190,15 +189,10 @@ export class Outbox {
     }
   }
 
-  /** Sends a message whose events are smaller than `chunkBytes`. */
-  #send(head: Bytes, batches: readonly EventBatch[]): void {
-    let length = head.length;
-    scratch.set(head);
-    for (const { bytes } of batches) {
-      scratch.set(bytes, length);
-      length += bytes.length;
-    }
-    this.#call.send(scratch.subarray(0, length));
+  /** Sends the head that is in `writer`, and the events. */
+  #send(batches: readonly EventBatch[]): void {
+    for (const { bytes } of batches) writer.raw(bytes, 0, bytes.length);
+    this.#call.send(writer.bytes, 0, writer.at);
   }
 
   #release(batches: readonly EventBatch[]): void {

@@ -125,6 +125,7 @@ test('a client that does not read holds up nobody, and misses nothing', async ()
   const value = 'v'.repeat(50_000);
   const { revision } = await etcd.put('big', '');
   const slow = connect(url);
+  after(() => slow.close());
   const sleeper = slow.watch('big', { revision });
   await sleeper.ready;
   const reader = client.watch('big', { revision });
@@ -134,7 +135,6 @@ test('a client that does not read holds up nobody, and misses nothing', async ()
   }
   ok(proxy.watches.windowBytes <= 1 << 20);
   for (let i = 0; i <= 200; i++) equal((await sleeper.next()).value?.revision, revision + i);
-  await slow.close();
 });
 
 test('a watch of what was compacted ends as at a member', async () => {

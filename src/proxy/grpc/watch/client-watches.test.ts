@@ -171,14 +171,14 @@ for (const fragment of [false, true])
   });
 
 for (const hasEnded of [false, true])
-  test(`a watch waits for the quota of a replay that ${hasEnded ? 'has ended' : 'runs'}, however late its rejection is read`, async (t) => {
+  test(`a watch waits for the quota of an equal replay that ${hasEnded ? 'has ended' : 'runs'}, however late its rejection is read`, async (t) => {
     const { cluster, method, ask, pass, freeze } = connected(t);
     const cancelReason = errors.quotaExceeded.text;
     const reject = () => cluster.last.say({ header, watchId: -1, created: true, canceled: true, cancelReason });
     await ask({ createRequest: { key: utf8('a'), startRevision: 2 } });
     cluster.last.confirm();
     const other = new RecordingCall(method);
-    other.write(encode(WatchRequest, { createRequest: { key: utf8('b'), startRevision: 2 } }));
+    other.write(encode(WatchRequest, { createRequest: { key: utf8('a'), startRevision: 2 } }));
     await turn();
     if (hasEnded) await ask({ cancelRequest: { watchId: 0 } });
     freeze(6000);

@@ -220,8 +220,11 @@ export class JoinedWatches implements Shared {
     const live = new Set([...feed.watchers].filter(({ state }) => state === 'live'));
     const joining = [...feed.watchers].filter(({ state }) => state === 'replaying');
     const served = this.#takeWatchers(feed);
-    // Replays that have caught up make room for their feed, unless that would help nobody.
-    if (isOverQuota && (joining.length > 1 || this.waiting.size > 0))
+    // Replays that have caught up make room for their feed, if it would serve more than one watcher.
+    const name = nameOf(feed.interest);
+    const isWanted = () =>
+      [...this.waiting, ...this.#replaying()].filter(({ spec }) => nameOf(spec) === name).length > 1;
+    if (isOverQuota && joining.length > 0 && isWanted())
       for (const watcher of joining) if (watcher.state === 'replaying') this.#wait(watcher);
     for (const watcher of served) {
       if (watcher.state !== 'waiting') continue;
@@ -249,8 +252,8 @@ export class JoinedWatches implements Shared {
   // Quotas
 
   /**
-   * Whether the quota may be full only because of idle feeds or of replays, which a direct client would not need. That
-   * depends on what has existed since the request, however late its rejection is read.
+   * Whether the quota may be full only because of upstream watches that are about to be closed or shared. That depends on
+   * what has existed since the request, however late its rejection is read.
    */
   #expectsRoom(watcher: ClientWatcher): boolean {
     const { scheduler } = this;
@@ -259,9 +262,22 @@ export class JoinedWatches implements Shared {
     scheduler.closeIdleFeeds();
     watcher.requestedMs = nowMs;
     watcher.rejectedMs ??= nowMs;
-    if (this.#freedMs > sinceMs || [...this.clients].some(({ replay }) => replay?.isRunning)) return true;
+    if (this.#freedMs > sinceMs || this.#canShare([watcher])) return true;
     if (nowMs - watcher.rejectedMs >= foreignWaitMsMax) return false;
-    return scheduler.freedMs > sinceMs || [...scheduler.replays].some(({ isRunning }) => isRunning);
+    const tokens = new Set([...scheduler.replays].map(({ client }) => client.joined));
+    return scheduler.freedMs > sinceMs || [...tokens].some((joined) => joined.#canShare([]));
+  }
+
+  /** Whether a replay has the interest of a feed, of another replay, or of one of `others`. */
+  #canShare(others: readonly ClientWatcher[]): boolean {
+    const names = this.#replaying().map(({ spec }) => nameOf(spec));
+    const all = [...names, ...others.map(({ spec }) => nameOf(spec))];
+    return new Set(all).size < all.length || names.some((name) => this.feeds.has(name));
+  }
+
+  /** The watchers whose replays take room in a quota. */
+  #replaying(): readonly ClientWatcher[] {
+    return [...this.clients].flatMap(({ replay }) => replay?.running ?? []);
   }
 
   replayEnded(): void {

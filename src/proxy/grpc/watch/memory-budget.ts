@@ -30,7 +30,6 @@ export class MemoryBudget {
   readonly #cached = new Map<EventBatch, CacheOwner>();
   /** The number of holders of each response. */
   readonly #held = new Map<ArrayBufferLike, number>();
-  #largestBytes = 0;
 
   constructor(bytesMax: () => number) {
     this.#bytesMax = bytesMax;
@@ -48,14 +47,14 @@ export class MemoryBudget {
 
   /** One response may exceed the budget, because it could not be delivered otherwise. */
   get isExceeded(): boolean {
-    return this.heldBytes - this.#largestBytes > this.#bytesMax();
+    const excessBytes = this.heldBytes - this.#bytesMax();
+    return excessBytes > 0 && [...this.#held.keys()].every((buffer) => sizeOf(buffer) < excessBytes);
   }
 
   hold({ bytes: { buffer } }: EventBatch): void {
     const holders = this.#held.get(buffer) ?? 0;
     this.#held.set(buffer, holders + 1);
     if (holders === 0) this.heldBytes += sizeOf(buffer);
-    this.#largestBytes = Math.max(this.#largestBytes, sizeOf(buffer));
   }
 
   release({ bytes: { buffer } }: EventBatch): void {
@@ -89,11 +88,5 @@ export class MemoryBudget {
       counts.set(owner, (counts.get(owner) ?? 0) + 1);
     }
     for (const [owner, count] of counts) owner.dropOldest(count);
-  }
-
-  /** Forgets the size of a large response that has been released. */
-  tick(): void {
-    this.#largestBytes = 0;
-    for (const buffer of this.#held.keys()) this.#largestBytes = Math.max(this.#largestBytes, sizeOf(buffer));
   }
 }

@@ -95,10 +95,10 @@ export class Replay {
     return this.#watches.size;
   }
 
-  /** Whether it takes room in a quota. The confirmation may be unread while the stream is paused. */
-  get isRunning(): boolean {
-    for (const watch of this.#watches.values()) if (this.#isUnread || Number.isFinite(watch.createdAt)) return true;
-    return false;
+  /** The watchers that take room in a quota. A confirmation may be unread while the stream is paused. */
+  get running(): readonly ClientWatcher[] {
+    const watches = [...this.#watches.values()].filter(({ createdAt }) => this.#isUnread || Number.isFinite(createdAt));
+    return watches.map(({ watcher }) => watcher);
   }
 
   get isEmpty(): boolean {
@@ -129,7 +129,7 @@ export class Replay {
   /** Closes the stream until its client reads. Returns false if it was closed. */
   close(): boolean {
     const wasOpen = this.#watches.size > 0;
-    if (this.isRunning) this.client.joined.replayEnded();
+    if (this.running.length > 0) this.client.joined.replayEnded();
     for (const watcher of this.#watches.keys()) this.#unsent.add(watcher);
     this.#watches.clear();
     this.stream.clear();

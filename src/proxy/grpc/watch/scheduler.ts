@@ -147,7 +147,6 @@ export class Scheduler {
   }
 
   #measureBlocked(nowMs: number): void {
-    this.budget.tick();
     this.budget.queuedBytes = 0;
     for (const [client, blocked] of [...this.#blocked]) {
       const { queuedBytes } = client.call;

@@ -182,6 +182,29 @@ const proxyScenarios: readonly ClientScenario[] = [
       },
     }),
   ),
+  ...[0, 20, 100].map(
+    (laterMs): ClientScenario => ({
+      ...withUsers,
+      holds: `a watch above the quota, ${laterMs} ms after others have resumed behind the proxy, displaces none of them`,
+      async play(script) {
+        const { deployment } = script;
+        const proxy = deployment.proxy([script.follower]);
+        const [{ etcd }, writer] = [deployment.client([proxy]), script.bystander()];
+        const keys = [...'0123456789'];
+        const { revision: startRevision } = await etcd.put('start', '');
+        for (const key of keys) await writer.put(key, '');
+        await limit(script, { watches: keys.length });
+        const resumed = keys.map((key) => new CheckedWatch(deployment, etcd, { key, startRevision }));
+        while (resumed.some(({ missing }) => missing.length > 0)) await sleep(1);
+        await sleep(laterMs);
+        const extra = new CheckedWatch(deployment, deployment.client([proxy]).etcd, { key: 'extra' });
+        const sibling = new CheckedWatch(deployment, etcd, { key: 'sibling' });
+        for (let round = 0; round < 80; round++, await sleep(100)) await writer.put(`${round % 10}`, '');
+        script.atMost('failed', resumed.filter((it) => it.state !== 'running' || it.missing.length > 0).length, 0);
+        script.atMost('running above the quota', [extra, sibling].filter((it) => it.state === 'running').length, 0);
+      },
+    }),
+  ),
   ...[1, 20].map(
     (logins): ClientScenario => ({
       ...withUsers,

@@ -135,9 +135,7 @@ export class EventSender {
       if (first !== from) any = batch.anyPasses(places, first, variant);
       from = first;
       if (!any) continue;
-      // A large response is not copied for each watcher. Once it is encoded, sending it to all of them is cheap.
-      const isReady = encodedFrom >= 0 && batch.isRetainable;
-      const isOver = this.#isLate || (this.#sentBytes > this.#limits.sentBytesMax && !isReady);
+      const isOver = this.#isLate || this.#sentBytes > this.#limits.sentBytesMax;
       if (isOver && live === 0) return false;
       if (tooMany || isOver || !(live > 0 ? watcher.stream.sink.writable : this.#takesHistory(watcher.stream))) {
         this.#postpone(watcher, row, live);
@@ -145,7 +143,8 @@ export class EventSender {
       }
       if (encodedFrom !== from) batch.encode(places, from, variant);
       encodedFrom = from;
-      this.#sentBytes += bytesPerWatcher + (isReady ? 0 : batch.end - batch.start);
+      // A shared response counts each time, because writing it to the socket takes time that the clock shows only later.
+      this.#sentBytes += bytesPerWatcher + batch.end - batch.start;
       this.eventsSent += batch.encoded;
       watcher.quiet = false;
       if (live === 0) watcher.next = batch.revision + 1;

@@ -423,7 +423,7 @@ test('a watcher without previous values does not wait for lookups of other watch
   equal(slicesOf([0, variantBit.prevKv]), slicesOf([0, 0]));
 });
 
-test('one huge revision is read once for all of its watchers', () => {
+test('one huge revision is read once for all of its watchers, and sent to one in each slice', () => {
   const history = new PlainHistory();
   const hub = new WatchHub(history, { sentBytesMax: 1_000_000 });
   const names = Array.from({ length: 300 }, (_, at) => utf8(`k${at}`));
@@ -434,7 +434,10 @@ test('one huge revision is read once for all of its watchers', () => {
   const sink = new RecordingSink();
   const wanted = { id: 0, key: utf8('k'), end: utf8('l'), startRevision: 2, progressNotify: false, fragment: false };
   for (let i = 0; i < 20; i++) hub.watch(hub.open(sink), { ...wanted, variant: 0 });
-  while (hub.catchUp());
+  for (let sent = 0, isBehind = true; isBehind; sent = hub.eventsSent) {
+    isBehind = hub.catchUp();
+    ok(hub.eventsSent - sent <= names.length);
+  }
   deepEqual(
     [...sink.sent.values()].map((events) => events.length),
     new Array(20).fill(300),

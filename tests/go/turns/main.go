@@ -47,6 +47,8 @@ func main() {
 	// One thread batches the most, and leaves the other cores to the servers.
 	runtime.GOMAXPROCS(1)
 	debug.SetGCPercent(400)
+	// This takes 50 ms, which must not count as the latency of the first requests.
+	valuePool()
 	run := runActivities
 	if *isProbe {
 		run = runProbes

@@ -8,8 +8,8 @@ import { channel } from 'node:diagnostics_channel';
 import { getSystemErrorName } from 'node:util';
 import { faultText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
+import { loadKoffi } from '../../disk/native-packages.js';
 import { progressChannel } from '../../disk/progress-channel.js';
-import { loadKoffi } from '../../net/native-calls.js';
 import { readyChannel } from './ready-channel.js';
 
 /** systemd's default start timeout. */

@@ -15,6 +15,7 @@ import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { faultText } from '../base/fault.js';
 import { oldLockOf } from './data-format.js';
+import { loadKoffi } from './native-packages.js';
 import { tryLock } from './platform.js';
 
 export interface DataDirLock {
@@ -123,12 +124,20 @@ function probe(path: string, isLocked: (file: number) => boolean): boolean {
   }
 }
 
-/** Tests for a `flock`, which is independent of our locks on Linux. Returns false if the `flock` program is missing. */
+const linux = { lockShared: 1, lockNonblocking: 4, wouldBlock: 11 } as const;
+
+/** Tests for a `flock`, which is independent of our locks on Linux. Without Koffi, that takes the `flock` program. */
 function isFlocked(file: number): boolean {
-  return spawnSync('flock', ['-n', '-s', '3'], { stdio: ['ignore', 'ignore', 'ignore', file] }).status === 1;
+  try {
+    const koffi = loadKoffi();
+    const flock = koffi.load(null).func('int flock(int, int)');
+    return flock(file, linux.lockShared | linux.lockNonblocking) !== 0 && koffi.errno() === linux.wouldBlock;
+  } catch {
+    return spawnSync('flock', ['-n', '-s', '3'], { stdio: ['ignore', 'ignore', 'ignore', file] }).status === 1;
+  }
 }
 
-/** Needs no `flock` program, but Linux lists a `flock` only if its process is visible. */
+/** Needs neither Koffi nor a program, but Linux lists a `flock` only if its process is visible. */
 function isListedAsFlocked(path: string): boolean {
   try {
     const { dev, ino } = statSync(path);

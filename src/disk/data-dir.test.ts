@@ -1,15 +1,26 @@
 // Proves: only one process at a time can use a data directory, `kill -9` releases it, and an unusable directory is
 // refused with a clear error.
 import { equal, ok, rejects, throws } from 'node:assert/strict';
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  openSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { silentLogger } from '../base/logger.js';
 import { DiskFailure } from '../wire/wal/disk.js';
 import { takeDataDir } from './data-dir.js';
+import { lockHolder } from './data-dir-lock.js';
 import { NodeDisk } from './disk.js';
 
 const home = mkdtempSync(join(tmpdir(), 'quorate-dir-'));
@@ -47,6 +58,20 @@ test('another process keeps the lock until it is killed', async () => {
   } finally {
     child.kill('SIGKILL');
   }
+});
+
+test('a flock is seen without the flock program', { skip: process.platform !== 'linux' }, async (t) => {
+  const dir = join(home, 'flocked');
+  mkdirSync(join(dir, 'member'), { recursive: true });
+  // Unlike etcd's database, this file is never looked up in /proc/locks, which hides other containers' locks.
+  const file = openSync(join(dir, 'member', 'lock'), 'w');
+  equal(spawnSync('flock', ['-x', '3'], { stdio: ['ignore', 'ignore', 'inherit', file] }).status, 0);
+  const { PATH } = process.env;
+  t.after(() => Object.assign(process.env, { PATH }));
+  process.env.PATH = dir;
+  equal(await lockHolder(dir), 'another process');
+  closeSync(file);
+  equal(await lockHolder(dir), undefined);
 });
 
 test('a path that is a file is refused', async () => {

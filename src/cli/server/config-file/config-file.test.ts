@@ -38,6 +38,19 @@ test('values, merges and spellings of keys', () => {
   expect('PeerTLSInfo: {CRLFile: a}', { peerCrlFile: 'a' });
 });
 
+test('a comment between a key and its value changes nothing', () => {
+  for (const comment of ['#why', '\n# why', '#one\n\n#two\n # three']) {
+    expect(`name:\n${comment}\n  a\npre-vote: no`, { name: 'a', preVote: false });
+    expect(`name: &x !!str\n${comment}\n  a\npre-vote: no`, { name: 'a', preVote: false });
+    expect(`name:\n${comment}\n  |\n  k:\n  #a\n    b\npre-vote: no`, { name: 'k:\n#a\n  b\n', preVote: false });
+    expect(`name:\n${comment}\n  "k:\n#a\n b"\npre-vote: no`, { name: 'k: #a b', preVote: false });
+    expect(`log-outputs:\n-\n${comment}\n  a\n- "b:\n  #c\n  d"`, { logOutputs: ['a', 'b: #c d'] });
+    expect(`log-outputs:\n  -\n${comment}\n    a\n  - b`, { logOutputs: ['a', 'b'] });
+  }
+  const nested = 'peer-transport-security:\n  cert-file:\n  #old.crt\n    a\n  key-file: b';
+  expect(nested, { peerCertFile: 'a', peerKeyFile: 'b' });
+});
+
 test('what cannot be read as etcd reads it is refused', () => {
   const bomb = [...'abcdefgh'].map((name, at) => `${name}: &${name} [${`*${'0abcdefg'[at]},`.repeat(9)}]`);
   for (const [content, why] of [

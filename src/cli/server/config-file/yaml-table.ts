@@ -72,6 +72,7 @@ function parseLeniently(yaml: typeof Yaml, given: string) {
   });
   let text = given;
   for (let lines = 0; lines <= unindentedLinesMax; lines++) {
+    text = withoutCommentsBeforeValues(yaml, text);
     const start = firstUnindentedLine(yaml, withLineFeeds(text));
     if (start === undefined) {
       const indented = parse(text);
@@ -104,6 +105,38 @@ function firstUnindentedLine({ Lexer, CST }: typeof Yaml, text: string): number 
       hasBegun ||= lexeme !== CST.DOCUMENT && /^[^\s#%]/.test(lexeme);
     }
     previous = lexeme;
+  }
+  return undefined;
+}
+
+/**
+ * Blanks the comments between a key or a dash and its value, up to the first unindented line. After such a comment,
+ * the `yaml` package can forget the indentation, and add the following lines to the value.
+ */
+function withoutCommentsBeforeValues(yaml: typeof Yaml, given: string): string {
+  // One at a time, because what follows such a comment may be lexed wrongly.
+  for (let text = given; ; ) {
+    const gap = firstCommentedGap(yaml, withLineFeeds(text));
+    if (gap === undefined) return text;
+    const blanked = text.slice(gap.start, gap.end).replace(/#.*/g, (comment) => ' '.repeat(comment.length));
+    text = text.slice(0, gap.start) + blanked + text.slice(gap.end);
+  }
+}
+
+/** Finds the first space between an indicator, anchor or tag and an indented token that has a comment line. */
+function firstCommentedGap({ Lexer, CST }: typeof Yaml, text: string): { start: number; end: number } | undefined {
+  let [offset, previous] = [0, ''];
+  let start: number | undefined;
+  for (const lexeme of new Lexer().lex(text)) {
+    const isScalar = previous === CST.SCALAR;
+    if (lexeme === CST.FLOW_END || (!isScalar && isUnclosedString(lexeme))) break;
+    const end = offset;
+    if (lexeme !== CST.SCALAR && lexeme !== CST.DOCUMENT) offset += lexeme.length;
+    previous = lexeme;
+    if (!isScalar && /^[ \t\n#]/.test(lexeme)) continue;
+    if (start !== undefined && text[end - 1] !== '\n' && /\n[ \t]*#/.test(text.slice(start, end)))
+      return { start, end };
+    start = !isScalar && /^(?:[-?:]$|[&!])/.test(lexeme) ? offset : undefined;
   }
   return undefined;
 }

@@ -33,11 +33,10 @@ class Leader {
   readonly deadlines = new Deadlines(this.store, () => this.clockMs);
   readonly revocations = new Set<bigint>();
   readonly #routes;
+  whenApplied = (waiter: ReadWaiter) => (this.failure === undefined ? waiter.confirmed() : waiter.failed(this.failure));
 
   constructor() {
-    const whenApplied = (waiter: ReadWaiter) =>
-      this.failure === undefined ? waiter.confirmed() : waiter.failed(this.failure);
-    const catchUp = { whenApplied };
+    const catchUp = { whenApplied: (waiter: ReadWaiter) => this.whenApplied(waiter) };
     const proof = { isSure: true, whenSure: (waiter: ReadWaiter) => waiter.confirmed() };
     const { store, deadlines } = this;
     const parts = { store, deadlines, catchUp, proof, revocations: this.revocations };
@@ -86,9 +85,21 @@ test('a renewal', () => {
   const late = '408 waiting for node to catch up its applied index has timed out\n';
   equal(leader.renew(7n)?.status, 200, 'a known lease waits for no other entry');
   equal(shown(leader.renew(8n)), late);
-  leader.revocations.add(7n);
-  equal(shown(leader.renew(7n)), late);
   equal(shown(leader.timeToLive(7n)), late);
+});
+
+test('a renewal of a lease that is being revoked outlasts the timeouts, and is never confirmed', () => {
+  const leader = new Leader();
+  leader.revocations.add(7n);
+  let waits = 0;
+  leader.whenApplied = (waiter) => {
+    if (++waits < 3) return waiter.failed('timeoutAppliedIndex');
+    leader.store.detach(utf8('a'));
+    leader.store.revoke(7n as LeaseId);
+    waiter.confirmed();
+  };
+  equal(shown(leader.renew(7n)), '404 lease not found\n');
+  equal(waits, 3);
 });
 
 test('a renewal of an expired lease is answered when the lease is revoked, or when this member steps down', () => {

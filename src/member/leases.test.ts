@@ -216,6 +216,24 @@ test('a leader whose disk has stalled does not end a lease that has taken the ID
   ok(follower.parts.leases.has(lease));
 });
 
+test('a renewal waits for a slow revocation of its lease, and then finds the lease gone', () => {
+  const { few, leader } = led();
+  const follower = few.member(leader.id === 1n ? 2 : 1);
+  grant(leader, lease, 60n);
+  few.settle();
+  leader.isStalled = true;
+  follower.propose(requestField.leaseRevoke, revocation(lease));
+  few.pass(100);
+  const results: (number | string)[] = [];
+  const add = (result: number | string) => results.push(result);
+  leader.server.services.lessor.renew(lease, { renewed: add, failed: add });
+  few.pass(1500);
+  deepEqual(results, []);
+  leader.isStalled = false;
+  few.settle();
+  deepEqual(results, [0]);
+});
+
 test('a leader whose disk has stalled ends leases on time', () => {
   const { few, leader } = led();
   const follower = few.member(leader.id === 1n ? 2 : 1);

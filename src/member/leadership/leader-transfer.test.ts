@@ -4,6 +4,7 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemberId } from '../../base/ids.js';
 import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
+import { confChangeType } from '../../wire/raftpb/types.js';
 
 const id = (n: number) => BigInt(n) as MemberId;
 
@@ -35,6 +36,20 @@ test('a transfer to a voter, to the leader itself, and to an unknown member', ()
   few.until(() => told.length > 0, 'an answer');
   deepEqual(told, ['moved']);
   equal(few.leader?.id, id(3));
+});
+
+test('a transfer succeeds if its target has yet to store the commit of a membership change', () => {
+  const cluster = three();
+  const [leader, target] = [cluster.member(1), cluster.member(3)];
+  target.diskMs = 150;
+  const removal = { type: confChangeType.removeNode, nodeId: id(2), context: undefined };
+  leader.replica.proposeConfChange(removal, { applied() {}, failed() {} });
+  const isStored = () => leader.replica.node.raft.tracker.get(target.id)?.match === leader.replica.committed;
+  cluster.until(() => leader.parts.members.isRemoved(id(2)) && isStored(), 'the removal');
+  equal(target.parts.members.isRemoved(id(2)), false);
+  const results = move(leader, 3);
+  cluster.until(() => results.length > 0, 'a result');
+  deepEqual(results, ['moved']);
 });
 
 test('a transfer to a dead member times out, and a client that has gone gets no answer', () => {

@@ -10,10 +10,10 @@
 import { check } from '../../base/check.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { MemoryStorage } from '../../raft/memory-storage.js';
-import { localAppendThread, localApplyThread } from '../../raft/message.js';
+import { localAppendThread, localApplyThread, newMessage } from '../../raft/message.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import type { ReadState } from '../../raft/read-only.js';
-import { entryType, type Message, type Snapshot } from '../../wire/raftpb/types.js';
+import { entryType, type Message, messageType, type Snapshot } from '../../wire/raftpb/types.js';
 import type { Applier } from '../applying/applier.js';
 import { afterOwnVote, type InstallListener, LogWriter } from '../log/log-writer.js';
 import { PeerMessages, type PeerMessagesParts } from '../peers/peer-messages.js';
@@ -274,6 +274,16 @@ export class RaftLoop {
     if (this.isStopped) return;
     this.node.transferLeader(to);
     this.drive();
+  }
+
+  /**
+   * Tells the target of a transfer again to campaign. Raft does that once, and the target ignores it while a membership
+   * change waits for its commit to be stored. A target that has campaigned ignores the copy, whose term is older.
+   */
+  repeatTimeoutNow(): void {
+    const { leadTransferee, tracker, log, term } = this.node.raft;
+    if (tracker.get(leadTransferee)?.match !== log.lastIndex()) return;
+    this.peerMessages.add({ ...newMessage(messageType.timeoutNow, leadTransferee), from: this.#parts.memberId, term });
   }
 
   /** Sends and applies nothing from now on. */

@@ -4,12 +4,7 @@ import { createServer, type ListenOptions, type Server, type Socket } from 'node
 import { isWildcard } from '../base/ip.js';
 import { ListenError, type NetAddress, removeStaleSocket } from './address.js';
 import { type BacklogOptions, drainBacklog } from './backlog.js';
-
-/**
- * etcd's TCP keepalive. If an idle connection is dropped during an outage, a client that only listens, such as a watcher,
- * never finds out. Older versions of Node take only the delay, and then send ten probes, one a second.
- */
-const probes = { delayMs: 30_000, intervalMs: 15_000, count: 9 } as const;
+import { setEtcdKeepalive } from './tcp-keepalive.js';
 
 /**
  * The accept backlog. The system caps it at its own maximum, which Go uses too. Node's default of 511 would drop
@@ -43,7 +38,8 @@ export async function bind(
 ): Promise<Bound> {
   removeStaleSocket(address);
   const arrived = (socket: Socket) => {
-    Reflect.apply(socket.setKeepAlive, socket, [true, probes.delayMs, probes.intervalMs, probes.count]);
+    // If an idle connection is dropped during an outage, a client that only listens, such as a watcher, never finds out.
+    setEtcdKeepalive(socket);
     accepted(isBackground ? socket.unref() : socket);
   };
   const server = createServer({ noDelay: true, allowHalfOpen }, arrived);

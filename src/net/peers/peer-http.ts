@@ -1,5 +1,6 @@
 /** Single HTTP requests to peers over keep-alive connections: posted messages, probes, and requests between members. */
 import type { ClientRequest, IncomingMessage } from 'node:http';
+import type { Socket } from 'node:net';
 import { type Bytes, concatBytes, plainBytes } from '../../base/bytes.js';
 import { faultText } from '../../base/fault.js';
 import { HttpRoute } from '../http-route.js';
@@ -15,9 +16,11 @@ export interface HttpAsk {
   readonly body: Bytes | undefined;
   /** Timeout for the whole request. 0 means none. */
   readonly timeoutMs: number;
+  /** Receives the request's connection, whether it is new or reused. */
+  readonly onSocket?: (socket: Socket) => void;
 }
 
-export interface HttpHeadAsk extends Pick<HttpAsk, 'path' | 'headers'> {
+export interface HttpHeadAsk extends Pick<HttpAsk, 'path' | 'headers' | 'onSocket'> {
   readonly method: string;
 }
 
@@ -79,8 +82,10 @@ export class PeerHttp {
 
   /** Opens a request whose body the caller writes. */
   open(address: PeerAddress, ask: HttpHeadAsk, answered: (message: IncomingMessage) => void): ClientRequest {
-    const { method, path, headers } = ask;
-    return this.#agent.open(new HttpRoute(address, { dialing: this.#dialing }), { method, path, headers }, answered);
+    const { method, path, headers, onSocket } = ask;
+    const route = new HttpRoute(address, { dialing: this.#dialing });
+    const request = this.#agent.open(route, { method, path, headers }, answered);
+    return onSocket === undefined ? request : request.once('socket', onSocket);
   }
 
   close(): void {

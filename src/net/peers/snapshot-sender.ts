@@ -1,6 +1,8 @@
 /**
  * Posts a snapshot message to a peer, followed by the database. The database is produced piece by piece, as fast as the
  * peer takes it, while writes continue. A peer with our data format first gets the revisions as files.
+ *
+ * The connections get etcd's keepalive, because Node's would end them in an outage that the timeouts allow.
  */
 
 import type { ClientRequest } from 'node:http';
@@ -18,6 +20,7 @@ import { type SendOutcome, StallDetector, transferTickMs } from '../../member/sn
 import { MessageEncoder } from '../../wire/peer/message-stream.js';
 import { Writer } from '../../wire/proto/writer.js';
 import type { Message } from '../../wire/raftpb/types.js';
+import { setEtcdKeepalive } from '../tcp-keepalive.js';
 import { dialErrorText } from '../tls/tls-errors.js';
 import { Ticker } from '../wake-ups.js';
 import { gather, type HttpAnswer, headerOf, type PeerHttp } from './peer-http.js';
@@ -182,6 +185,7 @@ class Sending {
         headers: { ...requestHeaders(this.#setup), ...own },
         body,
         timeoutMs: 0,
+        onSocket: setEtcdKeepalive,
       } as const;
       const answer = await new Promise<HttpAnswer>((resolve) => {
         const cancel = http.ask(address, ask, (answered) => {
@@ -219,7 +223,7 @@ class Sending {
       ...requestHeaders(this.#setup),
       ...(token !== undefined && { [tokenHeader]: token }),
     };
-    const request = http.open(address, { method: 'POST', path, headers }, (message) => {
+    const request = http.open(address, { method: 'POST', path, headers, onSocket: setEtcdKeepalive }, (message) => {
       gather(message, answerBytesMax, (answer) => {
         if (!answer.ok) return this.end(answer.why);
         const { status, statusText, body } = answer;

@@ -3,7 +3,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { once } from 'node:events';
 import { createServer as createHttpServer } from 'node:http';
-import { connect, createServer } from 'node:net';
+import { connect, createServer, Socket } from 'node:net';
 import { afterEach, type TestContext, test } from 'node:test';
 import { Random } from '../../base/random.js';
 import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
@@ -234,6 +234,29 @@ for (const [what, bytes] of [
     equal(results.length, 0);
     await pass(12_000);
     deepEqual(results, [false]);
+  });
+
+for (const what of ['files', 'a database'])
+  test(`a connection that sends ${what} has etcd's keepalive probes, which outlast an outage`, async (t) => {
+    const { mock } = t.mock.method(Socket.prototype, 'setKeepAlive');
+    const place = new Place(b);
+    await place.start();
+    let senderPort: number | undefined;
+    const silent = await badPeer((socket) =>
+      socket.on('data', (bytes) => {
+        if (bytes.includes('POST /raft/snapshot')) senderPort = socket.remotePort;
+      }),
+    );
+    place.transport?.add(a, [silent.url]);
+    const peer = place.transport?.peer(a);
+    ok(peer);
+    peer.status.features = ['format-4'];
+    if (what === 'files') place.files = { lengths: { catalog: 0 }, close() {} } as unknown as ExportedFiles;
+    const dump = new TestDump(new Uint8Array(10));
+    peer.sendSnapshot(snapMessage(b, a, dump), dump, () => {});
+    await until(() => senderPort !== undefined, 'the request');
+    const latest = mock.calls.findLast((call) => (call.this as Socket).localPort === senderPort);
+    deepEqual(latest?.arguments, [true, 30_000, 15_000, 9]);
   });
 
 for (const [what, urls] of [

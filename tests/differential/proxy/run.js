@@ -5,15 +5,17 @@ import { serveNames } from '../../e2e/network/machine.js';
 import { testScenarios } from '../../harness/scenarios.js';
 import { tokensByUrl } from './discovery-url.js';
 import { oldProxies } from './http-proxy.js';
-import { commandLines, forgedRecords, movingCluster, ownEndpoint } from './tcp-gateway.js';
+import { commandLines, forgedRecords, movingCluster, ownEndpoint, searchDomains } from './tcp-gateway.js';
 
-await serveNames({ after }, {});
+const systemRecords = {};
+await serveNames({ after }, systemRecords);
 
 testScenarios({
   'gateway: command lines': commandLines,
   'gateway: a client outlives its members': movingCluster,
   'gateway: itself as an endpoint': ownEndpoint,
   'gateway: forged records': forgedRecords,
+  'gateway: search domains': (t) => searchDomains(t, systemRecords),
   'proxy for the v2 API': oldProxies,
   'tokens in the v2 API': tokensByUrl,
 });

@@ -2,6 +2,7 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:tls';
+import { writeNameFiles } from '../../e2e/network/machine.js';
 import { Certificates } from '../../harness/certificates.js';
 import { freePort } from '../../harness/member.js';
 import { outputOf, startProcess } from '../../harness/processes.js';
@@ -76,6 +77,25 @@ export async function movingCluster(t) {
   equal(await etcdctl(gateway.port, 'put', 'where', 'second'), 'OK\n');
   equal(await etcdctl(gateway.port, 'get', 'where', '--print-value-only'), 'second\n');
   equal(await gateway.stop(), 'SIGTERM');
+}
+
+/** A wildcard record in a search domain would lead to another address, where nothing listens. */
+export async function searchDomains(t, systemRecords) {
+  const member = await launch(t, 'etcd');
+  await member.ready();
+  writeNameFiles({ 'resolv.conf': 'nameserver 127.0.0.1\nsearch wild.test\noptions ndots:5' });
+  t.after(() => writeNameFiles());
+  Object.assign(systemRecords, {
+    '_etcd-client._tcp.shop.test': [{ ...at(member.port), name: 'a.shop.test' }],
+    'a.shop.test': ['127.0.0.1'],
+    'a.shop.test.wild.test': ['127.0.0.2'],
+  });
+  for (const kind of kinds) {
+    const gateway = await start(t, kind, { flags: ['--discovery-srv=shop.test', '--insecure-discovery'] });
+    await gateway.logged(ready);
+    equal(await etcdctl(gateway.port, 'put', 'through', kind), 'OK\n');
+    await gateway.stop();
+  }
 }
 
 /** etcd compares only the addresses in its flags, so a gateway on all addresses accepts itself. */

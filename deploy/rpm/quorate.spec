@@ -21,6 +21,11 @@ cp -a "$QUORATE_FILES/usr" %{buildroot}
 cd %{buildroot}/usr/share
 rm -r lintian doc/quorate/copyright doc/quorate/changelog.Debian.gz
 install -D -m 644 "$QUORATE_LICENSE" licenses/quorate/LICENSE
+# SELinux labels files in /usr/lib as libraries, except those in a folder named bin. Only a program can be a service.
+cd %{buildroot}/usr/lib/quorate
+mkdir bin
+mv quorate bin
+ln -s bin/quorate quorate
 
 # The data and the settings are not listed, so that removing the package leaves them in place.
 %files

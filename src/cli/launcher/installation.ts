@@ -17,6 +17,10 @@ const writableByOthers = 0o022;
 
 export function findInstallation(executable: string): Installation {
   if (hasLib(dirname(executable))) return { ok: true, executable };
+  // The RPM has the file in a subfolder, where SELinux labels it as a program, and a link to it next to `lib`.
+  const link = join(dirname(dirname(executable)), 'quorate');
+  if (hasLib(dirname(link)) && existsSync(link) && realpathSync(link) === executable)
+    return { ok: true, executable: link };
   if (!hasLib(join(archiveParent, archiveName))) {
     const lib = join(dirname(executable), 'lib');
     const remedy = `To run a copy of the program, unpack ${archiveName}.tar.gz into ${archiveParent} as root.`;

@@ -4,7 +4,7 @@
 // The system is a Debian without Node, so rpm cannot check the dependencies. systemd does not run here either: the test
 // starts the unit's command itself, and records what the package asks of systemctl.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
-import { appendFileSync, existsSync, statSync, writeFileSync } from 'node:fs';
+import { appendFileSync, existsSync, readdirSync, realpathSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { rpmName, writeRpm } from '../../../tools/release/rpm.js';
@@ -26,12 +26,25 @@ await outputOf(['dpkg-deb', '--extract', debFile, debianFiles]);
 test("it installs the Debian package's files, and starts nothing", async () => {
   deepEqual(await callsOf('--install', rpmFile), ['daemon-reload']);
   equal(await rpm('--verify', '--nodeps', 'quorate'), '');
-  for (const folder of ['/usr/lib/quorate', '/usr/lib/systemd/system/quorate.service', '/usr/share/doc/quorate/docs'])
+  for (const folder of ['/usr/lib/systemd/system/quorate.service', '/usr/share/doc/quorate/docs'])
     await outputOf(['diff', '--recursive', '--no-dereference', join(debianFiles, folder), system.path(folder)]);
+  const [ofDebian, ofRpm] = [join(debianFiles, '/usr/lib/quorate'), system.path('/usr/lib/quorate')];
+  deepEqual(readdirSync(ofRpm).sort(), [...readdirSync(ofDebian), 'bin'].sort());
+  for (const name of readdirSync(ofDebian)) {
+    const links = name === 'quorate' ? [] : ['--no-dereference'];
+    await outputOf(['diff', '--recursive', ...links, join(ofDebian, name), join(ofRpm, name)]);
+  }
   match(system.read('/usr/share/licenses/quorate/LICENSE'), /Apache License/);
   const { uid, gid, mode } = statSync(system.path('/var/lib/quorate'));
   deepEqual([uid, gid, mode & 0o777], [...system.idsOf('quorate'), 0o700]);
   ok(uid > 0 && uid < 1000);
+});
+
+test('SELinux labels the executable as a program, under each of its names', () => {
+  // The reference policy's rule for bin_t. Other files in /usr/lib get lib_t.
+  const programs = /^\/usr\/lib\/(.*\/)?bin(\/.*)?$/;
+  for (const path of ['/usr/bin/quorate', '/usr/lib/quorate/quorate', '/usr/lib/quorate/etcd'])
+    match(realpathSync(system.path(path)).slice(realpathSync(system.root).length), programs);
 });
 
 test('it asks for the libraries that the executable needs', async () => {

@@ -3,15 +3,17 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { BufferPolicy, chooseToClose } from './buffer-policy.js';
 
-/** With a limit of 3,200, memory is short above 2,400, and a step is 100. */
-function policyWith(measured: number | undefined, trimmed = measured) {
+const MiB = 2 ** 20;
+
+/** Sizes are in MiB. With a limit of 3,200, memory is short above 2,400, and a step is 100. */
+function policyWith(measured: number | undefined, trimmed = measured, limit = 3200) {
   const calls: string[] = [];
   let bytes = measured;
   const policy = new BufferPolicy({
-    limitBytes: () => 3200,
+    limitBytes: () => limit * MiB,
     anonymousBytes() {
       calls.push('measure');
-      return bytes;
+      return bytes && bytes * MiB;
     },
     trim() {
       calls.push('trim');
@@ -21,7 +23,7 @@ function policyWith(measured: number | undefined, trimmed = measured) {
   return { policy, calls };
 }
 
-const keeping = (keptBytes: number) => ({ keptBytes, heldBytes: keptBytes, roomBytes: 500 });
+const keeping = (kept: number, room = 500) => ({ keptBytes: kept * MiB, heldBytes: kept * MiB, roomBytes: room * MiB });
 const all = ['measure', 'trim', 'measure'];
 
 for (const [what, { kept, measured, trimmed, closing = 0 }, excess, wanted] of [
@@ -35,27 +37,33 @@ for (const [what, { kept, measured, trimmed, closing = 0 }, excess, wanted] of [
 ] as [string, { kept: number; measured?: number; trimmed?: number; closing?: number }, number, string[]][])
   test(what, () => {
     const { policy, calls } = policyWith(measured, trimmed);
-    deepEqual([policy.excessBytes(keeping(kept), closing), calls], [excess, wanted]);
+    deepEqual([policy.excessBytes(keeping(kept), closing * MiB), calls], [excess * MiB, wanted]);
   });
+
+test('a small process keeps 128 MiB free', () => {
+  const excessAt = (measured: number, limit: number) =>
+    policyWith(measured, measured, limit).policy.excessBytes(keeping(100, 30), 0) / MiB;
+  deepEqual([excessAt(128, 256), excessAt(160, 256), excessAt(384, 512)], [0, 32, 0]);
+});
 
 test('in a process that is not its own, the estimate decides at once', () => {
   const policy = new BufferPolicy();
-  equal(policy.grow(keeping(501), 1), true);
-  equal(policy.excessBytes(keeping(501), 100), 1);
+  equal(policy.grow(keeping(501), 1 * MiB), true);
+  equal(policy.excessBytes(keeping(501), 100), MiB);
   equal(policy.needsChecks(keeping(501)), false);
 });
 
 test('growth by a step does not wait for the next regular check', () => {
   const { policy } = policyWith(1000);
-  deepEqual([policy.grow(keeping(500), 500), policy.grow(keeping(510), 10)], [false, true]);
+  deepEqual([policy.grow(keeping(500), 500 * MiB), policy.grow(keeping(510), 10 * MiB)], [false, true]);
   policy.excessBytes(keeping(510), 0);
-  deepEqual([policy.grow(keeping(600), 90), policy.grow(keeping(610), 10)], [false, true]);
+  deepEqual([policy.grow(keeping(600), 90 * MiB), policy.grow(keeping(610), 10 * MiB)], [false, true]);
   equal(policy.needsChecks(keeping(610)), true);
 });
 
 test('the memory of connections that have closed is returned once, and then the checks end', () => {
   const { policy, calls } = policyWith(1000);
-  policy.grow(keeping(400), 400);
+  policy.grow(keeping(400), 400 * MiB);
   deepEqual([policy.needsChecks(keeping(301)), policy.needsChecks(keeping(300))], [false, true]);
   deepEqual([policy.excessBytes(keeping(300), 0), calls], [0, all]);
   equal(policy.needsChecks(keeping(300)), false);

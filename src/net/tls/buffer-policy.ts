@@ -10,6 +10,8 @@
 
 /** The rest of the limit is for the kernel, for mapped code, and for what grows until the next measurement. */
 const anonymousShareMax = 0.75;
+/** The least that is left free, because a burst of large writes, or a tool in the same container, takes about 100 MiB. */
+const freeBytesMin = 128 << 20;
 /** A change of the buffers by this part of the limit is worth a measurement or a trim. */
 const stepShare = 1 / 32;
 
@@ -60,7 +62,7 @@ export class BufferPolicy {
     const estimatedBytes = Math.max(0, use.keptBytes - use.roomBytes);
     const memory = this.#memory;
     if (memory === undefined || !this.needsChecks(use)) return estimatedBytes;
-    const bytesMax = anonymousShareMax * memory.limitBytes();
+    const bytesMax = Math.min(anonymousShareMax * memory.limitBytes(), memory.limitBytes() - freeBytesMin);
     let measuredBytes = memory.anonymousBytes();
     // If the buffers fit, this call is for connections that have closed. The data budget counts on their memory.
     if (measuredBytes !== undefined && (measuredBytes > bytesMax || estimatedBytes === 0)) {

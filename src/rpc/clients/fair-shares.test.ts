@@ -23,7 +23,8 @@ function member() {
   const send = (usage: Usage, count: number, lane: Lane = 'read', bytes = 10, connection = {}) =>
     Array.from({ length: count }, () => {
       const call = Object.assign(new RecordingCall({ kind: 'unary', message() {} }), { usage, connection });
-      Object.defineProperty(call, 'waitsForReader', { get: () => 'isFull' in connection && connection.isFull });
+      for (const name of ['waitsForReader', 'isBackedUp'])
+        Object.defineProperty(call, name, { get: () => 'isFull' in connection && connection.isFull });
       const begin = () => {
         nowMs += 0.3;
         begun.push(call);
@@ -62,7 +63,17 @@ test("a read passes those that wait on its client's other connections", () => {
   deepEqual([begun.length, (begun as unknown[]).indexOf(get)], [4, 1]);
 });
 
-test('reads wait while their connection has unread responses, and do not hold up other connections', () => {
+test('beside another client, a stalled connection loses its reads, and does not fill the share of its client', () => {
+  const { shares, send, loud, quiet } = member();
+  send(quiet, 1);
+  send(loud, 20_000, 'read', 10, { isFull: true });
+  while (shares.hasWork) shares.step();
+  const others = send(loud, 10);
+  while (shares.hasWork) shares.step();
+  deepEqual(statusesOf(others), ['']);
+});
+
+test("a lone client's reads wait while their connection has unread responses, and do not hold up other connections", () => {
   const { shares, send, loud } = member();
   const connection = { isFull: true };
   const [held, others] = [send(loud, 10, 'read', 10, connection), send(loud, 10)];

@@ -160,7 +160,9 @@ export class FairShares {
   }
 
   #nextOf(queue: RequestQueue): Delayed | undefined {
-    return this.#hasWindow(queue.usage, queue.lane) ? queue.next : undefined;
+    // Beside other clients, reads that waited for a stalled connection would fill the share of its client's other ones.
+    if (queue.lane === 'read' && !this.#isContended) return queue.nextWritable;
+    return this.#hasWindow(queue.usage, queue.lane) ? queue.first : undefined;
   }
 
   endTurn(): void {
@@ -178,7 +180,7 @@ export class FairShares {
       this.#remove(queue, next);
       if (this.#rotation.delete(queue)) this.#rotation.add(queue);
       const { call, bytes, begin } = next;
-      if (queue.lane === 'write' && call.isBackedUp === true) this.#refuse(call, 'unreadResponses');
+      if (queue.lane !== 'lease' && call.isBackedUp === true) this.#refuse(call, 'unreadResponses');
       if (call.ended) continue;
       const beganMs = this.busyMs();
       begin();

@@ -33,14 +33,14 @@ export class RequestQueue {
     readonly lane: Lane,
   ) {}
 
-  /** The request that has its turn. A read waits while its client has not read earlier responses on that connection. */
-  get next(): Delayed | undefined {
+  /** The next read whose connection has no unread responses. */
+  get nextWritable(): Delayed | undefined {
     for (const { first } of this.#lists.values())
-      if (this.lane !== 'read' || first.call.ended || first.call.waitsForReader !== true) return first;
+      if (first.call.ended || first.call.waitsForReader !== true) return first;
     return undefined;
   }
 
-  /** Any request, whether or not it may begin. Outside the lane of reads, it is the oldest. */
+  /** The request that has its turn. Outside the lane of reads, it is the oldest. */
   get first(): Delayed | undefined {
     return this.#lists.values().next().value?.first;
   }
@@ -54,7 +54,7 @@ export class RequestQueue {
     this.bytes += bytes + callBytes;
   }
 
-  /** `delayed` must be `next` or `first`. */
+  /** `delayed` must be `first` or `nextWritable`. */
   remove(delayed: Delayed): void {
     const key = this.#keyOf(delayed.call);
     const list = this.#lists.get(key);

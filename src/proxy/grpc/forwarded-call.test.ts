@@ -15,7 +15,12 @@ import { ForwardedCall } from './forwarded-call.js';
 const nothing = () => {};
 
 /** Starts a read whose first attempt is still pending, and whose hedged attempt has failed and waits for its retry. */
-function hedgedRead(t: TestContext, kind: 'unary' | 'serverStream', path: string = kvService.range.path) {
+function hedgedRead(
+  t: TestContext,
+  kind: 'unary' | 'serverStream',
+  path: string = kvService.range.path,
+  mapping?: object,
+) {
   const attempts: never[] = [];
   const connection = {
     http2: { open: true, grantOwed: nothing },
@@ -48,7 +53,7 @@ function hedgedRead(t: TestContext, kind: 'unary' | 'serverStream', path: string
     dispatcher,
     terms as never,
     client as never,
-    { kind, receivedBytesMax: 9 } as never,
+    { kind, mapping, receivedBytesMax: 9 } as never,
     noBytes,
   );
   const attempt = (at: number) => attempts[at] as never;
@@ -99,3 +104,18 @@ for (const [{ path }, end] of [
     refuse(0);
     deepEqual(sent, [7, end]);
   });
+
+test('a response that is mapped is collected from the parts of one attempt', (t) => {
+  const mapping = { response: (bytes: Bytes) => bytes.toReversed() };
+  const { call, attempt, retry, sent } = hedgedRead(t, 'unary', kvService.range.path, mapping);
+  const part = (at: number, byte: number, partBytesLeft: number) =>
+    call.part(Object.assign(attempt(at), { partBytesLeft }) as never, Uint8Array.of(0, byte, 0), 1, 2);
+  retry();
+  part(0, 7, 2);
+  part(2, 1, 2);
+  part(0, 8, 1);
+  part(2, 2, 1);
+  part(2, 3, 0);
+  call.ended(attempt(2), grpcCode.ok, '');
+  deepEqual(sent, [3, 2, 1]);
+});

@@ -24,6 +24,8 @@ import { extraWindowBytes } from './upstream.js';
 
 /** Holds responses until their status arrives, which is usually immediately. */
 const received = new Slab();
+/** The large response that each attempt is receiving, if a mapping needs it complete. */
+const incomplete = new WeakMap<ClientCall, Bytes>();
 /** Retries stop after this time. */
 const timeoutMs = 10_000;
 
@@ -67,7 +69,6 @@ export class ForwardedCall extends RequestCall {
 
   protected override attempt({ connection }: Link, head: CallHead): void {
     this.current = connection?.call(head, this.request, this, 0);
-    if (this.current !== undefined) this.current.inParts = this.#route.mapping === undefined;
   }
 
   /** Called when the client disconnects or cancels. */
@@ -117,6 +118,7 @@ export class ForwardedCall extends RequestCall {
 
   part(call: ClientCall, bytes: Bytes, start: number, end: number): void {
     if (this.isDone) return;
+    if (this.#route.mapping !== undefined) return this.#collect(call, bytes.subarray(start, end));
     this.#heard(call);
     if (!this.#isInMessage) {
       const lengthBytes = call.partBytesLeft + end - start;
@@ -128,6 +130,20 @@ export class ForwardedCall extends RequestCall {
     this.#isInMessage = call.partBytesLeft > 0;
     this.#client.sendPart(bytes.slice(start, end));
     this.#awaitReader();
+  }
+
+  /** The connection could collect the parts too, but it would use its loans for that, and so delay large events. */
+  #collect(call: ClientCall, part: Bytes): void {
+    let response = incomplete.get(call);
+    if (response === undefined) {
+      response = new Uint8Array(part.length + call.partBytesLeft);
+      incomplete.set(call, response);
+      if (!this.#isAnswered) call.connection.http2.grantOwed(call, extraWindowBytes);
+    }
+    response.set(part, response.length - call.partBytesLeft - part.length);
+    if (call.partBytesLeft > 0) return;
+    incomplete.delete(call);
+    this.message(call, response, 0, response.length);
   }
 
   #isTooLong(length: number): boolean {

@@ -25,5 +25,5 @@ export const callOptionsOf = (call: Call): CallOptions => ({
  * Those that exceed the window arrive in turn.
  */
 export const upstreamLimits = { streamWindowBytes: 256 << 10, loanBytesMax: 8 << 20 };
-/** A response that is forwarded in parts is not held, so it gets a window of 1 MiB in all. */
+/** A large response to a forwarded call arrives in parts, without a loan, and gets a window of 1 MiB in all. */
 export const extraWindowBytes = 768 << 10;

@@ -155,7 +155,10 @@ export class Deployment {
   }
 
   /** Starts a gRPC proxy with the defaults of `quorate grpc-proxy start`. */
-  proxy(servers: readonly Server[] = this.members, settings: { readonly windowBytesMax?: number } = {}) {
+  proxy(
+    servers: readonly Server[] = this.members,
+    settings: { readonly windowBytesMax?: number; readonly namespace?: string } = {},
+  ) {
     const paths = this.#pathsTo(servers);
     const upstream = { order: 'given', detectsHistoryReset: true, keepaliveTimeoutMs: 20_000 } as const;
     const channel = new Channel({ ...upstream, endpoints: urlsOf(paths) }, upstreamLimits);

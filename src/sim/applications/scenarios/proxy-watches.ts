@@ -232,6 +232,23 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
       script.atMost('failed watches', failures(watches), 0);
     },
   },
+  {
+    holds: 'a large event behind a proxy with a namespace does not wait for large lists',
+    async play(script) {
+      const { deployment } = script;
+      const proxy = deployment.proxy([script.follower], { namespace: 'app/' });
+      const [{ etcd }, { etcd: writer }] = [deployment.client([proxy]), deployment.client([script.leader])];
+      for (let at = 0; at < 10; at++) await writer.put(`app/list/${at}`, large.repeat(10));
+      using watch = etcd.watch('live');
+      await watch.ready;
+      for (const { downlink } of proxy.paths.values()) downlink.bytesPerSecond = 12e6;
+      const lists = Promise.all([1, 2, 3].map(() => etcd.list({ prefix: 'list/' })));
+      await sleep(200);
+      await writer.put('app/live', large.repeat(4));
+      script.atMost('ms for the event', await script.timeMs(watch.next()), 1000);
+      await lists;
+    },
+  },
   ...[1, 50].map(
     (logins): ClientScenario => ({
       holds: `a new proxy brings back 1,000 watches of 100 ranges and ${logins} logins, in a quota of 110`,

@@ -429,3 +429,18 @@ test('a live client that falls behind the cache fetches large events in fragment
   for (let step = 0; step < 100; step++, run(1, [client], 10)) ok(method.stats().windowBytes < 13_000_000);
   equalEvents(client.eventsOf(0), member.eventsOf('b', 2));
 });
+
+test('a large revision of small events is fetched again without fragments', async () => {
+  const member = new Member(new Random(1));
+  member.write('a', ...Array<number>(3000).fill(1000));
+  const { method, pass } = testedMethod(member, 4_000_000);
+  const clients = Array.from({ length: 4 }, () => new PacedCall(method).watch({ key: utf8('a'), startRevision: 2 }));
+  await turn();
+  for (let step = 0; step < 100; step++, pass(100)) {
+    member.step();
+    for (const client of clients) client.read(5);
+  }
+  ok(member.created.filter(({ startRevision }) => startRevision === 2).length > clients.length);
+  ok(!member.created.some(({ fragment }) => fragment));
+  for (const client of clients) equalEvents(client.eventsOf(0), member.eventsOf('a', 2));
+});

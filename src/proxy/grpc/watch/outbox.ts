@@ -103,10 +103,10 @@ export class Outbox {
     return { next: message.from.next, events: message.from.events + message.count - message.missing };
   }
 
-  /** Whether the watcher's incomplete message may be too large to be fetched again in one response. */
+  /** Whether the watcher's incomplete message has large events. Fragments of small ones would cost etcd seconds each. */
   needsFragments(watcher: ClientWatcher): boolean {
     const message = this.#incomplete;
-    return message?.watcher === watcher && message.sizeBytes > Math.min(fragmentBytes, largeEventBytes * message.count);
+    return message?.watcher === watcher && message.sizeBytes > largeEventBytes * message.count;
   }
 
   control(response: Init<ClientResponse>): void {

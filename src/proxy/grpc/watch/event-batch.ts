@@ -65,9 +65,10 @@ export class EventBatch {
     return this.#splitAt((event) => event.revision >= revision)[0];
   }
 
-  /** The complete revisions within its first `bytesMax`. */
+  /** The complete revisions within its first `bytesMax`, and at least one. */
   revisionsWithin(bytesMax: number): EventBatch {
-    return this.before(this.#splitAt((event) => event.end > bytesMax)[1].first || this.last + 1);
+    const firstBeyond = this.#splitAt((event) => event.end > bytesMax)[1].first || this.last + 1;
+    return this.before(Math.max(firstBeyond, this.first + 1));
   }
 
   /** A copy does not keep the rest of the response in memory. */

@@ -444,3 +444,24 @@ test('a large revision of small events is fetched again without fragments', asyn
   ok(!member.created.some(({ fragment }) => fragment));
   for (const client of clients) equalEvents(client.eventsOf(0), member.eventsOf('a', 2));
 });
+
+test('when memory is short, a replay keeps only the first revision of a response, however large that is', async () => {
+  const member = new Member(new Random(1), () => 1000);
+  for (let revision = 0; revision < 5; revision++) member.write('a', 2_200_000);
+  const { method, pass } = testedMethod(member, 20_000_000);
+  const clients = Array.from({ length: 4 }, () => new WholeCall(method));
+  const createRequest = { key: utf8('a'), startRevision: 2 };
+  for (const client of clients) client.write(encode(WatchRequest, { createRequest }));
+  await turn();
+  for (let step = 0; step < 5; step++) member.step();
+  ok(method.stats().windowBytes < 20_000_000, `${method.stats().windowBytes} bytes are held`);
+  for (let step = 0; step < 30; step++, pass(100)) {
+    member.step();
+    for (const client of clients) client.drain();
+  }
+  for (const { sent } of clients)
+    equalEvents(
+      sent.flatMap((bytes) => decode(WatchResponse, bytes).events),
+      member.eventsOf('a', 2),
+    );
+});

@@ -188,8 +188,8 @@ export class Replay {
   #passResponse(watcher: ClientWatcher, batch: EventBatch): void {
     const { outbox, joined } = this.client;
     const isTooLarge = joined.scheduler.budget.isHalfFull && batch.bytes.length > 2 * fragmentBytes;
-    const kept = isTooLarge ? batch.revisionsWithin(fragmentBytes) : undefined;
-    if (!kept?.count) return outbox.add(watcher, [batch], false);
+    const kept = isTooLarge ? batch.revisionsWithin(fragmentBytes) : batch;
+    if (kept.count === batch.count) return outbox.add(watcher, [batch], false);
     outbox.add(watcher, [kept.copy()], false);
     this.#reopen({ wantsFragments: batch.hasLargeEvents });
   }

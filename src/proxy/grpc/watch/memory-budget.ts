@@ -2,7 +2,8 @@
  * The memory of all watches: the cache of recent events, and the responses that are held for clients.
  *
  * The cache gets what the clients leave, and drops its oldest events first. It keeps a quarter of the budget in any case,
- * so that stalled clients cannot push out the events that the others are about to read.
+ * so that stalled clients cannot push out the events that the others are about to read. Likewise, gRPC clients keep a
+ * quarter, because what is held for JSON clients cannot be discarded.
  */
 import type { EventBatch } from './event-batch.js';
 
@@ -20,19 +21,46 @@ export interface CacheOwner {
   dropOldest(count: number): void;
 }
 
+/** Responses that are held for clients. Each counts once, however many hold it. */
+class HeldResponses {
+  sizeBytes = 0;
+  readonly #holders = new Map<ArrayBufferLike, number>();
+
+  /** One response may exceed the limit, because it could not be delivered otherwise. */
+  exceed(bytesMax: number): boolean {
+    const excessBytes = this.sizeBytes - bytesMax;
+    return excessBytes > 0 && [...this.#holders.keys()].every((buffer) => sizeOf(buffer) < excessBytes);
+  }
+
+  hold({ bytes: { buffer } }: EventBatch): void {
+    const holders = this.#holders.get(buffer) ?? 0;
+    this.#holders.set(buffer, holders + 1);
+    if (holders === 0) this.sizeBytes += sizeOf(buffer);
+  }
+
+  release({ bytes: { buffer } }: EventBatch): void {
+    const holders = this.#holders.get(buffer) ?? 0;
+    if (holders > 1) this.#holders.set(buffer, holders - 1);
+    else if (this.#holders.delete(buffer)) this.sizeBytes -= sizeOf(buffer);
+  }
+}
+
 export class MemoryBudget {
   cachedBytes = 0;
-  heldBytes = 0;
   /** What waits in the streams of stalled clients, and cannot be taken back. */
   queuedBytes = 0;
   readonly #bytesMax: () => number;
   /** Oldest first. */
   readonly #cached = new Map<EventBatch, CacheOwner>();
-  /** The number of holders of each response. */
-  readonly #held = new Map<ArrayBufferLike, number>();
+  readonly #held = new HeldResponses();
+  readonly #heldForGrpc = new HeldResponses();
 
   constructor(bytesMax: () => number) {
     this.#bytesMax = bytesMax;
+  }
+
+  get heldBytes(): number {
+    return this.#held.sizeBytes;
   }
 
   get cacheBytesMax(): number {
@@ -45,22 +73,22 @@ export class MemoryBudget {
     return this.heldBytes > this.#bytesMax() / 2;
   }
 
-  /** One response may exceed the budget, because it could not be delivered otherwise. */
   get isExceeded(): boolean {
-    const excessBytes = this.heldBytes - this.#bytesMax();
-    return excessBytes > 0 && [...this.#held.keys()].every((buffer) => sizeOf(buffer) < excessBytes);
+    return this.#held.exceed(this.#bytesMax());
   }
 
-  hold({ bytes: { buffer } }: EventBatch): void {
-    const holders = this.#held.get(buffer) ?? 0;
-    this.#held.set(buffer, holders + 1);
-    if (holders === 0) this.heldBytes += sizeOf(buffer);
+  get isGrpcShareExceeded(): boolean {
+    return this.#heldForGrpc.exceed(this.#bytesMax() / 4);
   }
 
-  release({ bytes: { buffer } }: EventBatch): void {
-    const holders = this.#held.get(buffer) ?? 0;
-    if (holders > 1) this.#held.set(buffer, holders - 1);
-    else if (this.#held.delete(buffer)) this.heldBytes -= sizeOf(buffer);
+  hold(batch: EventBatch, isGrpc: boolean): void {
+    this.#held.hold(batch);
+    if (isGrpc) this.#heldForGrpc.hold(batch);
+  }
+
+  release(batch: EventBatch, isGrpc: boolean): void {
+    this.#held.release(batch);
+    if (isGrpc) this.#heldForGrpc.release(batch);
   }
 
   /** Returns the memory that the batch takes. */

@@ -465,3 +465,28 @@ test('when memory is short, a replay keeps only the first revision of a response
       member.eventsOf('a', 2),
     );
 });
+
+/** Slow JSON clients hold twice the budget of 4 MB, and `count` gRPC clients resume before a megabyte. */
+async function besideJsonClients(count: number) {
+  const member = new Member(new Random(1));
+  member.write('a', 1_000_000);
+  const { method } = testedMethod(member, 4_000_000);
+  const createRequest = { key: utf8('a'), startRevision: 2 };
+  for (let at = 0; at < 8; at++) new WholeCall(method).write(encode(WatchRequest, { createRequest }));
+  const clients = Array.from({ length: count }, () => new PacedCall(method).watch(createRequest));
+  await turn();
+  for (let step = 0; step < 3; step++) member.step();
+  return { member, method, clients };
+}
+
+test('JSON clients that exceed the budget delay no gRPC client', async () => {
+  const { member, clients } = await besideJsonClients(1);
+  const [client] = clients as [PacedCall];
+  client.read(20);
+  equalEvents(client.eventsOf(0), member.eventsOf('a', 2));
+});
+
+test('beside JSON clients that exceed the budget, gRPC clients keep a quarter of it and one response', async () => {
+  const { method } = await besideJsonClients(10);
+  ok(method.stats().windowBytes < 10_100_000);
+});

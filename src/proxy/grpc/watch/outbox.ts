@@ -91,9 +91,13 @@ export class Outbox {
     return message !== undefined && message.head === undefined && message.sentBytes < message.sizeBytes;
   }
 
+  get isGrpc(): boolean {
+    return this.#call.refuse !== undefined;
+  }
+
   /** A JSON call takes a message whole, and holds it until its client has read it. */
   get isHeldByCall(): boolean {
-    return this.#call.refuse === undefined && this.#messages.length > 0 && this.#messages[0]?.head === undefined;
+    return !this.isGrpc && this.#messages.length > 0 && this.#messages[0]?.head === undefined;
   }
 
   /** Where a new upstream watch for this watcher must begin. */
@@ -131,7 +135,7 @@ export class Outbox {
     writer.boolField(tags.fragment, fragment);
     if (sizeBytes < chunkBytes && this.#messages.length === 0 && this.#call.writable) return this.#send(batches);
     const head = writer.copy();
-    for (const batch of batches) this.#budget.hold(batch);
+    for (const batch of batches) this.#budget.hold(batch, this.isGrpc);
     this.#messages.push({ watcher, from, head, count, sizeBytes, sentBytes: 0, batches, offset: 0, missing: 0 });
   }
 
@@ -146,7 +150,7 @@ export class Outbox {
     const taken = others.bytes.length > fragmentBytes ? wanted.copy() : wanted;
     const lackingBytes = message.sizeBytes - message.offset - sizeOf([...message.batches, taken]);
     if (Math.sign(lackingBytes) !== Math.sign(message.missing - taken.count)) return undefined;
-    this.#budget.hold(taken);
+    this.#budget.hold(taken, this.isGrpc);
     message.batches.push(taken);
     message.missing -= taken.count;
     return others;
@@ -196,7 +200,7 @@ export class Outbox {
   }
 
   #release(batches: readonly EventBatch[]): void {
-    for (const batch of batches) this.#budget.release(batch);
+    for (const batch of batches) this.#budget.release(batch, this.isGrpc);
   }
 
   /** Drops all events that are held. Returns the watchers that need them again, and have been moved back. */

@@ -3,6 +3,7 @@
  *
  * The client that has been stalled longest gives way. If the budget is exceeded, it loses the events that are held for it
  * and its upstream stream. If another replay is starved, it loses only the stream. It fetches the rest when it reads.
+ * gRPC clients within their share do not give way, because the excess then belongs to JSON clients.
  */
 import type { Bytes } from '../../../base/bytes.js';
 import type { ClientWatches } from './client-watches.js';
@@ -68,6 +69,7 @@ export class Scheduler {
     if (this.#dueBytes > this.budget.trimmedBytes) this.deliver();
     for (const [client, { readMs }] of this.#blocked) {
       if (!this.budget.isExceeded) break;
+      if (client.outbox.isGrpc && !this.budget.isGrpcShareExceeded) continue;
       client.release(this.deps.nowMs() - readMs >= abandonedMs);
     }
     this.budget.trim();

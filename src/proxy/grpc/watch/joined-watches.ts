@@ -2,7 +2,8 @@
  * The watches of all clients with the same token. It decides which upstream watch serves each.
  *
  * The contract: whatever other clients do, a watcher gets what it would get at a member. That is the same events as
- * promptly, progress that is true and keeps coming, and no compaction that a direct watch would be spared.
+ * promptly, progress that is true and keeps coming, and no compaction that a direct watch would be spared. The exception is
+ * a client that gives way when memory is short: a compaction can remove the events that it must fetch again.
  *
  * So clients share only what none of them can hold up: feeds of current events, on one stream that is never paused. A
  * watcher joins the feed of its interest if that still has its next revision. Until then it is in its client's `Replay`.

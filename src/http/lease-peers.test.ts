@@ -33,10 +33,11 @@ class Leader {
   readonly deadlines = new Deadlines(this.store, () => this.clockMs);
   readonly revocations = new Set<bigint>();
   readonly #routes;
-  whenApplied = (waiter: ReadWaiter) => (this.failure === undefined ? waiter.confirmed() : waiter.failed(this.failure));
 
   constructor() {
-    const catchUp = { whenApplied: (waiter: ReadWaiter) => this.whenApplied(waiter) };
+    const whenApplied = (waiter: ReadWaiter) =>
+      this.failure === undefined ? waiter.confirmed() : waiter.failed(this.failure);
+    const catchUp = { whenApplied };
     const proof = { isSure: true, whenSure: (waiter: ReadWaiter) => waiter.confirmed() };
     const { store, deadlines } = this;
     const parts = { store, deadlines, catchUp, proof, revocations: this.revocations };
@@ -85,21 +86,9 @@ test('a renewal', () => {
   const late = '408 waiting for node to catch up its applied index has timed out\n';
   equal(leader.renew(7n)?.status, 200, 'a known lease waits for no other entry');
   equal(shown(leader.renew(8n)), late);
-  equal(shown(leader.timeToLive(7n)), late);
-});
-
-test('a renewal of a lease that is being revoked outlasts the timeouts, and is never confirmed', () => {
-  const leader = new Leader();
   leader.revocations.add(7n);
-  let waits = 0;
-  leader.whenApplied = (waiter) => {
-    if (++waits < 3) return waiter.failed('timeoutAppliedIndex');
-    leader.store.detach(utf8('a'));
-    leader.store.revoke(7n as LeaseId);
-    waiter.confirmed();
-  };
-  equal(shown(leader.renew(7n)), '404 lease not found\n');
-  equal(waits, 3);
+  equal(shown(leader.renew(7n)), late);
+  equal(shown(leader.timeToLive(7n)), late);
 });
 
 test('a renewal of an expired lease is answered when the lease is revoked, or when this member steps down', () => {

@@ -157,14 +157,11 @@ export class Lessor implements LeaseFollower {
     const { store, deadlines, catchUp, revocations, alwaysCatchUp = false } = this.#parts;
     if (!deadlines.leading) return this.#notLeading(renewal);
     const slot = store.slotOf(renewal.id);
-    const isBeingRevoked = revocations.has(renewal.id);
-    if (slot >= 0 && !alwaysCatchUp && !isBeingRevoked) return this.#renewSlot(renewal, slot);
+    if (slot >= 0 && !alwaysCatchUp && !revocations.has(renewal.id)) return this.#renewSlot(renewal, slot);
     // An unknown lease may have been granted already. A revocation may still be refused when it is applied.
     catchUp.whenApplied({
       confirmed: () => this.#renewSlot(renewal, store.slotOf(renewal.id)),
-      // As in etcd, a revocation may take any time. An error would end the stream that renews the client's other leases.
-      failed: (error) =>
-        isBeingRevoked && error === 'timeoutAppliedIndex' ? this.#renew(renewal) : renewal.waiter.failed(error),
+      failed: (error) => renewal.waiter.failed(error),
     });
   }
 

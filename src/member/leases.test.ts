@@ -216,7 +216,7 @@ test('a leader whose disk has stalled does not end a lease that has taken the ID
   ok(follower.parts.leases.has(lease));
 });
 
-test('a renewal waits for a slow revocation of its lease, and then finds the lease gone', () => {
+test('a renewal does not outwait a slow revocation, because later renewals of its stream wait for it', () => {
   const { few, leader } = led();
   const follower = few.member(leader.id === 1n ? 2 : 1);
   grant(leader, lease, 60n);
@@ -228,10 +228,7 @@ test('a renewal waits for a slow revocation of its lease, and then finds the lea
   const add = (result: number | string) => results.push(result);
   leader.server.services.lessor.renew(lease, { renewed: add, failed: add });
   few.pass(1500);
-  deepEqual(results, []);
-  leader.isStalled = false;
-  few.settle();
-  deepEqual(results, [0]);
+  deepEqual(results, ['timeoutAppliedIndex']);
 });
 
 test('a leader whose disk has stalled ends leases on time', () => {

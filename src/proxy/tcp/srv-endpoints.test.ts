@@ -20,7 +20,14 @@ test('records are followed', async () => {
   const log = new RecordingLogger();
   const options = { domain: 'shop.test', srvName: '', log, dns };
   const places = new SrvEndpoints({ ...options, isInsecure: false });
-  const at = (host: string, priority = 0) => ({ host, port: 2379, priority, weight: 3, needsProof: true });
+  const at = (host: string, priority = 0) => ({
+    host,
+    relativeHost: host.slice(0, -1),
+    port: 2379,
+    priority,
+    weight: 3,
+    needsProof: true,
+  });
   deepEqual(await places.look(), [at('a.'), at('b.')]);
   equal(log.find('failed to validate discovered endpoints')?.error, '"http://plain:2379" is insecure');
 

@@ -48,7 +48,7 @@ export class SrvEndpoints {
     }
     return usable.map(({ url, priority, weight }) => {
       const { host, port } = addressOfUrl(url);
-      return { host: absoluteName(host), port, priority, weight, needsProof: !isInsecure };
+      return { ...namesOf(host), port, priority, weight, needsProof: !isInsecure };
     });
   }
 
@@ -67,6 +67,8 @@ export class SrvEndpoints {
   }
 }
 
-/** A record's target is a complete name. Node omits its final dot, without which the search domains would apply. */
-const absoluteName = (host: string): string =>
-  host === '' || host.endsWith('.') || parseIp(host) !== undefined ? host : `${host}.`;
+/** A record's target is a complete name. Node omits its final dot, without which the search domains would apply first. */
+const namesOf = (host: string): Pick<Endpoint, 'host' | 'relativeHost'> =>
+  host === '' || host.endsWith('.') || parseIp(host) !== undefined
+    ? { host }
+    : { host: `${host}.`, relativeHost: host };

@@ -98,6 +98,22 @@ export async function searchDomains(t, systemRecords) {
   }
 }
 
+/** Unlike etcd, the gateway completes a target that does not exist with the search domains. */
+export async function shortTargets(t, systemRecords) {
+  const member = await launch(t, 'etcd');
+  await member.ready();
+  writeNameFiles({ 'resolv.conf': 'nameserver 127.0.0.1\nsearch short.test' });
+  t.after(() => writeNameFiles());
+  for (const name of ['a', 'b.peers']) {
+    systemRecords['_etcd-client._tcp.short.test'] = [{ ...at(member.port), name }];
+    systemRecords[`${name}.short.test`] = ['127.0.0.1'];
+    const gateway = await start(t, 'quorate', { flags: ['--discovery-srv=short.test', '--insecure-discovery'] });
+    await gateway.logged(ready);
+    equal(await etcdctl(gateway.port, 'put', 'through', name), 'OK\n');
+    await gateway.stop();
+  }
+}
+
 /** etcd compares only the addresses in its flags, so a gateway on all addresses accepts itself. */
 export async function ownEndpoint(t) {
   for (const kind of kinds) {

@@ -51,6 +51,11 @@ test('a comment between a key and its value changes nothing', () => {
   expect(nested, { peerCertFile: 'a', peerKeyFile: 'b' });
 });
 
+test('a comment after a key without a value may be indented with a tab', () => {
+  for (const comment of ['\t# why', ' \t# why', '\t#one\n\t#two'])
+    expect(`peer-transport-security:\n  cert-file:\n${comment}\n  key-file: b`, { peerKeyFile: 'b' });
+});
+
 test('what cannot be read as etcd reads it is refused', () => {
   const bomb = [...'abcdefgh'].map((name, at) => `${name}: &${name} [${`*${'0abcdefg'[at]},`.repeat(9)}]`);
   for (const [content, why] of [

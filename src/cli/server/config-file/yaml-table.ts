@@ -118,7 +118,7 @@ function withoutCommentsBeforeValues(yaml: typeof Yaml, given: string): string {
   for (let text = given; ; ) {
     const gap = firstCommentedGap(yaml, withLineFeeds(text));
     if (gap === undefined) return text;
-    const blanked = text.slice(gap.start, gap.end).replace(/#.*/g, (comment) => ' '.repeat(comment.length));
+    const blanked = text.slice(gap.start, gap.end).replace(/[ \t]*#.*/g, (comment) => ' '.repeat(comment.length));
     text = text.slice(0, gap.start) + blanked + text.slice(gap.end);
   }
 }

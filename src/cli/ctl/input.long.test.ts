@@ -65,7 +65,10 @@ test('import warns if a dump without values empties keys', async () => {
   await ctl(line('dump/a') + line('dump/b') + line('dump/empty', ''), 'import');
   const dump = await ctl('', 'get', 'dump/', '--prefix', '--keys-only', '-w', 'json');
   equal(await ctl(dump, 'import', '--keep-existing'), 'put 0 keys; left out: 3 already existed\n');
-  match(await ctl(dump, 'import'), /Warning: the input has no values.* empties 2 existing keys, starting with dump\/a/);
+  const before = await ctl('', 'get', 'dump/a');
+  const warning = await ctl(dump, 'import');
+  match(warning, /Warning: the input has no values.* empties 2 existing keys, starting with dump\/a/);
+  equal(await ctl('', 'get', 'dump/a', /--rev=\d+/.exec(warning)?.[0] ?? '--rev=0'), before);
   equal(await ctl(dump, 'import'), 'put 3 keys\n');
 });
 

@@ -1,9 +1,10 @@
 /** Warns before an import empties keys. The output of `get --keys-only -w json` looks like one of empty values. */
 import type { Bytes } from '../../../base/bytes.js';
 import { countText } from '../../../base/count-text.js';
+import type { Init } from '../../../base/message-table.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { EtcdError } from '../../../client/errors.js';
-import { kvService } from '../../../gen/api.js';
+import { kvService, type TxnRequest } from '../../../gen/api.js';
 import type { Session } from '../session.js';
 import { batchesOf, type ReadPair } from './pair-file.js';
 import { drive, lookUp } from './relocation.js';
@@ -11,16 +12,20 @@ import { drive, lookUp } from './relocation.js';
 /** `pairs` are the ones to be written, and have no values. */
 export async function warnOfEmptiedValues(session: Session, pairs: AsyncIterable<ReadPair>): Promise<void> {
   const warn = (effect: string) =>
-    session.output.err(
-      `Warning: the input has no values, as if it was made with --keys-only. ${effect} Use --keep-existing to avoid that.\n`,
-    );
+    session.output.err(`Warning: the input has no values, as if it was made with --keys-only. ${effect}\n`);
   await session.channel();
   const cluster = session.bulkCaller();
   let first: Bytes | undefined;
   let count = 0;
+  let revision = 0;
+  const read = async (txn: Init<TxnRequest>) => {
+    const response = await cluster.call(kvService.txn, txn);
+    revision = Number(response.header?.revision ?? 0);
+    return response;
+  };
   try {
     for await (const batch of batchesOf(pairs))
-      for (const pair of await drive(lookUp(batch.map(({ key }) => key)), (txn) => cluster.call(kvService.txn, txn))) {
+      for (const pair of await drive(lookUp(batch.map(({ key }) => key)), read)) {
         if (pair === undefined || pair.value.length === 0) continue;
         first ??= pair.key;
         count++;
@@ -30,5 +35,7 @@ export async function warnOfEmptiedValues(session: Session, pairs: AsyncIterable
     if (!(cause instanceof EtcdError)) throw cause;
     return warn('It empties any of its keys that exist.');
   }
-  if (first !== undefined) warn(`It empties ${countText(count, 'existing key')}, starting with ${visibleText(first)}.`);
+  if (first === undefined) return;
+  const undo = `Until the next compaction, get --rev=${revision} reads the old values.`;
+  warn(`It empties ${countText(count, 'existing key')}, starting with ${visibleText(first)}. ${undo}`);
 }

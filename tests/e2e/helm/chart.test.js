@@ -231,6 +231,28 @@ test('values that only resemble mistakes are taken', async () => {
   match(find('StatefulSet').spec.template.spec.containers[0].image, /^registry:5000\/quorate:\d/);
 });
 
+test('the old pods must look for the log where the members keep it', async () => {
+  const kept = ['--wal-dir=/var/lib/quorate/wal'];
+  const back = (/** @type {object} */ etcd, /** @type {string[]} */ extraArgs) => ({
+    persistence: { path: '' },
+    extraArgs,
+    takeover: { revert: true, etcdVersion: '3.6', podTemplate: { spec: { containers: [{ name: 'etcd', ...etcd }] } } },
+  });
+  for (const etcd of [
+    { args: ['--wal-dir=/data/wal'] },
+    { command: ['etcd', '--wal-dir', '/data/$(POD)/wal/'] },
+    { command: ['sh', '-c', 'exec etcd --wal-dir="/data/wal"'] },
+    { env: [{ name: 'ETCD_WAL_DIR', value: '/data/wal' }] },
+  ]) {
+    await render(back(etcd, kept));
+    match((await template(back(etcd, []))).stderr, /must both have --wal-dir, or neither/);
+  }
+  for (const etcd of [{}, { args: ['--wal-dir=/data/member/wal'] }, { env: [{ name: 'ETCD_WAL_DIR', value: '' }] }]) {
+    await render(back(etcd, []));
+    match((await template(back(etcd, kept))).stderr, /must both have --wal-dir, or neither/);
+  }
+});
+
 for (const [values, text] of refusals) {
   test(`${JSON.stringify(values)} is refused`, async () => {
     const { code, stderr } = await template(values);

@@ -444,4 +444,9 @@ test("a StatefulSet in the layout of etcd's manual moves, goes back, and moves a
     guide.shell('helm upgrade $NEW $CHART --reuse-values --set backup.to=s3://b,backup.restoreTo=latest'),
     /remove --wal-dir/,
   );
+  // A restored release lacks the flag, but the saved values still have it.
+  await guide.shell(
+    `kubectl get statefulset $NAME -o json | sed 's/--wal-dir=[^"]*/--log-level=warn/' | kubectl replace -f -`,
+  );
+  await rejects(guide.follow('Go back'), /logs in the default place/);
 });

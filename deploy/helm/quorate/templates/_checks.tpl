@@ -122,18 +122,31 @@
 {{- /* A takeover may have added this flag. */ -}}
 {{- $walDir := printf "--wal-dir=%s/wal" (include "quorate.dataDir" .) -}}
 {{- if and $v.backup.restoreTo (has $walDir $v.extraArgs) -}}
-{{- fail "backup.restoreTo puts the log in its default place: remove --wal-dir from extraArgs" -}}
+{{- fail "backup.restoreTo puts the log in its default place: remove --wal-dir from extraArgs and takeover.podTemplate" -}}
+{{- end -}}
+
+{{- /* etcd begins a new log over its old database if it looks in the wrong place. way-back.ts has the same pattern. */ -}}
+{{- $oldPod := dig "spec" "containers" list ($v.takeover.podTemplate | default dict) | toJson -}}
+{{- $oldWalDir := regexFind `(-wal-dir|ETCD_WAL_DIR(","value":)?)[=", \\]+[^" ]*/wal\b` $oldPod -}}
+{{- $hadWalDir := and (ne $oldWalDir "") (not (hasSuffix "/member/wal" $oldWalDir)) -}}
+{{- if and (or $v.takeover.enabled $v.takeover.revert) (ne $hadWalDir (has $walDir $v.extraArgs)) -}}
+{{- fail "extraArgs and takeover.podTemplate must both have --wal-dir, or neither, because etcd would not find its log. After a restore, remove it from both" -}}
 {{- end -}}
 
 {{- /* With another path, the members would start empty or replace themselves. Only a takeover is safe from that. */ -}}
 {{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
 {{- range dig "spec" "template" "spec" "containers" list $live -}}
+{{- if eq .name "quorate" -}}
+{{- if and (has $walDir .args) (not (or (has $walDir $v.extraArgs) $v.backup.restoreTo)) -}}
+{{- fail (printf "extraArgs must keep %s, because the members would not find their logs" $walDir) -}}
+{{- end -}}
+{{- if and $hadWalDir (has $walDir $v.extraArgs) (not (has $walDir .args)) -}}
+{{- fail "the members keep their logs in the default place, as after a restore: remove --wal-dir from extraArgs and takeover.podTemplate" -}}
+{{- end -}}
+{{- end -}}
 {{- if and (eq .name "quorate") (not $v.takeover.enabled) -}}
 {{- if not (has (print "--data-dir=" (include "quorate.dataDir" $)) .args) -}}
 {{- fail "persistence.path cannot be changed, because the members would not find their data" -}}
-{{- end -}}
-{{- if and (has $walDir .args) (not (or (has $walDir $v.extraArgs) $v.backup.restoreTo)) -}}
-{{- fail (printf "extraArgs must keep %s, because the members would not find their logs" $walDir) -}}
 {{- end -}}
 {{- $hasMoved := and (dig "status" "updatedReplicas" 0 $live) (dig "status" "readyReplicas" 0 $live) -}}
 {{- if and (has "--require-data" .args) (eq (int $v.replicaCount) 1) (not (or $hasMoved $v.takeover.revert $v.skipQuorumCheck)) -}}

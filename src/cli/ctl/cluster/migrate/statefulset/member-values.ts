@@ -5,6 +5,7 @@ import { autoCompactionOf, isDurationAsRevisions } from '../../../../server/sett
 import { type Finding, note, obstacle } from '../findings.js';
 import type { EnvEntry, Mount } from './objects.js';
 import type { Setting, Settings } from './settings.js';
+import { showsSeparateLog } from './way-back.js';
 import type { Workload } from './workload.js';
 
 /** The chart sets these itself, or they matter only at a cluster's first start. */
@@ -119,6 +120,11 @@ export class MemberValues {
     if (walDir === '') return [];
     const isSameMount = this.workload.placeOf(walDir)?.mount === this.workload.placeOf(dataDir)?.mount;
     const inner = isSameMount && posix.isAbsolute(walDir) ? posix.relative(dataDir, walDir) : undefined;
+    if ((inner === 'wal' || inner === 'member/wal') && showsSeparateLog(this.workload) !== (inner === 'wal'))
+      this.#block(
+        'The chart cannot read --wal-dir from the pod template, which going back depends on.',
+        `Write --wal-dir=${walDir} in the arguments of etcd's container.`,
+      );
     if (inner === 'member/wal') return [];
     if (inner === 'wal') return [`--wal-dir=${posix.join('/var/lib/quorate', path, inner)}`];
     this.#block(

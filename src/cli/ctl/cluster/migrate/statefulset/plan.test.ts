@@ -252,6 +252,13 @@ const refusals: [RegExp, (found: Namespace) => unknown][] = [
       },
     ],
   ),
+  [
+    /cannot read --wal-dir from the pod template/,
+    ({ etcd, setEnv }) => {
+      setEnv({ LOG: '/data/etcd/wal' });
+      change(etcd, { args: ['--wal-dir=$(LOG)'] });
+    },
+  ],
   [/Disaster recovery is on/, ({ setEnv }) => setEnv({ ETCD_DISASTER_RECOVERY: 'yes' })],
   [/--force-new-cluster/, ({ setEnv }) => setEnv({ ETCD_FORCE_NEW_CLUSTER: 'true' })],
   [/configuration file/, ({ setEnv }) => setEnv({ ETCD_CFG_NAME: 'x' })],

@@ -20,6 +20,13 @@ export function wayBack(workload: Workload, given: string, findings: Finding[]) 
   return { etcdVersion: given || tagged, podTemplate: isFixed ? set.spec.template : pinned(workload, findings) };
 }
 
+/** Whether the chart finds a separate log in the old pods. `_checks.tpl` has the same pattern. */
+export function showsSeparateLog({ pod }: Workload): boolean {
+  const [found] =
+    /(-wal-dir|ETCD_WAL_DIR(","value":)?)[=", \\]+[^" ]*\/wal\b/.exec(JSON.stringify(pod.containers)) ?? [];
+  return found !== undefined && !found.endsWith('/member/wal');
+}
+
 /** A tag such as `latest` may name another version by the time of going back. */
 function pinned({ objects, set, etcd, pod, podNames }: Workload, findings: Finding[]) {
   const running = podNames.map((name) => {

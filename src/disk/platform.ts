@@ -11,9 +11,12 @@
  *
  * On macOS, Node's `fsync` and `fdatasync` flush the drive with `F_FULLFSYNC`. The locks are those that Go etcd takes.
  */
+
 import { spawnSync } from 'node:child_process';
+import { randomUUID } from 'node:crypto';
 import * as fs from 'node:fs';
 import { createRequire } from 'node:module';
+import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { withDescriptor } from './spare-descriptors.js';
 
@@ -97,6 +100,20 @@ export async function rename(from: string, to: string): Promise<void> {
       if (!mayRenameLater(cause, tries)) throw cause;
       await sleep(renamePauseMs);
     }
+  }
+}
+
+/** Whether something is mounted on a folder. */
+export function isMountPoint(folder: string): boolean {
+  const parent = dirname(folder);
+  if (fs.statSync(folder).dev !== fs.statSync(parent).dev) return true;
+  // A bind mount can share its parent's device. Linux rejects a rename between mounts before it looks for the file.
+  const missing = randomUUID();
+  try {
+    fs.renameSync(join(folder, missing), join(parent, missing));
+    return false;
+  } catch (cause) {
+    return codeOf(cause) === 'EXDEV';
   }
 }
 

@@ -2,10 +2,12 @@
 // Quorate's files, and refuses when in doubt. `--require-data` refuses a directory without data. tests/e2e/helm runs etcd
 // on the result.
 import { deepEqual, equal, match } from 'node:assert/strict';
-import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync } from 'node:fs';
+import { spawnSync } from 'node:child_process';
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { databaseIn, isGoDataDir } from '../../disk/go-data-dir.js';
 import { startMember } from '../../host/embed.js';
 import { base64, call, putKeys } from '../fixtures/filled-directory.js';
@@ -141,4 +143,28 @@ test('an outdated log in the folder "wal" is not used', async () => {
   await addKeys(dir, 100, 100);
   rmSync(join(dir, 'member', 'wal'), { recursive: true });
   await refuses(dir, /log/);
+});
+
+test('a folder "wal" that is a link is refused before anything changes', async () => {
+  const dir = await filled();
+  renameSync(join(dir, 'member', 'wal'), `${dir}.wal`);
+  symlinkSync(`${dir}.wal`, join(dir, 'wal'));
+  await refuses(dir, /is a link or a mount point.*"quorateutl export" with --wal-dir/);
+});
+
+const ownMounts = ['--map-root-user', '--mount'];
+const skip = spawnSync('unshare', [...ownMounts, 'true']).status !== 0 && 'needs a mount namespace';
+
+test('a folder "wal" that is a mount point is refused before anything changes', { skip }, async () => {
+  const dir = await filled();
+  const log = join(dir, 'wal');
+  renameSync(join(dir, 'member', 'wal'), log);
+  const program = fileURLToPath(new URL('../../../bin/quorateutl.js', import.meta.url));
+  // A bind mount has the device number of its parent.
+  const mounted = ['sh', '-c', 'mount --bind "$0" "$0" && exec "$@"', log];
+  const command = [process.execPath, program, 'revert', '--data-dir', dir, '--etcd-version=3.7'];
+  const { status, stderr } = spawnSync('unshare', [...ownMounts, ...mounted, ...command], { encoding: 'utf8' });
+  match(stderr, /is a link or a mount point/);
+  equal(status, 1);
+  deepEqual(readdirSync(dir).sort(), ['member', 'wal']);
 });

@@ -11,13 +11,13 @@
  * Rule: none of Quorate's files is changed or deleted, and a repeated run completes an interrupted one. etcd must not
  * start before a run has succeeded, because it would find no data between steps 2 and 3.
  */
-import { existsSync, readdirSync, rmSync } from 'node:fs';
+import { existsSync, lstatSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { compareVersions, parseVersion, shortVersion, type Version, versionText } from '../../cluster/version.js';
 import { hasGoDatabase } from '../go-data-dir.js';
 import { logFolderOf, valuesFolderOf } from '../member-folders.js';
 import { removeEmpty, revertFolderOf } from '../new-directory.js';
-import { renameNow, syncFolderNow } from '../platform.js';
+import { isMountPoint, renameNow, syncFolderNow } from '../platform.js';
 import { folderInUse } from '../values/replacement.js';
 import { checkCatalog } from '../values/stopped-catalog.js';
 import { logExists } from '../wal.js';
@@ -89,6 +89,11 @@ export async function exportAside(
   if (log === 'none')
     throw new Error(
       `there is no log in ${logFolder}. If the member keeps it elsewhere, use "quorateutl export" with --wal-dir instead`,
+    );
+  // A mount point cannot be renamed, and renaming a link would leave Quorate's log where etcd may look for its own.
+  if (log === 'besideMember' && (lstatSync(beside).isSymbolicLink() || isMountPoint(beside)))
+    throw new Error(
+      `${beside} is a link or a mount point, so it cannot be replaced; nothing was changed. Use "quorateutl export" with --wal-dir instead`,
     );
   const to = revertFolderOf(dataDir);
   for (const name of ['member', logName, 'unfinished']) rmSync(join(to, name), { recursive: true, force: true });

@@ -5,7 +5,7 @@ import { BufferPolicy, chooseToClose } from './buffer-policy.js';
 
 const MiB = 2 ** 20;
 
-/** Sizes are in MiB. With a limit of 3,200, memory is short above 2,400, and a step is 100. */
+/** Sizes are in MiB. With a limit of 3,200, memory is short above 1,760, and a step is 100. */
 function policyWith(measured: number | undefined, trimmed = measured, limit = 3200) {
   const calls: string[] = [];
   let bytes = measured;
@@ -28,11 +28,11 @@ const all = ['measure', 'trim', 'measure'];
 
 for (const [what, { kept, measured, trimmed, closing = 0 }, excess, wanted] of [
   ['buffers that fit into their room are not even measured', { kept: 500, measured: 3100 }, 0, []],
-  ['buffers beyond their room stay while memory is not short', { kept: 2000, measured: 2400 }, 0, ['measure']],
-  ['a shortage that a trim ends closes nothing', { kept: 2000, measured: 3000, trimmed: 2400 }, 0, all],
-  ['only the excess that a trim leaves is closed', { kept: 2000, measured: 3000, trimmed: 2600 }, 200, all],
+  ['buffers beyond their room stay while memory is not short', { kept: 2000, measured: 1760 }, 0, ['measure']],
+  ['a shortage that a trim ends closes nothing', { kept: 2000, measured: 3000, trimmed: 1760 }, 0, all],
+  ['only the excess that a trim leaves is closed', { kept: 2000, measured: 3000, trimmed: 1960 }, 200, all],
   ['no shortage closes buffers that fit into their room', { kept: 550, measured: 3000 }, 50, all],
-  ['connections that are closing count as freed', { kept: 2000, measured: 2600, closing: 150 }, 50, all],
+  ['connections that are closing count as freed', { kept: 2000, measured: 1960, closing: 150 }, 50, all],
   ['without a measurement, the estimate decides', { kept: 2000 }, 1500, ['measure']],
 ] as [string, { kept: number; measured?: number; trimmed?: number; closing?: number }, number, string[]][])
   test(what, () => {
@@ -40,10 +40,10 @@ for (const [what, { kept, measured, trimmed, closing = 0 }, excess, wanted] of [
     deepEqual([policy.excessBytes(keeping(kept), closing * MiB), calls], [excess * MiB, wanted]);
   });
 
-test('a small process keeps 128 MiB free', () => {
+test('45 % of the limit stays free, and at least 128 MiB', () => {
   const excessAt = (measured: number, limit: number) =>
     policyWith(measured, measured, limit).policy.excessBytes(keeping(100, 30), 0) / MiB;
-  deepEqual([excessAt(128, 256), excessAt(160, 256), excessAt(384, 512)], [0, 32, 0]);
+  deepEqual([excessAt(128, 256), excessAt(160, 256), excessAt(352, 640), excessAt(368, 640)], [0, 32, 0, 16]);
 });
 
 test('in a process that is not its own, the estimate decides at once', () => {

@@ -8,9 +8,11 @@
  * Invariant: no connection is closed while the buffers fit into their room, whatever is measured.
  */
 
-/** The rest of the limit is for the kernel, for mapped code, and for what grows until the next measurement. */
-const anonymousShareMax = 0.75;
-/** The least that is left free, because a burst of large writes, or a tool in the same container, takes about 100 MiB. */
+/**
+ * What must stay free, as a share of the limit and at least. Closing connections is too slow for a burst of large writes,
+ * which takes up to 40 % of the limit. A tool in the same container takes about 100 MiB.
+ */
+const freeShare = 0.45;
 const freeBytesMin = 128 << 20;
 /** A change of the buffers by this part of the limit is worth a measurement or a trim. */
 const stepShare = 1 / 32;
@@ -62,7 +64,7 @@ export class BufferPolicy {
     const estimatedBytes = Math.max(0, use.keptBytes - use.roomBytes);
     const memory = this.#memory;
     if (memory === undefined || !this.needsChecks(use)) return estimatedBytes;
-    const bytesMax = Math.min(anonymousShareMax * memory.limitBytes(), memory.limitBytes() - freeBytesMin);
+    const bytesMax = memory.limitBytes() - Math.max(freeShare * memory.limitBytes(), freeBytesMin);
     let measuredBytes = memory.anonymousBytes();
     // If the buffers fit, this call is for connections that have closed. The data budget counts on their memory.
     if (measuredBytes !== undefined && (measuredBytes > bytesMax || estimatedBytes === 0)) {

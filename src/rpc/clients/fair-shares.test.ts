@@ -63,7 +63,7 @@ test("a read passes those that wait on its client's other connections", () => {
   deepEqual([begun.length, (begun as unknown[]).indexOf(get)], [4, 1]);
 });
 
-test('beside another client, a stalled connection loses its reads, and does not fill the share of its client', () => {
+test('beside another client, a stalled connection loses its reads before other connections of its client do', () => {
   const { shares, send, loud, quiet } = member();
   send(quiet, 1);
   send(loud, 20_000, 'read', 10, { isFull: true });
@@ -71,6 +71,17 @@ test('beside another client, a stalled connection loses its reads, and does not 
   const others = send(loud, 10);
   while (shares.hasWork) shares.step();
   deepEqual(statusesOf(others), ['']);
+});
+
+test('beside another client, a connection that is full for a moment loses no read', () => {
+  const { shares, send, loud, quiet } = member();
+  send(quiet, 1);
+  const connection = { isFull: true };
+  const reads = send(loud, 500, 'read', 10, connection);
+  while (shares.hasWork) shares.step();
+  connection.isFull = false;
+  while (shares.hasWork) shares.step();
+  deepEqual(statusesOf(reads), ['']);
 });
 
 test("a lone client's reads wait while their connection has unread responses, and do not hold up other connections", () => {

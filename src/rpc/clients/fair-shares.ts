@@ -7,6 +7,8 @@
  *
  * A lone client's writes wait only at the limit of writes in flight, and its reads are never rejected.
  *
+ * A read also waits while its connection has unread responses. Such reads are the first to go when memory is short.
+ *
  * A request is refused only if the waiting ones fill their memory and its client holds more than its share of that, or
  * if it is a write that has waited for a whole request timeout. Streams, such as keep-alives and watches, never wait.
  */
@@ -138,11 +140,11 @@ export class FairShares {
   enqueue(call: Call, lane: Lane, bytes: number, begin: () => void): void {
     const { usage } = call;
     if (usage === undefined) return begin();
+    if (this.#isFullFor(this.#byClient[lane].get(usage))) {
+      if (lane === 'read' && !this.#isContended) return begin();
+      if (!this.#dropBlocked(this.#byClient[lane].get(usage))) return this.#refuse(call, 'queueFull');
+    }
     let queue = this.#byClient[lane].get(usage);
-    const bytesMax = Math.max(this.#parts.writeBytesMax, queuesBytesMin);
-    const isAboveShare = queue !== undefined && queue.bytes >= bytesMax / this.#rotation.size;
-    if (this.#bytes >= (isAboveShare ? bytesMax : 2 * bytesMax))
-      return lane === 'read' && !this.#isContended ? begin() : this.#refuse(call, 'queueFull');
     if (queue === undefined) {
       queue = new RequestQueue(usage, lane);
       this.#byClient[lane].set(usage, queue);
@@ -150,6 +152,22 @@ export class FairShares {
     }
     queue.add(call, bytes, begin);
     this.#bytes += bytes + callBytes;
+  }
+
+  #isFullFor(queue: RequestQueue | undefined): boolean {
+    const bytesMax = Math.max(this.#parts.writeBytesMax, queuesBytesMin);
+    const isAboveShare = queue !== undefined && queue.bytes >= bytesMax / this.#rotation.size;
+    return this.#bytes >= (isAboveShare ? bytesMax : 2 * bytesMax);
+  }
+
+  /** Rejects reads of connections whose client does not read, until a request fits. Returns whether one does. */
+  #dropBlocked(queue: RequestQueue | undefined): boolean {
+    for (let first = queue?.first; first !== undefined && queue?.isBlocked(first); first = queue.first) {
+      this.#remove(queue, first);
+      this.#refuse(first.call, 'unreadResponses');
+      if (!this.#isFullFor(queue)) return true;
+    }
+    return false;
   }
 
   /** Whether `step` would begin a request. */
@@ -160,9 +178,7 @@ export class FairShares {
   }
 
   #nextOf(queue: RequestQueue): Delayed | undefined {
-    // Beside other clients, reads that waited for a stalled connection would fill the share of its client's other ones.
-    if (queue.lane === 'read' && !this.#isContended) return queue.nextWritable;
-    return this.#hasWindow(queue.usage, queue.lane) ? queue.first : undefined;
+    return this.#hasWindow(queue.usage, queue.lane) ? queue.next : undefined;
   }
 
   endTurn(): void {
@@ -178,9 +194,10 @@ export class FairShares {
       const next = this.#nextOf(queue);
       if (next === undefined) continue;
       this.#remove(queue, next);
+      queue.rotate(next.call);
       if (this.#rotation.delete(queue)) this.#rotation.add(queue);
       const { call, bytes, begin } = next;
-      if (queue.lane !== 'lease' && call.isBackedUp === true) this.#refuse(call, 'unreadResponses');
+      if (queue.lane === 'write' && call.isBackedUp === true) this.#refuse(call, 'unreadResponses');
       if (call.ended) continue;
       const beganMs = this.busyMs();
       begin();

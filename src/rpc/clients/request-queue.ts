@@ -33,16 +33,19 @@ export class RequestQueue {
     readonly lane: Lane,
   ) {}
 
-  /** The next read whose connection has no unread responses. */
-  get nextWritable(): Delayed | undefined {
-    for (const { first } of this.#lists.values())
-      if (first.call.ended || first.call.waitsForReader !== true) return first;
+  /** The request that has its turn. A read waits while its connection has unread responses. */
+  get next(): Delayed | undefined {
+    for (const { first } of this.#lists.values()) if (!this.isBlocked(first)) return first;
     return undefined;
   }
 
-  /** The request that has its turn. Outside the lane of reads, it is the oldest. */
+  /** The oldest request. Among reads, it is one of the connection that has been passed over for longest. */
   get first(): Delayed | undefined {
     return this.#lists.values().next().value?.first;
+  }
+
+  isBlocked({ call }: Delayed): boolean {
+    return this.lane === 'read' && !call.ended && call.waitsForReader === true;
   }
 
   add(call: Call, bytes: number, begin: () => void): void {
@@ -54,7 +57,7 @@ export class RequestQueue {
     this.bytes += bytes + callBytes;
   }
 
-  /** `delayed` must be `first` or `nextWritable`. */
+  /** `delayed` must be `first` or `next`. */
   remove(delayed: Delayed): void {
     const key = this.#keyOf(delayed.call);
     const list = this.#lists.get(key);
@@ -63,7 +66,13 @@ export class RequestQueue {
     list.first = delayed.next;
     // A dead entry in V8's old generation would keep all later ones alive.
     delayed.next = undefined;
-    if (this.#lists.size > 1 && this.#lists.delete(key)) this.#lists.set(key, list);
+  }
+
+  /** Lets the other connections go before that of `call`. */
+  rotate(call: Call): void {
+    const key = this.#keyOf(call);
+    const list = this.#lists.size > 1 ? this.#lists.get(key) : undefined;
+    if (list !== undefined && this.#lists.delete(key)) this.#lists.set(key, list);
   }
 
   #keyOf(call: Call): object | undefined {

@@ -11,19 +11,22 @@ import { timerDelayMs } from '../base/timer-limit.js';
 import type { Turn } from '../net/turn.js';
 import { Ticker } from '../net/wake-ups.js';
 import type { Server } from '../server/server.js';
+import type { ThreadClock } from './thread-clock.js';
 
 export type DrivenServer = Pick<Server, 'onWork' | 'tick' | 'endTurn' | 'work' | 'dueInMs'>;
 
 export class Loop {
   readonly #turn: Turn;
   readonly #server: DrivenServer;
+  readonly #clock: ThreadClock;
   readonly #ticker: Ticker;
   #rest: NodeJS.Timeout | undefined;
   /** The next call of `work`, if it is due immediately. */
   #slice: NodeJS.Immediate | undefined;
   #stopped = false;
 
-  constructor(turn: Turn, server: DrivenServer, heartbeatMs: number) {
+  constructor(turn: Turn, server: DrivenServer, clock: ThreadClock, heartbeatMs: number) {
+    this.#clock = clock;
     this.#turn = turn;
     this.#server = server;
     turn.onEnd(this.#endTurn);
@@ -45,7 +48,7 @@ export class Loop {
     this.#slice = undefined;
     if (this.#stopped) return;
     this.#turn.settle();
-    const restMs = this.#server.work(this.#endSlice);
+    const restMs = this.#clock.work(() => this.#server.work(this.#endSlice));
     this.#wakeAfter(restMs);
     // This runs after the event loop has polled the sockets again.
     if (restMs === 0) this.#slice ??= setImmediate(this.#work);

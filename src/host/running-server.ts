@@ -20,6 +20,7 @@ import type { HostParts } from './host-parts.js';
 import { LifecycleLog } from './logging/lifecycle-log.js';
 import { Loop } from './loop.js';
 import { closeStorage, snapshotStoreOf, watchStorage } from './server-storage.js';
+import { ThreadClock } from './thread-clock.js';
 
 /** The grace period for in-flight calls at shutdown. */
 const closeGraceMs = 5000;
@@ -36,6 +37,7 @@ interface Opened {
 
 export class RunningServer {
   readonly server: Server;
+  readonly #clock = new ThreadClock();
   readonly #options: HostOptions;
   readonly #parts: HostParts;
   readonly #opened: Opened;
@@ -69,7 +71,7 @@ export class RunningServer {
     const { server } = this;
     const { turn, ports, createBackups } = this.#parts;
     const { storage, link } = this.#opened;
-    this.#loop = new Loop(turn, server, this.#options.member.heartbeatMs);
+    this.#loop = new Loop(turn, server, this.#clock, this.#options.member.heartbeatMs);
     if (this.#options.isBackground === true) this.#loop.unref();
     this.#backups = createBackups?.(server.assembled, turn);
     if (this.#backups !== undefined) storage.holdLog?.(this.#backups.holdsLog);
@@ -159,10 +161,9 @@ export class RunningServer {
   #world(): World {
     const [{ turn }, { storage }, peers] = [this.#parts, this.#opened, this.#peers];
     const guard = (done: () => void) => () => this.server.assembled.boundary.run(done);
-    const { nodeTiming } = performance;
     return {
       nowMs: () => performance.now(),
-      busyMs: () => performance.now() - (nodeTiming?.idleTime ?? 0),
+      busyMs: this.#clock.busyMs,
       wallMs: () => Date.now(),
       memoryLimitBytes: this.#options.memoryLimitBytes,
       random: (below) => randomInt(below),

@@ -1,0 +1,33 @@
+/**
+ * The clock behind `World.busyMs`. It stands still while the event loop is idle, and while another member of this
+ * process runs queued work. Otherwise each member would count the others' slices as inline work and match them, until
+ * all took their longest turns.
+ */
+import { performance } from 'node:perf_hooks';
+
+const { nodeTiming } = performance;
+const loopBusyMs = (): number => performance.now() - (nodeTiming?.idleTime ?? 0);
+
+/** The time of all members' queued work on this thread. */
+let allWorkMs = 0;
+
+export class ThreadClock {
+  readonly #loopBusyMs: () => number;
+  #ownWorkMs = 0;
+
+  constructor(clock = loopBusyMs) {
+    this.#loopBusyMs = clock;
+  }
+
+  readonly busyMs = (): number => this.#loopBusyMs() - (allWorkMs - this.#ownWorkMs);
+
+  /** Runs this member's queued work. */
+  work<T>(run: () => T): T {
+    const beganMs = this.#loopBusyMs();
+    const result = run();
+    const tookMs = this.#loopBusyMs() - beganMs;
+    allWorkMs += tookMs;
+    this.#ownWorkMs += tookMs;
+    return result;
+  }
+}

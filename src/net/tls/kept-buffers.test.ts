@@ -69,12 +69,12 @@ test('a closed connection gives back its room', async () => {
   equal(await open(), 'o-o');
 });
 
-/** Memory is short above 75 MB. */
+/** Memory is short above 550 MB. */
 function measured(bytes: number) {
   const memory = {
     bytes,
     measurements: 0,
-    limitBytes: () => 100e6,
+    limitBytes: () => 1000e6,
     anonymousBytes() {
       memory.measurements++;
       return memory.bytes;
@@ -86,7 +86,7 @@ function measured(bytes: number) {
 
 test('a shortage is found within 50 ms, and the checks end when the connections have left', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
-  const memory = measured(75e6);
+  const memory = measured(550e6);
   const { connect, open } = port(0, memory);
   const connections = [connect(), connect(), connect(), connect()];
   for (const { send } of connections) send(50_000);
@@ -104,7 +104,7 @@ test('a shortage is found within 50 ms, and the checks end when the connections 
 
 test('a connection that is slow to close spares the others for a second', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
-  const { connect, open } = port(0, measured(75e6 + 1));
+  const { connect, open } = port(0, measured(550e6 + 1));
   for (const { send } of [connect(() => {}), connect(), connect()]) send(50_000);
   for (let i = 0; i < 20; i++) t.mock.timers.tick(50);
   equal(await open(), 'ooo');

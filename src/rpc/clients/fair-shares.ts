@@ -7,10 +7,11 @@
  *
  * A lone client's writes wait only at the limit of writes in flight, and its reads are never rejected.
  *
- * A read also waits while its connection has unread responses. Such reads are the first to go when memory is short.
+ * A read also waits while its connection has unread responses. Such reads are rejected first when the queue is full.
  *
- * A request is refused only if the waiting ones fill their memory and its client holds more than its share of that, or
- * if it is a write that has waited for a whole request timeout. Streams, such as keep-alives and watches, never wait.
+ * A request is rejected if the waiting ones fill their memory and its client holds more than its share of that. A write
+ * is also rejected after a whole request timeout, or if its client does not read its responses. Streams, such as
+ * keep-alives and watches, never wait.
  */
 
 import type { Usage } from '../../base/usage.js';

@@ -39,7 +39,7 @@ export class RequestQueue {
     return undefined;
   }
 
-  /** The oldest request. Among reads, it is one of the connection that has been passed over for longest. */
+  /** The oldest request. For reads, the oldest one of the connection that has waited longest. */
   get first(): Delayed | undefined {
     return this.#lists.values().next().value?.first;
   }

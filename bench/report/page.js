@@ -61,7 +61,7 @@ export async function writePages(run) {
  * @returns {Record<string, string>}
  */
 function sectionsOf(run) {
-  const { etcd, node, zookeeper, consul } = run.versions;
+  const { quorate, etcd, node, zookeeper, consul } = run.versions;
   const { rounds, seconds, warmup } = run.timing;
   /** @type {(scenario: Scenario, ...figures: (keyof Figures)[]) => string[]} */
   const compared = ({ id }, ...figures) => figures.map((figure) => comparison(run.rounds[id] ?? {}, figure));
@@ -84,7 +84,7 @@ function sectionsOf(run) {
   return {
     method: [
       `The machine has ${run.hardware}, which servers and clients share.`,
-      `It ran etcd ${etcd}, ZooKeeper ${zookeeper}, Consul ${consul}, and Quorate on Node ${node}.`,
+      `It ran etcd ${etcd}, ZooKeeper ${zookeeper}, Consul ${consul}, and Quorate ${quorate} on Node ${node}.`,
       `Each figure is the median of ${rounds} rounds, and each round starts new servers.`,
       `Unless its name or the text says otherwise, a row is measured for ${seconds} s after a warm-up of ${warmup} s.`,
     ].join(' '),
@@ -103,8 +103,9 @@ function sectionsOf(run) {
         .map((each) => [each.title, of(each.id, 'cpuMicros', 1000), of(each.id, 'anonymousMiB')]),
     ),
     large: table(
-      ['a new member joins in, s', 'disk with history, MiB', 'disk after a compaction, MiB'],
-      [[of('1-join', 'joinSeconds'), of('1-join', 'historyMiB'), of('1-join', 'compactedMiB')]],
+      ['a new Quorate member joins in, s', 'disk with history, MiB', 'disk after a compaction, MiB'],
+      // etcd's time to join is left out, because it probably includes a request timeout.
+      [[shown(run.figures['1-join']?.quorate?.joinSeconds), of('1-join', 'historyMiB'), of('1-join', 'compactedMiB')]],
     ),
     compactions: table(
       ['CPU of the first compaction, ms', 'CPU of the second, ms'],
@@ -147,7 +148,7 @@ function sectionsOf(run) {
     ),
     headlines:
       [
-        `Quorate on Node ${node} and etcd ${etcd} each shared two cores with etcd's Go client, and [each figure](docs/reference/performance.md) is the median of ${rounds} rounds.`,
+        `Quorate ${quorate} on Node ${node} and etcd ${etcd} each shared two cores with etcd's Go client, and [each figure](docs/reference/performance.md) is the median of ${rounds} rounds.`,
         'Background work is included.\n\n',
       ].join(' ') + headlineTable(run, (values) => shown(median(values))),
     ranges: `The README's figures had these ranges over their rounds:\n\n${headlineTable(run, rangeOf)}`,

@@ -228,6 +228,7 @@ async function measureAll(systems) {
   return {
     hardware: `${cpus().length} cores (${model.trim()}), ${Math.ceil(totalmem() / 2 ** 30)} GiB`,
     versions: {
+      quorate: JSON.parse(readFileSync(join(root, 'package.json'), 'utf8')).version,
       etcd: /\d+\.\d+\.\d+/.exec(await outputOf(commandOf('etcd', '--version')))?.[0] ?? 'unknown',
       node: (await outputOf([...node, '--version'])).trim().slice(1),
       ...Object.fromEntries(systems.flatMap(({ name, version }) => (version ? [[name, version]] : []))),

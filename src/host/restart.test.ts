@@ -61,20 +61,20 @@ class Run {
     };
     const recovered = { ...emptyLog, entries: [...entries], hardState };
     this.parts = assemble(options, { world, log: silentLogger, recovered, founders: () => [own] });
-    this.parts.member.loop.start();
+    this.parts.loop.start();
     this.settle();
   }
 
   /** Persists batches until there are none left. */
   settle(): void {
-    const { member } = this.parts;
+    const { member, loop } = this.parts;
     for (member.endTurn(); this.#unwritten.length > 0; member.endTurn()) {
       const batch = this.#unwritten.shift() as WalBatch;
       const [first] = batch.entries;
       if (first !== undefined) this.entries.length = first.index - 1;
       this.entries.push(...batch.entries);
       this.hardState = batch.hardState ?? this.hardState;
-      member.loop.persisted();
+      loop.persisted();
     }
   }
 

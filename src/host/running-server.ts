@@ -194,7 +194,7 @@ export class RunningServer {
     const { directory } = link;
     return {
       received: (message) => this.server.received(message),
-      unreachable: (id) => this.server.assembled.member.loop.unreachable(id),
+      unreachable: (id) => this.server.assembled.loop.unreachable(id),
       removedByPeer: (peer) => this.server.assembled.departure.removedByPeer(peer),
       ...snapshotStoreOf(storage, () => this.server, directory, this.#parts.io),
       exportFiles: () => storage.exportFiles?.((cause) => this.server.assembled.boundary.caught(cause)),

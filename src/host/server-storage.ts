@@ -65,8 +65,8 @@ export function snapshotStoreOf(
     position() {
       const assembled = server()?.assembled;
       if (assembled === undefined || assembled.mode.current === 'halted') return undefined;
-      const { member, committer } = assembled;
-      const { term, log } = member.node.raft;
+      const { member, node, committer } = assembled;
+      const { term, log } = node.raft;
       return {
         term,
         lastIndex: log.lastIndex(),
@@ -84,7 +84,7 @@ export async function closeStorage(storage: Storage, server: Server): Promise<vo
   await new Promise<void>((resolve) => server.finish(resolve));
   const store = server.usableStore;
   if (store !== undefined) await storage.saveIndex(store);
-  await storage.close(server.assembled.member.loop.logWriter.takeUnwrittenHardState());
+  await storage.close(server.assembled.logWriter.takeUnwrittenHardState());
 }
 
 function identityCheck(io: Io, directory: RepairDirectory): FileCheck {

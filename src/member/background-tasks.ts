@@ -7,49 +7,44 @@
 import type { AlarmStore } from '../apply/alarm-store.js';
 import { printBytes } from '../base/go-text.js';
 import { type MemberId, noMember } from '../base/ids.js';
-import type { Logger } from '../base/logger.js';
-import type { MembershipStore } from '../cluster/store.js';
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
 import type { Deadlines } from '../lease/deadlines.js';
-import type { Store } from '../mvcc/store.js';
 import type { MemberOptions } from './config/options.js';
-import { ElectionAdvance } from './leadership/election-advance.js';
+import { ElectionAdvance, type ElectionAdvanceParts } from './leadership/election-advance.js';
 import type { LeaderTransfer } from './leadership/leader-transfer.js';
-import { StalledLeader } from './leadership/stalled-leader.js';
+import { StalledLeader, type StalledLeaderParts } from './leadership/stalled-leader.js';
 import type { LeaseTasks } from './leases/lease-tasks.js';
 import type { V2Tasks } from './leases/v2-tasks.js';
+import type { LogWriter } from './log/log-writer.js';
 import { ClusterVersionMonitor } from './membership/cluster-version.js';
-import { Publication } from './membership/publication.js';
-import { ReadReplica } from './membership/read-replica.js';
-import { RemovedAlarms } from './membership/removed-alarms.js';
-import type { Mode } from './ports/mode.js';
+import { Publication, type PublicationParts } from './membership/publication.js';
+import { ReadReplica, type ReadReplicaParts } from './membership/read-replica.js';
+import { RemovedAlarms, type RemovedAlarmsParts } from './membership/removed-alarms.js';
+import type { VersionParts } from './membership/server-versions.js';
 import { proposeAlarm } from './ports/own-requests.js';
-import type { World } from './ports/world.js';
-import { PreferredLeader } from './preferred-leader.js';
-import type { Replica, ReplicaListener } from './replica/replica.js';
+import { PreferredLeader, type PreferredLeaderParts } from './preferred-leader.js';
+import type { ReplicaListener } from './replica/replica.js';
 import type { Restoring } from './snapshot/restoring.js';
-import { AutoCompactionTask } from './state/auto-compaction.js';
-import type { ClusterEvents } from './state/cluster-events.js';
-import type { StateCommitter } from './state/state-committer.js';
+import { type AutoCompactionParts, AutoCompactionTask } from './state/auto-compaction.js';
 
 const quotaWarningMs = 60_000;
 
-export interface BackgroundTaskParts {
-  readonly member: Replica;
-  readonly world: World;
-  readonly log: Logger;
-  readonly store: Store;
-  readonly restoring: Restoring;
-  readonly mode: Mode;
-  readonly committer: StateCommitter;
-  readonly deadlines: Deadlines;
-  readonly leases: LeaseTasks;
-  readonly alarms: AlarmStore;
-  readonly members: MembershipStore;
-  readonly events: ClusterEvents;
-  readonly transfer: LeaderTransfer;
-  readonly v2: V2Tasks;
-}
+/** What the tasks that are created here need, and what this class uses itself. */
+export type BackgroundTaskParts = Omit<PreferredLeaderParts & ElectionAdvanceParts, 'peers'> &
+  Omit<PublicationParts, 'mayBegin'> &
+  AutoCompactionParts &
+  ReadReplicaParts &
+  StalledLeaderParts &
+  RemovedAlarmsParts &
+  VersionParts & {
+    readonly logWriter: Pick<LogWriter, 'storedTerm'>;
+    readonly restoring: Pick<Restoring, 'follow'>;
+    readonly deadlines: Pick<Deadlines, 'promote' | 'demote'>;
+    readonly leases: Pick<LeaseTasks, 'leadership'>;
+    readonly alarms: Pick<AlarmStore, 'noSpace'>;
+    readonly transfer: Pick<LeaderTransfer, 'tick'>;
+    readonly v2: V2Tasks;
+  };
 
 export class BackgroundTasks implements ReplicaListener {
   readonly #options: MemberOptions;
@@ -70,18 +65,22 @@ export class BackgroundTasks implements ReplicaListener {
   constructor(options: MemberOptions, parts: BackgroundTaskParts) {
     this.#options = options;
     this.#parts = parts;
-    this.autoCompaction = options.autoCompaction && new AutoCompactionTask(options.autoCompaction, parts);
-    this.readReplica = new ReadReplica(options, parts);
+    const { member, node, loop, logWriter, appendTimes, world, log, members, alarms, committer, transfer, v2 } = parts;
+    const { peers } = world;
+    const { store, events, mode } = parts;
+    this.autoCompaction =
+      options.autoCompaction && new AutoCompactionTask(options.autoCompaction, { member, store, committer, log });
+    this.readReplica = new ReadReplica(options, { member, node, loop, members, events, v2 });
     // Once the cluster knows that a member has run, it takes one with an unused log for one that has lost its data.
-    const mayBegin = () => parts.member.loop.logWriter.storedTerm > 1 && this.readReplica.mayPublish;
-    this.publication = new Publication(options, { ...parts, mayBegin });
+    const mayBegin = () => logWriter.storedTerm > 1 && this.readReplica.mayPublish;
+    this.publication = new Publication(options, { member, mode, log, mayBegin });
     parts.restoring.follow(this.publication);
-    this.versions = new ClusterVersionMonitor(parts, options.downgradeCheckMs);
-    this.electionAdvance = new ElectionAdvance(options, { ...parts, peers: parts.world.peers });
-    this.stalledLeader = new StalledLeader(options, parts);
-    this.preferredLeader = new PreferredLeader(options, { ...parts, peers: parts.world.peers });
-    this.v2 = parts.v2;
-    this.removedAlarms = new RemovedAlarms(parts);
+    this.versions = new ClusterVersionMonitor({ member, members, world, log }, options.downgradeCheckMs);
+    this.electionAdvance = new ElectionAdvance(options, { member, loop, members, peers, log });
+    this.stalledLeader = new StalledLeader(options, { member, node, logWriter, appendTimes, committer, transfer, log });
+    this.preferredLeader = new PreferredLeader(options, { member, node, loop, members, peers, transfer, alarms, log });
+    this.v2 = v2;
+    this.removedAlarms = new RemovedAlarms({ member, alarms, members, log });
   }
 
   leaderChanged(leader: MemberId, isLeader: boolean): void {

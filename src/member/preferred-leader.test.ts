@@ -21,7 +21,7 @@ function started(priorities: readonly number[], handOverWaitMs = waitMs) {
     member.restart();
     for (const other of few.members) if (member !== other) member.activeSince.set(other.id, -10_000);
   }
-  few.untilLed().replica.transferLeader(few.member(1).id);
+  few.untilLed().parts.loop.transferLeader(few.member(1).id);
   few.until(() => few.leader === few.member(1), 'member 1 leads');
   const leaders = [1];
   const write = (ms: number) => {

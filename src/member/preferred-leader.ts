@@ -7,6 +7,7 @@ import { printDuration } from '../base/go-text.js';
 import { idToHex, type MemberId } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
 import type { MembershipStore } from '../cluster/store.js';
+import type { RawNode } from '../raft/raw-node.js';
 import type { MemberOptions } from './config/options.js';
 import type { LeaderTransfer } from './leadership/leader-transfer.js';
 import {
@@ -20,10 +21,16 @@ import {
 } from './leadership/preference.js';
 import type { Peers } from './ports/peers.js';
 import { askPeers, canCommit, type Survey } from './repair/survey.js';
+import type { RaftLoop } from './replica/raft-loop.js';
 import type { Replica } from './replica/replica.js';
 
 export interface PreferredLeaderParts {
-  readonly member: Replica;
+  readonly member: Pick<
+    Replica,
+    'memberId' | 'clusterId' | 'term' | 'isLeader' | 'isHandingOver' | 'committed' | 'nowMs'
+  >;
+  readonly node: Pick<RawNode, 'raft'>;
+  readonly loop: Pick<RaftLoop, 'chosenMs'>;
   readonly members: Pick<MembershipStore, 'list'>;
   readonly peers: Pick<Peers, 'activeSinceMs' | 'priorityOf' | 'ask'>;
   readonly transfer: Pick<LeaderTransfer, 'move'>;
@@ -82,8 +89,8 @@ export class PreferredLeader {
   }
 
   #candidateOf(id: MemberId, survey: Survey): Candidate {
-    const { member, members, peers, alarms } = this.#parts;
-    const match = member.node.raft.tracker.get(id)?.match ?? 0;
+    const { member, node, members, peers, alarms } = this.#parts;
+    const match = node.raft.tracker.get(id)?.match ?? 0;
     const { state, isFull, hasLatentDamage, connected } = survey.get(id) ?? {};
     const canLead = canCommit(survey, id, member.memberId) && !(isFull || hasLatentDamage || alarms.corrupt);
     const keepsUp = Math.min(match, state?.kind === 'intact' ? state.applied : match) >= this.#previous.committed;
@@ -103,10 +110,10 @@ export class PreferredLeader {
   }
 
   #decide(candidates: readonly Candidate[]): void {
-    const { member, transfer, log } = this.#parts;
+    const { member, loop, transfer, log } = this.#parts;
     const nowMs = member.nowMs();
     const before = this.#preference;
-    const { preference, to } = decideHandOver(before, { nowMs, candidates, chosenMs: member.chosenMs });
+    const { preference, to } = decideHandOver(before, { nowMs, candidates, chosenMs: loop.chosenMs });
     this.#preference = preference;
     const fieldsOf = (id: MemberId) => ({
       'preferred-member-id': idToHex(id),

@@ -78,11 +78,11 @@ export class Replay {
 
   /** Applies some more entries. Returns true when there are none left, or when one cannot be applied. */
   step(): boolean {
-    const { member } = this.#parts;
+    const { member, loop } = this.#parts;
     try {
-      if (!this.#isStarted) member.loop.start();
+      if (!this.#isStarted) loop.start();
       this.#isStarted = true;
-      for (; this.#written > 0; this.#written--) member.loop.persisted();
+      for (; this.#written > 0; this.#written--) loop.persisted();
       member.applyMore();
       return this.#written === 0 && !member.isApplying;
     } catch (cause) {

@@ -19,7 +19,7 @@ function clusterOf(options = {}) {
 test('a new leader sends a stalled follower its entries again only when they have doubled', () => {
   const { few, leader, victim, other } = clusterOf();
   victim.isStalled = true;
-  leader.replica.transferLeader(other.id);
+  leader.parts.loop.transferLeader(other.id);
   const sent: number[] = [];
   few.lose = ({ type, from, to, entries }) => {
     if (type === messageType.app && from === other.id && to === victim.id) sent.push(entries.length);

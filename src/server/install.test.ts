@@ -36,7 +36,7 @@ function install<T>(
     for (let i = 0; i < 100; i++, servers.turn()) servers.member(leader).put('k0');
     servers.pass(500);
     servers.heal();
-    servers.until(() => member.replica.loop.logWriter.isReceiving, 'a snapshot');
+    servers.until(() => member.parts.logWriter.isReceiving, 'a snapshot');
     const result = interrupted(servers, number);
     servers.until(() => member.parts.mode.current === 'restoring', 'an install');
     for (; member.parts.mode.current === 'restoring'; servers.turn()) during?.(servers, number);

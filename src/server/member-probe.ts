@@ -11,6 +11,7 @@ import type { HealthProbe } from '../http/health-probe.js';
 import type { Assembled } from '../member/assembly.js';
 import { leasesPath } from '../member/leases/peer-lessor.js';
 import { getRequest } from '../member/ports/peers.js';
+import type { RawNode } from '../raft/raw-node.js';
 import { errors } from '../wire/errors.js';
 
 const someKey = utf8('health');
@@ -19,7 +20,7 @@ const methodNotAllowed = 405;
 type ProbedParts = Pick<
   Assembled,
   'member' | 'members' | 'events' | 'peers' | 'alarms' | 'store' | 'mode' | 'boundary' | 'options' | 'background'
->;
+> & { readonly node: Pick<RawNode, 'raft'> };
 type Done = (error: string | undefined) => void;
 
 export class MemberProbe implements HealthProbe {
@@ -101,7 +102,7 @@ export class MemberProbe implements HealthProbe {
 
   /** A new leader may have truncated the log. */
   get #awaitsCommit(): boolean {
-    const { log } = this.#parts.member.node.raft;
+    const { log } = this.#parts.node.raft;
     return log.committed < Math.min(this.#uncommitted.index, log.lastIndex());
   }
 
@@ -112,7 +113,7 @@ export class MemberProbe implements HealthProbe {
 
   tick(nowMs: number): void {
     if (!this.#awaitsCommit) {
-      this.#uncommitted = { index: this.#parts.member.node.raft.log.lastIndex(), sinceMs: nowMs };
+      this.#uncommitted = { index: this.#parts.node.raft.log.lastIndex(), sinceMs: nowMs };
       if (this.#isPublished) for (const done of this.#confirmed) this.#answer(done, undefined);
     }
     for (const [done, untilMs] of this.#waiting) {

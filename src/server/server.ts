@@ -126,7 +126,7 @@ export class Server {
 
   /** Starts the member, which applies what is left in its log. */
   start(): void {
-    this.assembled.boundary.run(() => this.assembled.member.loop.start());
+    this.assembled.boundary.run(() => this.assembled.loop.start());
   }
 
   received(message: Message): void {
@@ -141,8 +141,8 @@ export class Server {
 
   /** The next `batches` batches that were given to `World.persist` are durable now. */
   persisted(batches: number): void {
-    const { boundary, member } = this.assembled;
-    for (let i = 0; i < batches; i++) boundary.run(() => member.loop.persisted());
+    const { boundary, loop } = this.assembled;
+    for (let i = 0; i < batches; i++) boundary.run(() => loop.persisted());
   }
 
   /** Called once per heartbeat interval. */
@@ -199,7 +199,7 @@ export class Server {
     this.gateway.drain();
     this.assembled.leaseTasks.stop();
     this.assembled.v2.watchers.stop();
-    this.assembled.member.loop.leader.whenNone(leaderless);
+    this.assembled.loop.leader.whenNone(leaderless);
   }
 
   /** Transfers leadership if this member has it and another one can take it. */

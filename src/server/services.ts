@@ -173,9 +173,12 @@ export function memberServices(
     ...health.methods(),
   ]);
   const corruption = corruptionChecker(assembled, maintenance);
-  const hashCheck = new HashCheck({ ...assembled, hashing: maintenance }, assembled.options.hashCheckMs);
+  const { mode, restoring, boundary, peers, repair, revisionAt, wallMs } = assembled;
+  const hashCheck = new HashCheck(
+    { member, members, peers, store, alarms, mode, log, repair, revisionAt, wallMs, hashing: maintenance },
+    assembled.options.hashCheckMs,
+  );
   const leaders = new LeaderWatch(member);
-  const { mode, restoring, boundary } = assembled;
   const waitingBytesMax = assembled.budget.quotaWaitBytes;
   const quotaGate = quotas && new QuotaGate({ quotas, answers, verdicts, maxTxnOps, maxRequestBytes, waitingBytesMax });
   const whole = {

@@ -20,11 +20,11 @@ export class Leaderless {
 
   end(): void {
     this.#isWanted = false;
-    this.#server.assembled.member.loop.campaign();
+    this.#server.assembled.loop.campaign();
   }
 
   #depose(): void {
-    const { raft } = this.#server.assembled.member.node;
+    const { raft } = this.#server.assembled.node;
     raft.becomeFollower(raft.term + 1, noMember);
   }
 }

@@ -82,13 +82,14 @@ function keepWriting() {
 
 /** Each copy lacks what the one before has acknowledged. A new term makes the leader forget that. */
 async function beginTerm() {
-  const replicas = healthy.map(({ server }) => server.assembled.member);
-  const leader = await waitFor('a leader', () => replicas.find(({ isLeader }) => isLeader));
-  const { term } = leader;
+  const assemblies = healthy.map(({ server }) => server.assembled);
+  const replicas = assemblies.map(({ member }) => member);
+  const leader = await waitFor('a leader', () => assemblies.find(({ member }) => member.isLeader));
+  const { term } = leader.member;
   await waitFor('a new term', () => {
     const next = replicas.find(({ isLeader }) => !isLeader);
     if (replicas.some((each) => each.isLeader && each.term > term)) return true;
-    if (next !== undefined) leader.transferLeader(next.memberId);
+    if (next !== undefined) leader.loop.transferLeader(next.memberId);
     return false;
   });
 }

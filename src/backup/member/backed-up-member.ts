@@ -15,7 +15,7 @@ import type { MemoryStorage } from '../../raft/memory-storage.js';
 
 export interface BackedUpMember
   extends Pick<ReplicatedState, 'store' | 'leases' | 'auth' | 'v2' | 'alarms' | 'members'> {
-  readonly member: Replica;
+  readonly member: Pick<Replica, 'memberId' | 'clusterId' | 'leader' | 'applied' | 'revision' | 'readIndex'>;
   readonly peers: Peers;
   readonly storage: Pick<MemoryStorage, 'term'>;
   readonly boundary: Boundary;

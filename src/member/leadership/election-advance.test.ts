@@ -14,14 +14,14 @@ function begin(given: Partial<typeof options> = {}) {
   const member = {
     memberId: 1n as MemberId,
     leader: noMember,
-    loop: { advance: (ticks: number) => advanced.push(ticks) },
   };
+  const loop = { advance: (ticks: number) => advanced.push(ticks) };
   const list = () =>
     [1n, 2n, 3n].map((id) => ({ id: id as MemberId, name: '', peerUrls: [], clientUrls: [], isLearner: false }));
   const peers = { activeSinceMs: (id: MemberId) => (active.has(id) ? 0 : undefined) };
   const advance = new ElectionAdvance(
     { ...options, ...given },
-    { member, members: { list }, peers, log: silentLogger },
+    { member, loop, members: { list }, peers, log: silentLogger },
   );
   advance.tick(0);
   return { advance, advanced, active, member };

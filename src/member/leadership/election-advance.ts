@@ -17,7 +17,8 @@ import type { Replica } from '../replica/replica.js';
 const waitMs = 5000;
 
 export interface ElectionAdvanceParts {
-  readonly member: Pick<Replica, 'memberId' | 'leader'> & { readonly loop: Pick<RaftLoop, 'advance'> };
+  readonly member: Pick<Replica, 'memberId' | 'leader'>;
+  readonly loop: Pick<RaftLoop, 'advance'>;
   readonly members: Pick<MembershipStore, 'list'>;
   readonly peers: Pick<Peers, 'activeSinceMs'>;
   readonly log: Logger;
@@ -65,7 +66,7 @@ export class ElectionAdvance {
   }
 
   #advanceIfConnected(): void {
-    const { member, members, peers, log } = this.#parts;
+    const { member, loop, members, peers, log } = this.#parts;
     // The clock must not advance if this member knows a leader or is one. A leader would soon miss its quorum, and a
     // follower would campaign against its leader.
     this.#done = member.leader !== noMember;
@@ -81,7 +82,7 @@ export class ElectionAdvance {
       ...this.#forwarded(forward),
       'active-remote-members': active,
     });
-    member.loop.advance(forward);
+    loop.advance(forward);
   }
 
   #forwarded(ticks: number) {

@@ -21,7 +21,7 @@ function move({ parts, replica }: TestMember, to: number, timeoutMs = 3000, gone
 function three(): MemoryCluster {
   const few = new MemoryCluster(3);
   const leader = few.untilLed();
-  if (leader.id !== id(1)) leader.replica.transferLeader(id(1));
+  if (leader.id !== id(1)) leader.parts.loop.transferLeader(id(1));
   few.until(() => few.leader?.id === id(1), 'member 1 leads');
   few.settle();
   return few;
@@ -44,7 +44,7 @@ test('a transfer succeeds if its target has yet to store the commit of a members
   target.diskMs = 150;
   const removal = { type: confChangeType.removeNode, nodeId: id(2), context: undefined };
   leader.replica.proposeConfChange(removal, { applied() {}, failed() {} });
-  const isStored = () => leader.replica.node.raft.tracker.get(target.id)?.match === leader.replica.committed;
+  const isStored = () => leader.parts.node.raft.tracker.get(target.id)?.match === leader.replica.committed;
   cluster.until(() => leader.parts.members.isRemoved(id(2)) && isStored(), 'the removal');
   equal(target.parts.members.isRemoved(id(2)), false);
   const results = move(leader, 3);

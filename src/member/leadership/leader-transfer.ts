@@ -7,9 +7,13 @@ import { printDuration } from '../../base/go-text.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import type { MembershipStore } from '../../cluster/store.js';
+import type { RawNode } from '../../raft/raw-node.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
+import type { AppendTimes } from '../peers/append-times.js';
 import type { Peers } from '../ports/peers.js';
+import type { RaftLoop } from '../replica/raft-loop.js';
 import type { Replica } from '../replica/replica.js';
+import type { SnapshotSends } from '../snapshot/snapshot-sends.js';
 
 export interface TransferWaiter {
   /** Set for `move-leader`. */
@@ -30,7 +34,14 @@ interface Transfer {
 }
 
 export interface TransferParts {
-  readonly member: Replica;
+  readonly member: Pick<
+    Replica,
+    'memberId' | 'leader' | 'isLeader' | 'isHandingOver' | 'committed' | 'requestTimeoutMs' | 'nowMs'
+  >;
+  readonly node: Pick<RawNode, 'status'>;
+  readonly loop: Pick<RaftLoop, 'transferLeader'>;
+  readonly appendTimes: Pick<AppendTimes, 'latestMs'>;
+  readonly snapshotSends: Pick<SnapshotSends, 'mayBeInstalling'>;
   readonly members: MembershipStore;
   readonly peers: Peers;
   readonly alarms: Pick<AlarmStore, 'corrupt'>;
@@ -58,14 +69,14 @@ export class LeaderTransfer {
   }
 
   #begin(transfer: Transfer): void {
-    const { member, log } = this.#parts;
+    const { member, loop, log } = this.#parts;
     log.info('leadership transfer starting', {
       'local-member-id': idToHex(member.memberId),
       'current-leader-member-id': idToHex(transfer.from),
       'transferee-member-id': idToHex(transfer.to),
     });
     this.#waiting.push(transfer);
-    member.transferLeader(transfer.to, transfer.waiter.isOperator);
+    loop.transferLeader(transfer.to, transfer.waiter.isOperator);
     this.#finishSucceeded();
   }
 
@@ -146,13 +157,12 @@ export class LeaderTransfer {
    * equals, as in etcd, the one that has been connected longest. One that may be installing a snapshot comes later.
    */
   #successorAmong(ids: ReadonlySet<MemberId>): MemberId | undefined {
-    const { member, peers, alarms, heartbeatMs } = this.#parts;
-    const connected = member.node.status().progress.flatMap(({ id, match, next }) => {
+    const { member, node, appendTimes, snapshotSends, peers, alarms, heartbeatMs } = this.#parts;
+    const connected = node.status().progress.flatMap(({ id, match, next }) => {
       const sinceMs = peers.activeSinceMs(id);
-      const keepsUp =
-        match >= member.committed || (next > member.committed && member.appendTimes.latestMs(id) <= heartbeatMs);
+      const keepsUp = match >= member.committed || (next > member.committed && appendTimes.latestMs(id) <= heartbeatMs);
       const priority = keepsUp && !alarms.corrupt ? peers.priorityOf(id) : -Number.MAX_VALUE;
-      const rank = keepsUp ? 2 - Number(member.loop.snapshotSends.mayBeInstalling(id)) : 0;
+      const rank = keepsUp ? 2 - Number(snapshotSends.mayBeInstalling(id)) : 0;
       return sinceMs === undefined || !ids.has(id) ? [] : [{ id, rank, priority, match, sinceMs }];
     });
     connected.sort((a, b) => b.rank - a.rank || b.priority - a.priority || b.match - a.match || a.sinceMs - b.sinceMs);

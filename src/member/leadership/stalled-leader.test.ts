@@ -101,7 +101,7 @@ test('a leader whose values have stalled hands over once writes wait for them', 
 test('a member is not elected in a term that it has not stored', () => {
   const { few, leader, followers, term } = started();
   followers[0].isStalled = true;
-  leader.replica.transferLeader(followers[0].id);
+  leader.parts.loop.transferLeader(followers[0].id);
   few.pass(90);
   equal(followers[0].replica.term, term + 1);
   equal(followers[0].replica.isLeader, false);
@@ -151,7 +151,7 @@ test('a member that is elected while its values are stalled hands over too', () 
   const [stalled] = followers;
   stalled.values.finishCommits = () => {};
   write(3000);
-  leader.replica.transferLeader(stalled.id);
+  leader.parts.loop.transferLeader(stalled.id);
   few.until(() => stalled.replica.isLeader, 'the transfer');
   write(4000, 'v'.repeat(100_000));
   equal(few.leader?.id, stalled.id);

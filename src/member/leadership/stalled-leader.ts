@@ -10,7 +10,10 @@
 import { printDuration } from '../../base/go-text.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
+import type { RawNode } from '../../raft/raw-node.js';
 import { type MemberOptions, stallElections } from '../config/options.js';
+import type { LogWriter } from '../log/log-writer.js';
+import type { AppendTimes } from '../peers/append-times.js';
 import type { Replica } from '../replica/replica.js';
 import type { StateCommitter } from '../state/state-committer.js';
 import type { LeaderTransfer } from './leader-transfer.js';
@@ -22,7 +25,13 @@ const warnEveryMs = 60_000;
 const valuesFactor = 2.5;
 
 export interface StalledLeaderParts {
-  readonly member: Replica;
+  readonly member: Pick<
+    Replica,
+    'memberId' | 'isLeader' | 'leaderSinceMs' | 'isHandingOver' | 'committed' | 'isStoreBehind'
+  >;
+  readonly node: Pick<RawNode, 'status'>;
+  readonly logWriter: Pick<LogWriter, 'waitsSinceMs'>;
+  readonly appendTimes: Pick<AppendTimes, 'latestMs'>;
   readonly committer: Pick<StateCommitter, 'committingSinceMs'>;
   readonly transfer: Pick<LeaderTransfer, 'move'>;
   readonly log: Logger;
@@ -50,14 +59,14 @@ export class StalledLeader {
   }
 
   #check(nowMs: number): void {
-    const { member, committer } = this.#parts;
+    const { member, logWriter, committer } = this.#parts;
     const { electionMs, heartbeatMs } = this.#times;
     const limitMs = stallElections * electionMs;
     // A failed transfer holds up all writes for an election timeout.
     if (nowMs - this.#handOverMs < electionMs + limitMs) return;
     // A late tick may come before the news that a write has ended. Only the time up to the previous one is certain.
     const certainMs = Math.min(nowMs, this.#tickMs + heartbeatMs);
-    const logMs = certainMs - member.logWaitsSinceMs;
+    const logMs = certainMs - logWriter.waitsSinceMs;
     // Values matter only once writes wait for them. A new leader gets the whole time, because the other members' disks
     // may be no better.
     const valuesMs = member.isStoreBehind ? certainMs - Math.max(committer.committingSinceMs, member.leaderSinceMs) : 0;
@@ -66,15 +75,15 @@ export class StalledLeader {
   }
 
   #stalled(writing: 'log' | 'values', stalledMs: number, nowMs: number): void {
-    const { member, transfer, log } = this.#parts;
-    const { progress, configuration } = member.node.status();
+    const { member, node, appendTimes, transfer, log } = this.#parts;
+    const { progress, configuration } = node.status();
     if (configuration.voters.length < 2) return;
     const prompt = progress.filter(
       ({ id, match, isLearner }) =>
         id !== member.memberId &&
         !isLearner &&
         match >= this.#committedAtTick &&
-        member.appendTimes.latestMs(id) <= stalledMs * promptShare,
+        appendTimes.latestMs(id) <= stalledMs * promptShare,
     );
     const stored = progress.find(({ id }) => id === member.memberId)?.match ?? 0;
     // This member cannot store a vote.

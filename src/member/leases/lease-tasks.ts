@@ -17,14 +17,15 @@ import type { Deadlines } from '../../lease/deadlines.js';
 import { Expiry } from '../../lease/expiry.js';
 import type { LeaseStore } from '../../lease/store.js';
 import { errors } from '../../wire/errors.js';
-import { Leadership, type LeadershipTimes } from '../leadership/leadership.js';
+import { Leadership, type LeadershipMember, type LeadershipTimes } from '../leadership/leadership.js';
 import type { ProposalWaiter, ReadWaiter } from '../ports/member-api.js';
 import type { Replica } from '../replica/replica.js';
-import { PendingRevocations } from './pending-revocations.js';
+import { PendingRevocations, type UnappliedLog } from './pending-revocations.js';
 
 export interface LeaseTaskParts {
   readonly guard: Guard;
-  readonly member: Replica;
+  readonly member: LeadershipMember & Pick<Replica, 'memberId' | 'applied' | 'propose' | 'proposeAsLeader'>;
+  readonly raftLog: UnappliedLog;
   readonly log: Logger;
   readonly leases: LeaseStore;
   readonly deadlines: Deadlines;
@@ -54,7 +55,7 @@ export class LeaseTasks {
     this.#parts = parts;
     const { member, leases: store, deadlines, times, checkpointMs: intervalMs } = parts;
     this.leadership = new Leadership(member, times);
-    this.revocations = new PendingRevocations(member);
+    this.revocations = new PendingRevocations(member, parts.raftLog);
     this.expiry = new Expiry(deadlines, {
       revoke: (id) => this.#revoke(id),
       keyCountOf: (id) => store.keyCountOf(store.slotOf(id)),

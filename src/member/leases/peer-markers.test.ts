@@ -73,7 +73,7 @@ test('a member that replays the log grants nothing for what it sees there', () =
   const { few, add, connect } = cluster();
   // The log begins with this member.
   const [gone, leader] = [few.member(1), few.member(2)];
-  few.leader?.replica.transferLeader(leader.id);
+  few.leader?.parts.loop.transferLeader(leader.id);
   few.until(() => few.leader === leader, 'another leader');
   few.isolate(Number(gone.id));
   few.cut.delete(`${leader.id}>${gone.id}`);

@@ -6,29 +6,32 @@ import { requestField } from '../../apply/request-field.js';
 import { check } from '../../base/check.js';
 import type { LeaseId } from '../../base/ids.js';
 import { LeaseRevokeRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
+import type { RaftLog } from '../../raft/raft-log.js';
 import { decodeGenerated } from '../../wire/messages/generated.js';
 import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { type Entry, entryType } from '../../wire/raftpb/types.js';
 import type { Replica } from '../replica/replica.js';
 
-type Member = Pick<Replica, 'applied' | 'node'>;
+export type UnappliedLog = Pick<RaftLog, 'committed' | 'slice'>;
 
 export class PendingRevocations {
-  readonly #member: Member;
+  readonly #member: Pick<Replica, 'applied'>;
+  readonly #log: UnappliedLog;
   readonly #request = new InternalRaftRequest();
   /** The index of each lease's newest revocation, oldest first. */
   readonly #indexes = new Map<LeaseId, number>();
   /** Committed entries never change, so each is decoded once. */
   #scannedIndex = 0;
 
-  constructor(member: Member) {
+  constructor(member: Pick<Replica, 'applied'>, log: UnappliedLog) {
     this.#member = member;
+    this.#log = log;
   }
 
   /** Only a leader that has applied an entry of its term may ask. It has all later entries in memory. */
   has(id: LeaseId): boolean {
-    const { applied, node } = this.#member;
-    const { log } = node.raft;
+    const { applied } = this.#member;
+    const log = this.#log;
     for (const [revoked, index] of this.#indexes) {
       if (index > applied) break;
       this.#indexes.delete(revoked);

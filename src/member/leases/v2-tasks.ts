@@ -27,7 +27,7 @@ const expireEveryMs = 500;
 
 export interface V2TaskParts {
   readonly guard: Guard;
-  readonly member: Replica;
+  readonly member: Pick<Replica, 'memberId' | 'leader' | 'isLeader' | 'propose' | 'readIndex' | 'nowMs'>;
   readonly world: Pick<World, 'wallMs' | 'peers'>;
   readonly alarms: Pick<AlarmStore, 'noSpace' | 'corrupt'>;
   readonly log: Logger;
@@ -50,7 +50,9 @@ export class V2Tasks {
     this.#parts = parts;
     this.#serves = serves;
     this.#others = new PeerMarkers({
-      ...parts,
+      member: parts.member,
+      members: parts.members,
+      leases: parts.leases,
       peers: parts.world.peers,
       change: (action, lease, ended) => this.#propose(...leaseRequest(action, lease), ended),
     });

@@ -22,7 +22,7 @@ function led(versions: Record<number, string>): MemoryCluster {
   const few = new MemoryCluster(3);
   runs(few, versions);
   const leader = few.untilLed();
-  if (leader.id !== 1n) leader.replica.transferLeader(1n as MemberId);
+  if (leader.id !== 1n) leader.parts.loop.transferLeader(1n as MemberId);
   few.until(() => few.leader?.id === 1n, 'member 1 leads');
   few.pass(5000);
   return few;

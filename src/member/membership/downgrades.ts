@@ -26,14 +26,14 @@ import {
 } from '../../cluster/version.js';
 import { ClusterVersionSetRequestSchema, DowngradeInfoSetRequestSchema } from '../../gen/membershippb/membership_pb.js';
 import type { ErrorName } from '../../wire/errors.js';
-import type { MemberApi, WaitingClient } from '../ports/member-api.js';
+import type { WaitingClient } from '../ports/member-api.js';
 import { type Ended, proposeOwn } from '../ports/own-requests.js';
 import { askVersions, type VersionParts } from './server-versions.js';
 
 const retryMs = 4000;
 
 export class Downgrades {
-  readonly #member: MemberApi;
+  readonly #member: VersionParts['member'];
   readonly #members: MembershipStore;
   readonly #parts: VersionParts;
   /** The target of a downgrade that was in progress while this server ran, until it is undone. */

@@ -6,6 +6,7 @@
 import { text } from '../../base/bytes.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import { fieldOf, jsonText, parseJson } from '../../base/json.js';
+import type { RawNode } from '../../raft/raw-node.js';
 import { getRequest, type PeerAnswer, type Peers } from '../ports/peers.js';
 import type { Replica } from '../replica/replica.js';
 
@@ -14,9 +15,9 @@ export const progressPath = '/members/progress';
 const oldProgressPath = '/quorate/member?seconds=0&minutes=0';
 
 /** The response at `progressPath`. Only a leader lists followers. */
-export function progressJson({ committed, isLeader, node }: Pick<Replica, 'committed' | 'isLeader' | 'node'>): string {
-  const followers = isLeader ? node.status().progress.map(({ id, match }) => ({ id: idToHex(id), match })) : [];
-  return jsonText({ committed, followers });
+export function progressJson(member: Pick<Replica, 'committed' | 'isLeader'>, node: Pick<RawNode, 'status'>): string {
+  const followers = member.isLeader ? node.status().progress.map(({ id, match }) => ({ id: idToHex(id), match })) : [];
+  return jsonText({ committed: member.committed, followers });
 }
 
 /** Calls `done` with the last index that the learner is known to have, or with undefined if nobody tells. */

@@ -89,7 +89,7 @@ test('the leader waits for a learner that lags, but not for a replica', () => {
     learner.isStalled = true;
     leader.put('key');
     few.pass(500);
-    equal(leader.replica.loop.neededAfter('followers') < leader.replica.committed, !readReplica);
+    equal(leader.parts.loop.neededAfter('followers') < leader.replica.committed, !readReplica);
   }
 });
 
@@ -132,6 +132,6 @@ test('a promoted replica is a voter like any other', () => {
   leader.parts.reconfiguration.promote(id, undefined, ignored);
   few.settle();
   equal(learner.parts.events.isReadReplica, false);
-  leader.replica.transferLeader(id);
+  leader.parts.loop.transferLeader(id);
   few.until(() => few.leader === learner, 'a transfer');
 });

@@ -9,13 +9,17 @@
  */
 import { noMember } from '../../base/ids.js';
 import type { MembershipStore } from '../../cluster/store.js';
+import type { RawNode } from '../../raft/raw-node.js';
 import type { MemberOptions } from '../config/options.js';
 import type { V2Tasks } from '../leases/v2-tasks.js';
+import type { RaftLoop } from '../replica/raft-loop.js';
 import type { Replica } from '../replica/replica.js';
 import type { ClusterEvents } from '../state/cluster-events.js';
 
 export interface ReadReplicaParts {
-  readonly member: Replica;
+  readonly member: Pick<Replica, 'memberId' | 'leader' | 'readIndex'>;
+  readonly node: Pick<RawNode, 'silentTicks'>;
+  readonly loop: Pick<RaftLoop, 'forgetLeader'>;
   readonly members: Pick<MembershipStore, 'member'>;
   readonly events: Pick<ClusterEvents, 'isReadReplica'>;
   readonly v2: Pick<V2Tasks, 'isSettled'>;
@@ -42,9 +46,9 @@ export class ReadReplica {
   }
 
   tick(): void {
-    const { member, events } = this.#parts;
+    const { member, node, loop, events } = this.#parts;
     if (!events.isReadReplica || member.leader === noMember) return;
-    if (member.node.silentTicks >= this.#electionTicks) return member.loop.forgetLeader();
+    if (node.silentTicks >= this.#electionTicks) return loop.forgetLeader();
     if (this.#catchUp !== 'behind' || !this.#isNew) return;
     this.#catchUp = 'reading';
     member.readIndex({

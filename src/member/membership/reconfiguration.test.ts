@@ -71,7 +71,7 @@ function servePromotions(few: MemoryCluster): void {
 function ledBy(few: MemoryCluster, n: number): TestMember {
   const leader = few.untilLed();
   few.settle();
-  if (leader.id !== id(n)) leader.replica.transferLeader(id(n));
+  if (leader.id !== id(n)) leader.parts.loop.transferLeader(id(n));
   few.until(() => few.leader?.id === id(n), `member ${n} leads`);
   few.settle();
   return few.member(n);
@@ -209,7 +209,7 @@ for (const [isAnnounced, expected] of [
       if (method === 'POST') return answered(answerOf(500, ''));
       if (path === repairPath) return answered(undefined);
       paths.push(path);
-      answered(answerOf(200, progressJson(parts.member)));
+      answered(answerOf(200, progressJson(parts.member, parts.node)));
     };
     const told = toldOf((waiter) => reconfiguration.promote(id(4), 'forgotten', waiter));
     few.until(() => told.length > 0, 'an answer');

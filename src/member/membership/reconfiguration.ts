@@ -21,9 +21,10 @@ import { type Member as ClusterMember, encodeContext, membersOfJson } from '../.
 import { quorumOf, readyToAddVoter, readyToPromote, readyToRemoveVoter } from '../../cluster/readiness.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import { membershipTexts } from '../../cluster/texts.js';
+import type { RawNode } from '../../raft/raw-node.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import { type ConfChange, type ConfChangeType, confChangeType } from '../../wire/raftpb/types.js';
-import type { WaitingClient } from '../ports/member-api.js';
+import type { MemberApi, WaitingClient } from '../ports/member-api.js';
 import type { PeerAnswer } from '../ports/peers.js';
 import type { World } from '../ports/world.js';
 import type { Survey } from '../repair/survey.js';
@@ -46,7 +47,9 @@ const learnerReadyShare = 0.9;
 
 export interface ReconfigurationParts {
   readonly guard: Pick<Guard, 'isOpen'>;
-  readonly member: Replica;
+  readonly member: MemberApi &
+    Pick<Replica, 'committed' | 'requestTimeoutMs' | 'hasPendingChange' | 'proposeConfChange'>;
+  readonly node: Pick<RawNode, 'status'>;
   readonly world: World;
   readonly log: Logger;
   readonly members: MembershipStore;
@@ -121,7 +124,7 @@ export class Reconfiguration {
       this.#forwarded.push({ id, token, waiter, untilMs, asking: false });
       return this.#askForwarded(member.nowMs());
     }
-    const { progress } = member.node.status();
+    const { progress } = this.#parts.node.status();
     const matchOf = (of: MemberId) => progress.find((each) => each.id === of)?.match;
     const match = matchOf(id);
     if (match !== undefined)

@@ -13,7 +13,7 @@ import type { World } from '../ports/world.js';
 import type { Replica } from '../replica/replica.js';
 
 export interface VersionParts {
-  readonly member: Replica;
+  readonly member: Pick<Replica, 'memberId' | 'isLeader' | 'requestTimeoutMs' | 'propose' | 'readIndex' | 'nowMs'>;
   readonly world: World;
   readonly log: Logger;
   readonly members: MembershipStore;

@@ -26,8 +26,6 @@ export interface PeerMessagesParts {
   readonly memberId: MemberId;
   readonly heartbeatMs: number;
   readonly electionMs: number;
-  /** Whether this member answers no appends for now, because of a snapshot. */
-  readonly isSilent: () => boolean;
   readonly members: MembershipStore;
   readonly snapshotSends: SnapshotSends;
   readonly log: Logger;
@@ -39,6 +37,8 @@ export class PeerMessages {
   /** The target of the last transfer of leadership, if an operator asked for that. */
   chosen = noMember;
   readonly #parts: PeerMessagesParts;
+  /** Whether this member answers no appends for now, because of a snapshot. */
+  readonly #isSilent: () => boolean;
   readonly #heartbeats: HeartbeatTimes;
   readonly #notices = new CommitNotices(
     (message) => this.#send(message),
@@ -48,7 +48,8 @@ export class PeerMessages {
   #ended = false;
   #respondAtMs = 0;
 
-  constructor(parts: PeerMessagesParts) {
+  constructor(parts: PeerMessagesParts, isSilent: () => boolean) {
+    this.#isSilent = isSilent;
     this.#parts = parts;
     this.#heartbeats = new HeartbeatTimes(parts);
     this.appendTimes = new AppendTimes(() => parts.world.nowMs());
@@ -112,7 +113,7 @@ export class PeerMessages {
     const { world, members, snapshotSends, counters } = this.#parts;
     if (this.#ended || members.isRemoved(message.to)) return;
     if (message.type === messageType.snap) return snapshotSends.send(message);
-    if (message.type === messageType.heartbeatResp && this.#parts.isSilent()) {
+    if (message.type === messageType.heartbeatResp && this.#isSilent()) {
       // A Go leader answers each with the same megabyte of entries, which would clog a slow link. Reads cause many.
       if (world.nowMs() < this.#respondAtMs) return;
       this.#respondAtMs = world.nowMs() + this.#parts.electionMs / 3;

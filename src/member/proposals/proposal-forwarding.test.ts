@@ -44,7 +44,7 @@ for (const hasFeatures of [true, false]) {
     const { few, leader, followers } = started();
     few.hasFeatures = hasFeatures;
     few.lose = ({ type }) => type === messageType.timeoutNow;
-    assertNoneLost(few, few.members, () => leader.replica.transferLeader(followers[0].id));
+    assertNoneLost(few, few.members, () => leader.parts.loop.transferLeader(followers[0].id));
     equal(few.leader?.id, leader.id);
   });
 }
@@ -77,7 +77,7 @@ test('a proposal that a snapshot may contain is not repeated', () => {
   few.cut.add(`${leader.id}>${lagging.id}`).add(`${other.id}>${lagging.id}`);
   const told = lagging.put('once');
   few.pass(100);
-  leader.replica.transferLeader(other.id);
+  leader.parts.loop.transferLeader(other.id);
   for (let i = 0; i < 30; i++) {
     other.put('k');
     few.pass(100);
@@ -98,7 +98,7 @@ test('no write is applied twice, whichever messages are late or lost while leade
     const some = () => few.member(1 + random.below(3));
     for (let turn = 0; turn < 500; turn++) {
       some().put(`k${turn}`);
-      if (random.oneIn(20)) few.leader?.replica.transferLeader(some().id);
+      if (random.oneIn(20)) few.leader?.parts.loop.transferLeader(some().id);
       if (random.oneIn(40)) few.hasFeatures = !few.hasFeatures;
       if (random.oneIn(30)) for (const message of late.splice(0)) few.send(message.to, message);
       few.turn();

@@ -8,6 +8,7 @@
 
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Store } from '../../mvcc/store.js';
+import type { RawNode } from '../../raft/raw-node.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { RepairDirectory } from '../damage/directory.js';
 import { contradictionIn, type HistoryMark, markOf, type OwnHistory } from '../damage/history.js';
@@ -23,7 +24,8 @@ const timeoutMs = 2000;
 const silentMsMax = 30_000;
 
 export interface HistoryGuardParts {
-  readonly member: Replica;
+  readonly member: Pick<Replica, 'memberId' | 'clusterId' | 'applied' | 'received' | 'nowMs'>;
+  readonly node: Pick<RawNode, 'raft'>;
   readonly store: Store;
   readonly mode: Mode;
   readonly world: Pick<World, 'peers' | 'sampleReceived' | 'hasReceived'>;
@@ -33,8 +35,9 @@ export interface HistoryGuardParts {
   hasDiffered(): boolean;
 }
 
-export function ownHistory({ member, store, mode }: Pick<HistoryGuardParts, 'member' | 'store' | 'mode'>): OwnHistory {
-  const { log, term, role } = member.node.raft;
+export function ownHistory(parts: Pick<HistoryGuardParts, 'member' | 'node' | 'store' | 'mode'>): OwnHistory {
+  const { member, node, store, mode } = parts;
+  const { log, term, role } = node.raft;
   const valueAt = (revision: number) => store.values.get(revision, 0);
   // Raft's messages arrive during a restore too, and then only the log can be compared.
   const state =
@@ -69,7 +72,7 @@ export class HistoryGuard {
   /** Whether raft may see a well-formed message now. */
   admits(message: Message): boolean {
     const { type, term, from } = message;
-    const { raft } = this.#parts.member.node;
+    const { raft } = this.#parts.node;
     const { log } = raft;
     if (term < raft.term) return true;
     // A leader confirms reads at an entry of its own term. The read is asked for again once this member has one.
@@ -92,7 +95,7 @@ export class HistoryGuard {
 
   #admitsSnapshot(message: Message): boolean {
     const index = message.snapshot?.metadata.index ?? 0;
-    const isAhead = index > this.#parts.member.node.raft.log.committed;
+    const isAhead = index > this.#parts.node.raft.log.committed;
     if (isAhead && this.#parts.world.hasReceived?.(index) === false) return false;
     if (message !== this.#released && this.#question === undefined) this.#meet(message.from, message.term);
     if (this.#question !== undefined) this.#question.held = message;
@@ -101,10 +104,10 @@ export class HistoryGuard {
   }
 
   #meet(leader: MemberId, term: number): void {
-    const { directory, member } = this.#parts;
+    const { directory, member, node } = this.#parts;
     this.#leader = leader;
     this.#term = term;
-    if (directory === undefined || member.node.raft.log.committed === 0) return;
+    if (directory === undefined || node.raft.log.committed === 0) return;
     // An unanswered question stays, because later entries may already be those of another history.
     const mark = this.#question?.mark ?? this.#mark();
     const held = this.#question?.held?.term === term ? this.#question.held : undefined;
@@ -145,8 +148,8 @@ export class HistoryGuard {
 
   /** A snapshot that cannot be read is dropped, and the leader sends another. */
   #continuesHistory({ snapshot, from, term }: Message): boolean {
-    const { world, member, store, mode } = this.#parts;
-    const { raft } = member.node;
+    const { world, node, store, mode } = this.#parts;
+    const { raft } = node;
     const index = snapshot?.metadata.index ?? 0;
     // Another snapshot's restore may have begun while this one was held.
     if (mode.current === 'restoring' || this.#parts.hasDiffered() || term < raft.term || index <= raft.log.committed)

@@ -13,14 +13,18 @@ import type { Member } from '../../cluster/member.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { Store } from '../../mvcc/store.js';
 import { newMessage } from '../../raft/message.js';
+import type { RawNode } from '../../raft/raw-node.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import type { MemberOptions } from '../config/options.js';
 import type { RepairDirectory } from '../damage/directory.js';
 import { type HistoryMark, judgeHistory } from '../damage/history.js';
 import type { RepairStatus } from '../damage/status.js';
 import type { Boundary, LifecycleLink } from '../lifecycle/boundary.js';
+import type { LogWriter } from '../log/log-writer.js';
+import type { MemberApi } from '../ports/member-api.js';
 import type { Mode } from '../ports/mode.js';
 import type { World } from '../ports/world.js';
+import type { RaftLoop } from '../replica/raft-loop.js';
 import type { Replica } from '../replica/replica.js';
 import type { ResourceMonitor } from '../resources/resource-monitor.js';
 import type { SnapshotSends } from '../snapshot/snapshot-sends.js';
@@ -40,7 +44,10 @@ export interface RepairParts {
   readonly boundary: Boundary;
   readonly world: Pick<World, 'send'> & HistoryGuardParts['world'];
   readonly log: Logger;
-  readonly member: Replica;
+  readonly member: MemberApi & Pick<Replica, 'applied' | 'isStalled' | 'abandon' | 'received' | 'historyGuard'>;
+  readonly node: Pick<RawNode, 'raft' | 'status' | 'abstains' | 'missesAcknowledged' | 'silentTicks'>;
+  readonly loop: Pick<RaftLoop, 'needsSnapshot' | 'transferLeader'>;
+  readonly logWriter: Pick<LogWriter, 'isReceiving'>;
   readonly store: Store;
   readonly summary: StateSummary;
   readonly alarms: AlarmStore;
@@ -65,19 +72,16 @@ export class Repair {
   #nextSurveyMs = 0;
 
   constructor(options: MemberOptions, parts: RepairParts) {
-    const { link, member } = parts;
+    const { link, member, node, store, mode, world, boundary } = parts;
     const directory = link?.directory;
     this.#parts = parts;
     this.#options = options;
     this.directory = directory;
-    this.#boundary = parts.boundary;
-    parts.boundary.listeners.add(() => this.#abandon());
+    this.#boundary = boundary;
+    boundary.listeners.add(() => this.#abandon());
+    const hasDiffered = () => this.hasDiffered;
     if (link !== undefined)
-      member.historyGuard = new HistoryGuard({
-        ...parts,
-        directory,
-        hasDiffered: () => this.hasDiffered,
-      });
+      member.historyGuard = new HistoryGuard({ member, node, store, mode, world, boundary, directory, hasDiffered });
     this.catchUp();
   }
 
@@ -110,7 +114,7 @@ export class Repair {
     const progress = this.directory?.progress;
     const abstains = this.directory?.abstains === true || this.hasDiffered;
     progress?.update({ votes: !abstains });
-    this.#parts.member.node.abstains = abstains;
+    this.#parts.node.abstains = abstains;
     const detail = abstains ? 'catching up with the leader, without voting' : 'catching up with the leader';
     if (progress?.isActive === true) progress.advance('catching-up', detail);
   }
@@ -122,12 +126,12 @@ export class Repair {
     if (directory === undefined) return;
     this.recordMembers();
     directory.finish();
-    this.#parts.member.node.abstains = false;
+    this.#parts.node.abstains = false;
   }
 
   /** This member's hash is that of a majority. `isConfirmed`: independent witnesses have all of its data. */
   hashMatched(isConfirmed: boolean): void {
-    const isReplaced = this.#parts.member.node.raft.log.unstable.snapshot !== undefined;
+    const isReplaced = this.#parts.node.raft.log.unstable.snapshot !== undefined;
     // The member may have halted while it waited for the hashes of its peers.
     if (isConfirmed && !isReplaced && this.#parts.mode.current !== 'halted') this.directory?.recordCopy(false);
     this.#boundary.report({ kind: 'hashMatched' });
@@ -181,7 +185,7 @@ export class Repair {
   }
 
   describe(mark?: HistoryMark): RepairReport {
-    const { member, members, store, alarms, summary, mode, link } = this.#parts;
+    const { member, loop, logWriter, members, store, alarms, summary, mode, link } = this.#parts;
     const { memberId, clusterId, applied, isLeader } = member;
     // Peers must get this report during a restore too.
     const revision = mode.current !== 'running' || store.isChanging ? 0 : store.revision;
@@ -198,8 +202,8 @@ export class Repair {
       lacksV2: summary.figures.lacksV2,
       isStalled: member.isStalled,
       isFull: this.resources?.isFull === true,
-      isStarting: link?.lifecycle.state === 'starting' || member.loop.logWriter.isReceiving,
-      needingSnapshot: raft.members.flatMap(({ id }) => (member.loop.needsSnapshot(id) ? id : [])),
+      isStarting: link?.lifecycle.state === 'starting' || logWriter.isReceiving,
+      needingSnapshot: raft.members.flatMap(({ id }) => (loop.needsSnapshot(id) ? id : [])),
       connected: this.#connected,
       learnersMax: this.#options.learnersMax,
       ...(mark && { history: judgeHistory(mark, ownHistory(this.#parts)) }),
@@ -231,10 +235,10 @@ export class Repair {
   tick(): void {
     const { directory } = this;
     if (directory === undefined) return;
-    const { member } = this.#parts;
+    const { node } = this.#parts;
     const { electionMs, heartbeatMs } = this.#options;
-    if (!member.node.missesAcknowledged) this.#missingTicks = 0;
-    else if (member.node.silentTicks <= 1) this.#missingTicks++;
+    if (!node.missesAcknowledged) this.#missingTicks = 0;
+    else if (node.silentTicks <= 1) this.#missingTicks++;
     if (!directory.abstains && this.#missingTicks >= lostTicks) {
       const error = 'the leader counts on entries that this member has acknowledged, but the log does not have them';
       this.#boundary.report({
@@ -260,7 +264,7 @@ export class Repair {
 
   /** A leader of etcd forgets what a follower has acknowledged only when its term ends. */
   #askToHandOver(directory: RepairDirectory): void {
-    const { member, members, world, log } = this.#parts;
+    const { member, loop, members, world, log } = this.#parts;
     const known = directory.identity?.members ?? members.list();
     // Our own leaders send them again, unless this member cannot store them. That must not cost the voters their leader.
     const isVoter = known.some(({ id, isLearner }) => id === member.memberId && !isLearner);
@@ -274,13 +278,13 @@ export class Repair {
       'leader-member-id': idToHex(member.leader),
       'transferee-member-id': idToHex(successor.id),
     });
-    member.transferLeader(successor.id);
+    loop.transferLeader(successor.id);
   }
 
   /** Lets the follower with most entries campaign at once, so that the cluster does not wait for an election timeout. */
   #nameSuccessor(): void {
-    const { member, world } = this.#parts;
-    const followers = member.node.status().progress.filter(({ id, isLearner }) => id !== member.memberId && !isLearner);
+    const { member, node, world } = this.#parts;
+    const followers = node.status().progress.filter(({ id, isLearner }) => id !== member.memberId && !isLearner);
     const [best] = followers.sort((a, b) => b.match - a.match);
     if (best === undefined) return;
     world.send(best.id, { ...newMessage(messageType.timeoutNow, best.id), from: member.memberId, term: member.term });

@@ -8,7 +8,7 @@
  * It knows nothing of requests.
  */
 import { check } from '../../base/check.js';
-import { idToHex, type MemberId } from '../../base/ids.js';
+import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { MemoryStorage } from '../../raft/memory-storage.js';
 import { localAppendThread, localApplyThread, newMessage } from '../../raft/message.js';
 import type { RawNode } from '../../raft/raw-node.js';
@@ -17,14 +17,13 @@ import { entryType, type Message, messageType, type Snapshot } from '../../wire/
 import type { Applier } from '../applying/applier.js';
 import { afterOwnVote, type InstallListener, LogWriter } from '../log/log-writer.js';
 import { PeerMessages, type PeerMessagesParts } from '../peers/peer-messages.js';
-import type { SnapshotSends } from '../snapshot/snapshot-sends.js';
 import type { LogReaders } from '../state/state-committer.js';
 import { KnownLeader } from './known-leader.js';
 
 /** Long enough for a replica's machine to reboot, or for its pod to move. */
 const absentReplicaMsMax = 15 * 60_000;
 
-export interface RaftLoopParts extends Omit<PeerMessagesParts, 'isSilent'> {
+export interface RaftLoopParts extends PeerMessagesParts {
   readonly node: RawNode;
   readonly storage: MemoryStorage;
   readonly applier: Pick<Applier, 'applied' | 'isSoleVoter'>;
@@ -79,14 +78,16 @@ export class RaftLoop {
     });
     const { logWriter } = this;
     const isSilent = () => logWriter.isHolding || (logWriter.isReceiving && this.listener?.dropsAppends() === true);
-    this.peerMessages = new PeerMessages({ ...parts, isSilent });
+    this.peerMessages = new PeerMessages(parts, isSilent);
     const { term, commit } = node.basicStatus().hardState;
     this.term = term;
     this.committed = Math.max(commit, applier.applied);
   }
 
-  get snapshotSends(): SnapshotSends {
-    return this.#parts.snapshotSends;
+  /** When an operator chose this member to lead the present term, or `-Infinity`. */
+  get chosenMs(): number {
+    const { term, atMs } = this.leader.chosen;
+    return term === this.term ? atMs : Number.NEGATIVE_INFINITY;
   }
 
   /**
@@ -269,8 +270,11 @@ export class RaftLoop {
     this.drive();
   }
 
-  /** Transfers leadership to the voter `to`. If that succeeds, `leader` changes. */
-  transferLeader(to: MemberId): void {
+  /** Transfers leadership to the voter `to`. `isChosen`: an operator asks for it, so priorities do not undo it at once. */
+  transferLeader(to: MemberId, isChosen = false): void {
+    const { memberId, world } = this.#parts;
+    if (isChosen && to === memberId) this.leader.chosen = { term: this.term, atMs: world.nowMs() };
+    this.peerMessages.chosen = isChosen ? to : noMember;
     if (this.isStopped) return;
     this.node.transferLeader(to);
     this.drive();

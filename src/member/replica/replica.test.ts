@@ -50,7 +50,7 @@ class Run {
         founders: () => founders.map((id) => ({ id, name: '', peerUrls: [], clientUrls: [], isLearner: false })),
       },
     );
-    this.parts.member.loop.start();
+    this.parts.loop.start();
     this.settle();
   }
 

@@ -8,28 +8,22 @@
  * every entry up to the snapshot's index.
  */
 
-import type { AlarmStore } from '../../apply/alarm-store.js';
-import type { AuthStore } from '../../auth/store.js';
 import { check } from '../../base/check.js';
 import type { ServerCounters } from '../../base/counters.js';
 import type { Logger } from '../../base/logger.js';
 import { type Work, withBudget } from '../../base/work.js';
 import { workSizes } from '../../base/work-sizes.js';
-import type { MembershipStore } from '../../cluster/store.js';
-import type { LeaseStore } from '../../lease/store.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import { PagedKeyIndex } from '../../mvcc/index/paged-key-index.js';
-import type { KeyIndex } from '../../mvcc/key-index.js';
 import { loadStore } from '../../mvcc/loader.js';
-import type { Store } from '../../mvcc/store.js';
 import type { WatchHub } from '../../mvcc/watch/hub.js';
-import type { V2Store } from '../../v2/store.js';
 import type { Snapshot } from '../../wire/raftpb/types.js';
 import type { Applier } from '../applying/applier.js';
 import type { Mode } from '../ports/mode.js';
 import type { World } from '../ports/world.js';
 import { loadMembers } from '../records/recorded-members.js';
 import type { ClusterEvents } from '../state/cluster-events.js';
+import type { ReplicatedState } from '../state/replicated-state.js';
 import type { StateCommitter } from '../state/state-committer.js';
 import type { StateSummary } from '../state/state-summary.js';
 
@@ -46,16 +40,11 @@ export interface RestoringParts {
   readonly log: Logger;
   readonly committer: StateCommitter;
   readonly applier: Applier;
-  readonly store: Store;
-  readonly newIndex: () => KeyIndex;
-  readonly leases: LeaseStore;
-  readonly alarms: AlarmStore;
-  readonly auth: AuthStore;
-  readonly members: MembershipStore;
+  readonly state: Pick<
+    ReplicatedState,
+    'store' | 'leases' | 'alarms' | 'auth' | 'members' | 'v2' | 'newIndex' | 'loadV2'
+  >;
   readonly hub: WatchHub;
-  readonly v2: V2Store;
-  /** Loads up to `max` more records of the v2 store. Returns true when all are loaded. */
-  readonly loadV2: (max: number) => boolean;
   readonly events: ClusterEvents;
   readonly summary: StateSummary;
   readonly counters: ServerCounters;
@@ -118,12 +107,13 @@ export class Restoring {
   }
 
   #clear(snapshot: Snapshot): void {
-    const { store, leases, v2, newIndex, log } = this.#parts;
+    const { state, log } = this.#parts;
+    const { store, leases, v2 } = state;
     log.info('applySnapshot: opened snapshot backend');
     const recorded = readRecordedNumber(store.values, appliedKey);
     check(recorded <= snapshot.metadata.index, 'the database of a snapshot is not newer than the snapshot');
     // The old index must be free to go before another is loaded.
-    store.reset(newIndex());
+    store.reset(state.newIndex());
     const saved = store.index instanceof PagedKeyIndex ? this.#parts.world.loadIndex?.() : undefined;
     if (saved !== undefined) store.reset(saved.index);
     log.info('restoring lease store');
@@ -133,13 +123,14 @@ export class Restoring {
   }
 
   *#load(snapshot: Snapshot, indexed: number | undefined): Work<void> {
-    const { store, leases, loadV2, log } = this.#parts;
+    const { state, log } = this.#parts;
+    const { store, leases } = state;
     // Leases come first: keys are attached to them when the store is loaded, and one may say that there is a v2 store.
     while (!leases.load(workSizes.loadedRevisions)) yield;
     log.info('restored lease store');
     log.info('restoring mvcc store');
     do yield;
-    while (!loadV2(workSizes.loadedRevisions));
+    while (!state.loadV2(workSizes.loadedRevisions));
     yield;
     yield* withBudget(workSizes.loadedRevisions, (budget) => loadStore(store, budget, indexed));
     this.#loading = undefined;
@@ -149,7 +140,8 @@ export class Restoring {
   }
 
   #finish(snapshot: Snapshot): void {
-    const { store, alarms, auth, members, events, applier, committer, hub, v2, log, counters } = this.#parts;
+    const { state, events, applier, committer, hub, log, counters } = this.#parts;
+    const { store, alarms, auth, members, v2 } = state;
     log.info('restoring alarm store');
     alarms.restore();
     log.info('restored alarm store');

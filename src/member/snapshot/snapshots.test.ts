@@ -258,7 +258,7 @@ for (const [what, [first, second], before, after] of [
       few.pass(100);
     }
     few.heal();
-    const { raft } = slow.replica.loop.node;
+    const { raft } = slow.parts.node;
     few.until(() => raft.log.firstIndex() > committed, 'the snapshot');
     ok(slow.replica.applied < committed);
     const recorded: string[] = [];
@@ -354,7 +354,7 @@ test('an installing member keeps up with the log, says that it installs, and is 
   away.parts.restoring.step = () => {};
   few.until(() => away.parts.mode.current === 'restoring', 'an installation');
   few.pass(500);
-  equal(leader.replica.node.raft.tracker.get(away.id)?.match, leader.replica.committed);
+  equal(leader.parts.node.raft.tracker.get(away.id)?.match, leader.replica.committed);
   equal(away.parts.repair.describe().isStarting, true);
   for (const { id } of few.members) if (id !== leader.id) leader.activeSince.set(id, id === away.id ? 0 : 1);
   leader.parts.transfer.beforeStop(() => {});

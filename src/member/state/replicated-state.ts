@@ -40,11 +40,11 @@ export interface ReplicatedStateParts {
   readonly counters: Counters;
   readonly tokens: Tokens;
   /** Decides what each caller may do. By default, the users and roles in the state say so. */
-  readonly guard?: Guard;
+  readonly guard?: Guard | undefined;
   /** Reads the key index that was last saved, if it still matches the values. Only the store may keep it. */
   readonly loadIndex?: () => SavedIndex | undefined;
   /** Sizes of the key index's memory chunks. Tests use small ones. */
-  readonly index?: PagedKeyIndexOptions;
+  readonly index?: PagedKeyIndexOptions | undefined;
 }
 
 export class ReplicatedState {

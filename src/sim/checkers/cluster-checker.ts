@@ -235,7 +235,7 @@ export class ClusterChecker extends Checker {
 
   /** Called when a process has started. */
   begins(host: SimHost): void {
-    const { member, storage } = host.assembled;
+    const { member, storage, node } = host.assembled;
     const view = this.viewOf(host.id);
     view.applied = member.applied;
     view.storage = storage;
@@ -244,7 +244,7 @@ export class ClusterChecker extends Checker {
     this.states.begins(host);
     this.#configured(host);
     this.#watchSteps(host, view);
-    this.#witnesses.set(host.id, { id: host.id, node: member.node, storage });
+    this.#witnesses.set(host.id, { id: host.id, node: node, storage });
     this.#all = [...this.#witnesses.values()].flatMap((witness) => [
       witness,
       ...this.viewOf(witness.id).lost.map((lost) => ({ ...witness, storage: lost })),
@@ -252,7 +252,7 @@ export class ClusterChecker extends Checker {
   }
 
   #watchSteps(host: SimHost, view: View): void {
-    const raft = new RaftSteps(host.assembled.member.node.raft, view.durable, this);
+    const raft = new RaftSteps(host.assembled.node.raft, view.durable, this);
     view.steps = { raft, reads: new ReadSteps(host, raft, this) };
     this.leaseSteps.watch(host, raft);
     const { received } = host;
@@ -388,10 +388,10 @@ export class ClusterChecker extends Checker {
 
   /** Checks that Raft counts the voters that the log has made. */
   #configured({ id, assembled }: SimHost): void {
-    const { member } = assembled;
+    const { member, node } = assembled;
     // Raft has a snapshot's configuration before the member has installed its state.
-    const position = Math.max(member.applied, member.node.raft.log.firstIndex() - 1);
-    const [view, { configuration }] = [this.viewOf(id), member.node.raft.tracker];
+    const position = Math.max(member.applied, node.raft.log.firstIndex() - 1);
+    const [view, { configuration }] = [this.viewOf(id), node.raft.tracker];
     const membership = this.model.members.at(position);
     // A founder begins with the whole configuration.
     if (position < this.#founders || (view.compared[0] === configuration && view.compared[1] === membership)) return;

@@ -72,7 +72,7 @@ export class DiskImages {
     if (!random.oneIn(++sample.count)) return;
     const mode = random.pick(['drop', 'drop', 'tear', 'tear', 'keep'] as const);
     // The checker learns of a leader's commit only after this step, and then checks that a quorum has the entry.
-    const raft = host?.assembled.member.node.raft;
+    const raft = host?.assembled.node.raft;
     sample.image = {
       world,
       root: world.disk.tree.root.afterCrash(random, mode),

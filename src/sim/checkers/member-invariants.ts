@@ -40,8 +40,8 @@ export class MemberInvariants {
   }
 
   afterTurn(): void {
-    const { mode, member } = this.#server.assembled;
-    if (mode.current === 'halted' || member.loop.isStopped) return;
+    const { mode, loop } = this.#server.assembled;
+    if (mode.current === 'halted' || loop.isStopped) return;
     this.#log();
     this.#replica();
     if (this.#turns++ % requestsEvery === 0) this.#requests();
@@ -51,10 +51,10 @@ export class MemberInvariants {
   }
 
   #log(): void {
-    const { member, committer, storage, mode } = this.#server.assembled;
+    const { member, committer, storage, mode, node } = this.#server.assembled;
     const { durable, snapshotIndex } = committer;
     const positions = [snapshotIndex, durable, member.applied, member.committed];
-    const all = [...positions, member.node.raft.log.lastIndex()];
+    const all = [...positions, node.raft.log.lastIndex()];
     invariant(isAscending(all), 'snapshot <= durable <= applied <= committed <= last entry', ...all);
     const hasAdvanced = positions.every((position, i) => position >= (this.#positions[i] ?? 0));
     invariant(hasAdvanced, 'no position in the log goes back', ...this.#positions, ...positions);
@@ -67,7 +67,8 @@ export class MemberInvariants {
   }
 
   #replica(): void {
-    const { term, leader, node } = this.#server.assembled.member;
+    const { member, node } = this.#server.assembled;
+    const { term, leader } = member;
     invariant(term === node.raft.term, "the term is raft's", term, node.raft.term);
     invariant(leader === node.raft.lead, "the leader is raft's", leader, node.raft.lead);
     const { events, options } = this.#server.assembled;

@@ -7,8 +7,8 @@ export const reads: readonly EtcdIssue[] = [
   {
     issue: 7331,
     holds: 'a new leader answers reads only once it knows what its predecessors committed',
-    fault({ assembled: { member } }) {
-      Object.defineProperty(member.node.raft, 'committedInTerm', { get: () => true });
+    fault({ assembled: { node } }) {
+      Object.defineProperty(node.raft, 'committedInTerm', { get: () => true });
     },
     seen: /confirms a read at \d+, before \d+/,
     async play(cluster) {
@@ -21,7 +21,7 @@ export const reads: readonly EtcdIssue[] = [
       await cluster.write(cluster.leader, 5);
       // Slow disks delay the commit of its own first entry.
       for (const machine of cluster.machines) machine.diskMs = 30;
-      cluster.leader.enter((host) => host.assembled.member.transferLeader(next.id));
+      cluster.leader.enter((host) => host.assembled.loop.transferLeader(next.id));
       await cluster.until(() => cluster.hostOf(next).assembled.member.isLeader, 'a new leader');
       cluster.clientOf(next).readAll();
       await cluster.answered();
@@ -32,8 +32,8 @@ export const reads: readonly EtcdIssue[] = [
     issue: 20418,
     holds: 'a late answer to a leader that hung confirms no newer read',
     /** An answer confirms every read that is waiting when it arrives. */
-    fault({ assembled: { member } }) {
-      const { readOnly } = member.node.raft;
+    fault({ assembled: { node } }) {
+      const { readOnly } = node.raft;
       const { acknowledge } = readOnly;
       readOnly.acknowledge = (from, context) =>
         acknowledge.call(readOnly, from, readOnly.heartbeatContext() ?? context);

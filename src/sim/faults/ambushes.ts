@@ -12,7 +12,7 @@ const moments = {
   installBegins: ({ assembled }) => assembled.mode.current === 'restoring',
   installEnds: ({ assembled }) => assembled.mode.current === 'running',
   snapshotTaken: ({ assembled }) => assembled.committer.snapshotIndex,
-  membersChange: ({ assembled }) => assembled.member.node.raft.tracker.configuration,
+  membersChange: ({ assembled }) => assembled.node.raft.tracker.configuration,
   elected: ({ assembled }) => assembled.member.isLeader,
   entryPartlyApplied: ({ assembled }) => assembled.store.isChanging,
   compactionBegins: ({ assembled }) => !assembled.store.compactor.idle,

@@ -23,7 +23,7 @@ import { stepFaults } from './step-faults.js';
 const plants = {
   /** A leader assumes that all followers have stored the entries that it has only sent. */
   ackedBeforeQuorum(host) {
-    const { node } = host.assembled.member;
+    const { node } = host.assembled;
     after(host, 'endTurn', () => {
       const { raft } = node;
       if (raft.role !== 'leader') return;
@@ -76,8 +76,7 @@ const plants = {
     leaseTasks.tick = () => {};
   },
   /** A member sometimes skips a membership change. */
-  confChangeLost({ assembled: { member } }, random) {
-    const { node } = member;
+  confChangeLost({ assembled: { node } }, random) {
     const { applyConfChange } = node;
     node.applyConfChange = (change) =>
       applyConfChange.call(node, 'nodeId' in change && random.oneIn(6) ? { ...change, nodeId: noMember } : change);
@@ -168,17 +167,17 @@ const plants = {
     deadlines.demote = () => member.leader !== noMember && demote.call(deadlines);
   },
   /** A follower goes on naming a leader that it has lost. */
-  lostLeaderKept({ assembled: { member } }) {
-    const { leader } = member.loop;
+  lostLeaderKept({ assembled: { loop } }) {
+    const { leader } = loop;
     const { become } = leader;
     leader.become = (id, nowMs) => (id !== noMember || leader.isOwn) && become.call(leader, id, nowMs);
   },
   /** Applied entries leave memory before the value store has committed them. */
-  logFreedTooEarly({ assembled: { member, committer, storage } }) {
+  logFreedTooEarly({ assembled: { member, committer, storage, node } }) {
     const { applied } = committer;
     committer.applied = () => {
       applied.call(committer);
-      const index = Math.min(committer.durable + 1, member.node.basicStatus().applied);
+      const index = Math.min(committer.durable + 1, node.basicStatus().applied);
       if (!member.isLeader && committer.snapshotIndex === index - 1 && index >= storage.firstIndex())
         storage.compact(index);
     };
@@ -192,8 +191,7 @@ const plants = {
     };
   },
   /** A follower's copy of the commit index falls behind when a write ends. */
-  commitIndexStale({ assembled: { member } }) {
-    const { loop } = member;
+  commitIndexStale({ assembled: { member, loop } }) {
     const { persisted } = loop;
     loop.persisted = () => {
       const { committed } = loop;

@@ -71,14 +71,14 @@ export class DamageInjector {
       if (host === undefined) return !world.isDamaged || this.#hasCopy(machine);
       // A member serves on damaged files while it cannot be repaired. Among etcd members, that takes a quorum without it.
       const isAmongEtcd = machines.every((each) => each.id === id || each.retired || network.likeEtcd.has(each.id));
-      return !host.assembled.member.node.abstains && !(world.isDamaged && isAmongEtcd);
+      return !host.assembled.node.abstains && !(world.isDamaged && isAmongEtcd);
     };
     const living = machines.filter(({ retired }) => !retired);
     const lists = [store?.list() ?? [], ...living.map(({ world }) => identityOn(world.disk)?.members ?? [])];
     const voters = lists.map((members) => members.filter(({ isLearner }) => !isLearner).map(({ id }) => id));
     for (const { host, world } of living)
       if (host !== undefined && !world.isDamaged)
-        voters.push([...host.assembled.member.node.raft.tracker.configuration.voters]);
+        voters.push([...host.assembled.node.raft.tracker.configuration.voters]);
     const lacksQuorum = (ids: readonly MemberId[]) => ids.length > 0 && 2 * ids.filter(isIntact).length <= ids.length;
     return machines.some(({ world }) => world.isDamaged) && (living.length === 0 || voters.some(lacksQuorum));
   }
@@ -184,7 +184,7 @@ export class DamageInjector {
       const machine = this.#cluster.machine(id);
       if (machine === undefined || machine === victim || machine.retired) return false;
       const { world, host } = machine;
-      return !world.isDamaged && world.readsFailUntilMs <= nowMs && host?.assembled.member.node.abstains !== true;
+      return !world.isDamaged && world.readsFailUntilMs <= nowMs && host?.assembled.node.abstains !== true;
     });
     return 2 * sound.length > voters.length;
   }

@@ -309,6 +309,6 @@ export class FaultInjector {
     const { leader } = this.#cluster;
     if (leader === undefined) return;
     const to = wanted ?? this.#other(leader);
-    leader.enter((host) => host.assembled.member.node.transferLeader(to));
+    leader.enter((host) => host.assembled.node.transferLeader(to));
   }
 }

@@ -32,10 +32,10 @@ export const pastFaults = {
   lateChangeUndoesSnapshot: {
     profile: 'slowApplying',
     violations: [/^configuration of member/],
-    plant({ assembled: { events, member } }) {
+    plant({ assembled: { events, member, node } }) {
       const { changed } = events;
       events.changed = (change, before) => {
-        if (member.applied + 1 < member.node.raft.log.firstIndex()) member.node.applyConfChange(change);
+        if (member.applied + 1 < node.raft.log.firstIndex()) node.applyConfChange(change);
         changed.call(events, change, before);
       };
     },
@@ -228,19 +228,19 @@ export const pastFaults = {
   changeAppliedBeforeCommitStored: {
     profile: 'churn',
     violations: [/applies entry \d+, and its log is durable only up to/],
-    plant: ({ assembled: { member } }) => fix(member.loop.logWriter, 'storedCommit', Number.POSITIVE_INFINITY),
+    plant: ({ assembled: { loop } }) => fix(loop.logWriter, 'storedCommit', Number.POSITIVE_INFINITY),
   },
 
   /** A leader gives Raft a forwarded membership change before it has applied the previous one, and Raft drops it. */
   secondChangeDropped: {
     profile: 'slowCommits',
     violations: [hasWaited('a call of /etcdserverpb.Cluster/\\w+')],
-    plant({ assembled: { member } }) {
+    plant({ assembled: { member, node } }) {
       const { received } = member;
       member.received = (message) => {
         const isChange =
           message.type === messageType.prop && message.entries.some(({ type }) => type !== entryType.normal);
-        if (isChange && member.isLeader) member.node.step(message);
+        if (isChange && member.isLeader) node.step(message);
         else received.call(member, message);
       };
     },

@@ -13,8 +13,8 @@ const stateHas = (what: string) => new RegExp(`^state of member \\w+ [^:]*: ${wh
 /** Sends messages of one type without waiting for the write that they depend on. */
 const sendsEarly =
   (type: MessageType) =>
-  ({ assembled: { member } }: SimHost) => {
-    const { logWriter, peerMessages } = member.loop;
+  ({ assembled: { member, loop } }: SimHost) => {
+    const { logWriter, peerMessages } = loop;
     const { write } = logWriter;
     logWriter.write = (message) => {
       write.call(logWriter, message);
@@ -42,8 +42,8 @@ export const stepFaults = {
   voteForShorterLog: {
     profile: 'unstableLeaders',
     violations: [/for a candidate whose log is behind its own/],
-    plant({ assembled: { member } }) {
-      member.node.raft.log.isUpToDate = () => true;
+    plant({ assembled: { node } }) {
+      node.raft.log.isUpToDate = () => true;
     },
   },
 
@@ -51,8 +51,7 @@ export const stepFaults = {
   preVoteCounted: {
     profile: 'unstableLeaders',
     violations: [/leads term \d+ without the votes of a quorum/],
-    plant({ assembled: { member } }) {
-      const { node } = member;
+    plant({ assembled: { node } }) {
       const { step } = node;
       node.step = (message) => {
         const result = step.call(node, message);
@@ -69,9 +68,9 @@ export const stepFaults = {
     profile: 'slowCommits',
     violations: [/acknowledges entry \d+ in term \d+ before that is durable/],
     plant(host) {
-      const { member, storage } = host.assembled;
+      const { member, storage, loop } = host.assembled;
       sendsEarly(messageType.appResp)(host);
-      const { logWriter } = member.loop;
+      const { logWriter } = loop;
       const { write } = logWriter;
       logWriter.write = (message) => {
         if (!member.isLeader && member.leader !== noMember) storage.append(message.entries);
@@ -84,15 +83,15 @@ export const stepFaults = {
   leaderCountsItselfEarly: {
     profile: 'unstableLeaders',
     violations: [/commits entry \d+ before a quorum has acknowledged it/],
-    plant({ assembled: { member, storage } }) {
-      const { logWriter } = member.loop;
+    plant({ assembled: { member, storage, loop, node } }) {
+      const { logWriter } = loop;
       const { write } = logWriter;
       logWriter.write = (message) => {
         write.call(logWriter, message);
         const own = message.responses.find(({ type, to }) => type === messageType.appResp && to === member.memberId);
         if (own === undefined || message.entries[0]?.index !== storage.lastIndex() + 1) return;
         storage.append(message.entries);
-        member.node.step(own);
+        node.step(own);
       };
     },
   },
@@ -101,8 +100,8 @@ export const stepFaults = {
   heartbeatCommitsTooMuch: {
     profile: 'unstableLeaders',
     violations: [/tells a follower to commit entry/],
-    plant({ assembled: { member } }) {
-      const { peerMessages } = member.loop;
+    plant({ assembled: { member, loop } }) {
+      const { peerMessages } = loop;
       const { add } = peerMessages;
       peerMessages.add = (message) =>
         add.call(
@@ -116,8 +115,8 @@ export const stepFaults = {
   earlierTermCommitted: {
     profile: 'unstableLeaders',
     violations: [/commits entry \d+ of an earlier term/],
-    plant({ assembled: { member } }) {
-      const { log } = member.node.raft;
+    plant({ assembled: { node } }) {
+      const { log } = node.raft;
       const { maybeCommit } = log;
       log.maybeCommit = (index, term) => {
         const isFirstOfTerm = index > log.committed + 1 && log.term(index - 1) !== term;
@@ -132,8 +131,8 @@ export const stepFaults = {
   oldHeartbeatConfirms: {
     profile: 'slowCommits',
     violations: [/confirms a read in term \d+ without a quorum/],
-    plant({ assembled: { member } }) {
-      const { readOnly } = member.node.raft;
+    plant({ assembled: { node } }) {
+      const { readOnly } = node.raft;
       const { acknowledge } = readOnly;
       readOnly.acknowledge = (from) => acknowledge.call(readOnly, from, readOnly.heartbeatContext());
     },

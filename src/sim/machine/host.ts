@@ -138,7 +138,7 @@ export class SimHost implements PeerProcess {
     );
     this.invariants = new MemberInvariants(this.server);
     this.#halfReplaced.watch(this.assembled);
-    if (options.fault === 'votesTooEarly') this.assembled.member.node.abstains = false;
+    if (options.fault === 'votesTooEarly') this.assembled.node.abstains = false;
     if (options.fault === 'conflictIgnored') this.assembled.member.historyGuard = undefined;
     if (options.fault === 'abstainerCounted') this.assembled.repair.surveyAll = (done) => done(new Map());
     this.#alive = this.assembled;
@@ -339,7 +339,7 @@ export class SimHost implements PeerProcess {
   }
 
   unreachable(id: MemberId): void {
-    this.assembled.member.loop.unreachable(id);
+    this.assembled.loop.unreachable(id);
   }
 
   /**

@@ -183,7 +183,6 @@ function headOf(message: Message): Uint8Array {
 }
 
 /** Makes a leader drop its log as etcd does: it keeps entries for a snapshot that it has sent, but not for a follower that lags. */
-export function dropLogLikeEtcd({ assembled: { member } }: SimHost): void {
-  const { loop } = member;
-  loop.neededAfter = () => loop.snapshotSends.neededAfter(() => true);
+export function dropLogLikeEtcd({ assembled: { loop, snapshotSends } }: SimHost): void {
+  loop.neededAfter = () => snapshotSends.neededAfter(() => true);
 }

@@ -92,7 +92,7 @@ export const leases: readonly Scenario[] = [
     seen: /lease 7 ends at/,
     async play(cluster) {
       const { leader, follower: next } = cluster;
-      const { member, leases: store } = cluster.hostOf(leader).assembled;
+      const { member, loop, leases: store } = cluster.hostOf(leader).assembled;
       const client = cluster.clientOf(leader);
       client.leases.grant(lease, 12);
       await cluster.settle();
@@ -104,7 +104,7 @@ export const leases: readonly Scenario[] = [
       client.leases.keepAlive(lease);
       await cluster.until(() => !client.waiting && member.pendingProposals === 0, 'the renewal and the checkpoint');
       // The next leader starts from the checkpoint, if there is one. The checker knows what the renewal promised.
-      leader.enter(() => member.transferLeader(next.id));
+      leader.enter(() => loop.transferLeader(next.id));
       await cluster.until(() => cluster.hostOf(next).assembled.member.isLeader, 'a new leader');
       await cluster.until(() => !cluster.checker.model.leases.has(lease), 'the end of the lease');
     },

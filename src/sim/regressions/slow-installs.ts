@@ -35,8 +35,8 @@ async function heldInstallation(cluster: ScriptedCluster, host: SimHost): Promis
 }
 
 /** The member answers no append and no vote before its installation has ended. */
-const answersLate: Plant = ({ assembled: { member } }) => {
-  const { peerMessages, logWriter } = member.loop;
+const answersLate: Plant = ({ assembled: { loop } }) => {
+  const { peerMessages, logWriter } = loop;
   const { add } = peerMessages;
   peerMessages.add = (message) => {
     if (!logWriter.isReceiving || message.type === messageType.heartbeatResp) add.call(peerMessages, message);
@@ -58,7 +58,7 @@ export const slowInstalls: readonly Scenario[] = [
     seen: /a second snapshot/,
     async play(cluster) {
       const { machine, finish } = await installing(cluster);
-      const { member, budget } = cluster.hostOf(machine).assembled;
+      const { member, budget, node } = cluster.hostOf(machine).assembled;
       const { snapshots } = cluster.network;
       for (let round = 0; round < 8; round++) {
         for (let i = 0; i < 30; i++) {
@@ -67,7 +67,7 @@ export const slowInstalls: readonly Scenario[] = [
         }
         await cluster.run(5000);
       }
-      const { unstable } = member.node.raft.log;
+      const { unstable } = node.raft.log;
       const heldBytes = unstable
         .slice(unstable.offset, unstable.end)
         .reduce((sum, { data }) => sum + data.length + 512, 0);
@@ -89,14 +89,14 @@ export const slowInstalls: readonly Scenario[] = [
     async play(cluster) {
       const follower = await LaggingFollower.of(cluster, 'etcd');
       const finish = await heldInstallation(cluster, cluster.hostOf(follower.machine));
-      const { member } = cluster.hostOf(follower.machine).assembled;
+      const { member, node } = cluster.hostOf(follower.machine).assembled;
       for (let bytes = 0; bytes < follower.snapshotBytes; bytes += 1000) {
         cluster.clientOf(cluster.leader).put('later', 'v'.repeat(1000));
         await cluster.answered();
       }
       await cluster.run(1000);
       const { applied, missedBytes } = member;
-      const isDropping = member.node.raft.log.lastIndex() < cluster.checker.lastIndex;
+      const isDropping = node.raft.log.lastIndex() < cluster.checker.lastIndex;
       // An etcd leader is told to stop keeping its log by this figure.
       rule(!isDropping || missedBytes > 0, () => 'the member does not know how much it has missed');
       finish();

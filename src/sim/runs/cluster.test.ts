@@ -28,10 +28,10 @@ test('the final inspection waits for the end of a leadership transfer', async ()
   const { leader } = cluster;
   const next = cluster.machines.find((machine) => machine !== leader);
   ok(leader?.host !== undefined && next !== undefined);
-  const { member } = leader.host.assembled;
+  const { member, loop } = leader.host.assembled;
   // The successor is never told to campaign, so the transfer lasts until it times out.
   cluster.network.tampering.arrives = (message) => (message.type === messageType.timeoutNow ? [] : [message]);
-  leader.enter(() => member.transferLeader(next.id));
+  leader.enter(() => loop.transferLeader(next.id));
   ok(member.isHandingOver);
   let calls = 0;
   for (const host of cluster.serving) {

@@ -177,7 +177,7 @@ export class SimCluster {
     let found: Machine | undefined;
     let term = 0;
     for (const machine of this.machines) {
-      const { raft } = machine.host?.assembled.member.node ?? {};
+      const { raft } = machine.host?.assembled.node ?? {};
       if (raft?.role !== 'leader' || raft.term <= term) continue;
       found = machine;
       term = raft.term;
@@ -255,10 +255,10 @@ export class SimCluster {
     const waits = [...this.clients.exchange.waits(), ...this.workloadWaits()].map(({ what }) => `waiting: ${what}`);
     return this.machines
       .map((machine) => {
-        const { member } = machine.host?.assembled ?? {};
+        const { member, node } = machine.host?.assembled ?? {};
         const named = machine.describe();
-        if (member === undefined) return named;
-        const { raft } = member.node;
+        if (member === undefined || node === undefined) return named;
+        const { raft } = node;
         const voters = raft.tracker.configuration.voters.map((id) => this.machine(id)?.world.site.own.name);
         return (
           `${named} ${raft.role} term=${raft.term} lead=${this.machine(raft.lead)?.world.site.own.name} ` +

@@ -154,9 +154,9 @@ class ForcedRun {
     if (cluster.machines.length > 1) await this.#writeLarge(random.below(40));
     if (random.oneIn(6)) await this.#restart(random.pick(cluster.machines));
     const id = await this.#addMember();
-    const { storage, member } = cluster.hostOf(cluster.machines[0] as Machine).assembled;
+    const { storage, node } = cluster.hostOf(cluster.machines[0] as Machine).assembled;
     totals.added++;
-    if (member.node.raft.log.firstIndex() > this.#forcedIndex) totals.addedFromSnapshot++;
+    if (node.raft.log.firstIndex() > this.#forcedIndex) totals.addedFromSnapshot++;
     else if (storage.firstIndex() > this.#forcedIndex) totals.addedFromFiles++;
     const joined = cluster.join(id, options);
     await this.#writeLarge(random.below(4));

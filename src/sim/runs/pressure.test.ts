@@ -298,7 +298,7 @@ test('a voter that is connected but takes no entries does not end the alarm', ()
   const hasAlarm = () => cluster.member(leader).parts.alarms.noSpace;
   cluster.setDisk(away, 'waiting');
   cluster.stop(away);
-  cluster.member(leader).replica.loop.unreachable(cluster.member(away).id);
+  cluster.member(leader).parts.loop.unreachable(cluster.member(away).id);
   cluster.setDisk(needed, 'atMargin');
   cluster.setDisk(away, 'roomy', 0);
   cluster.lose = ({ type, to }) => type === messageType.app && to === cluster.member(away).id;

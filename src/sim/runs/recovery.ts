@@ -177,6 +177,6 @@ export class Recovery {
  * because the leader changes.
  */
 function isSettled({ assembled }: SimHost): boolean {
-  const { raft } = assembled.member.node;
+  const { raft } = assembled.node;
   return raft.lead !== noMember && raft.leadTransferee === noMember;
 }

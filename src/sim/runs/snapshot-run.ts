@@ -90,7 +90,7 @@ export class LaggingFollower {
   /** Like etcd, the former leader goes on sending. */
   changeLeader(): void {
     const next = this.peers.find(({ host }) => host?.assembled.member.isLeader === false);
-    next?.enter(({ assembled }) => assembled.member.transferLeader(next.id));
+    next?.enter(({ assembled }) => assembled.loop.transferLeader(next.id));
   }
 
   /** The peers that are not sending already answer a request for a repair. */

@@ -55,7 +55,7 @@ export class LongRequests implements Workload {
   /** Sends every kind of request just before a member replaces its state. Later ones would simply wait. */
   listen(host: SimHost): void {
     const cluster = this.#cluster;
-    if (!host.assembled.member.loop.logWriter.isReceiving) return void this.#receiving.delete(host);
+    if (!host.assembled.logWriter.isReceiving) return void this.#receiving.delete(host);
     if (this.#receiving.has(host) || cluster.healing) return;
     this.#receiving.add(host);
     for (const request of [...this.#reads, ...this.#reads, ...this.#upkeep])

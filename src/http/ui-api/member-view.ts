@@ -60,9 +60,9 @@ export function memberView(parts: ViewedMember, { recorder, vitalsReader }: View
   };
 }
 
-function followersOf({ member }: Pick<ViewedMember, 'member'>, { answers }: Recorder): readonly Follower[] {
+function followersOf({ member, node }: ViewedMember, { answers }: Recorder): readonly Follower[] {
   if (!member.isLeader) return [];
-  const { progress } = member.node.status();
+  const { progress } = node.status();
   return progress
     .filter(({ id }) => id !== member.memberId)
     .map(({ id, match, state, recentActive }) => ({

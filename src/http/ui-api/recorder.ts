@@ -53,12 +53,12 @@ export class Recorder {
   }
 
   #row(nowMs: number, perSecond: number) {
-    const { counters, member, summary, hub } = this.#parts;
+    const { counters, member, appendTimes, summary, hub } = this.#parts;
     const state = summary.figures;
     const writes = counters.server.recentWrites.take();
     const reads = counters.server.recentReads.take();
     const syncs = syncsOf(nowMs, counters.disk);
-    const commits = member.appendTimes.commits.take();
+    const commits = appendTimes.commits.take();
     const [events, failures] = [hub.eventsSent - this.#events, member.failedProposals - this.#failures];
     this.#events += events;
     this.#failures += failures;
@@ -85,10 +85,10 @@ export class Recorder {
 
   /** Updates the followers' latencies, keeping the previous values while there are no writes. */
   #takeAnswers(): void {
-    const { member, members } = this.#parts;
+    const { member, members, appendTimes } = this.#parts;
     if (!member.isLeader) return this.answers.clear();
     for (const { id } of members.list()) {
-      const taken = member.appendTimes.of(id)?.take();
+      const taken = appendTimes.of(id)?.take();
       if (taken !== undefined && taken.count > 0) this.answers.set(id, taken);
     }
   }

@@ -5,6 +5,7 @@ import type { TaskQueue } from '../../base/task-queue.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { LeaseStore } from '../../lease/store.js';
 import type { Reconfiguration } from '../../member/membership/reconfiguration.js';
+import type { MemberApi } from '../../member/ports/member-api.js';
 import type { Mode } from '../../member/ports/mode.js';
 import type { Admission } from '../../member/proposals/admission.js';
 import type { Replica } from '../../member/replica/replica.js';
@@ -14,7 +15,7 @@ import type { KeyRequests } from './metrics.js';
 
 /** What the v2 API needs of its member. */
 export interface V2Parts {
-  readonly member: Replica;
+  readonly member: MemberApi & Pick<Replica, 'committed' | 'requestTimeoutMs' | 'leaderSinceMs'>;
   readonly v2: V2Store;
   readonly guard: Guard;
   readonly members: MembershipStore;

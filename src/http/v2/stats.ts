@@ -3,6 +3,7 @@ import type { PeerCounters, ServerCounters } from '../../base/counters.js';
 import { printDuration } from '../../base/go-text.js';
 import { idToHex, noMember } from '../../base/ids.js';
 import type { JsonOut } from '../../base/json.js';
+import type { RawNode } from '../../raft/raw-node.js';
 import { timeText } from '../../v2/time-text.js';
 import type { Handler } from '../message.js';
 import { onlyGet } from '../router.js';
@@ -10,6 +11,7 @@ import type { V2Parts } from './parts.js';
 import { jsonAnswer, messageResponse } from './responses.js';
 
 export interface StatsParts extends Pick<V2Parts, 'member' | 'members' | 'v2' | 'wallMs'> {
+  readonly node: Pick<RawNode, 'basicStatus'>;
   readonly counters: { readonly server: ServerCounters; readonly peers: PeerCounters };
 }
 
@@ -29,8 +31,8 @@ export function statsRoutes(parts: StatsParts): readonly (readonly [path: string
   ];
 }
 
-function selfStats({ member, members, wallMs, counters }: StatsParts, startedMs: number): JsonOut {
-  const { role } = member.node.basicStatus().softState;
+function selfStats({ member, node, members, wallMs, counters }: StatsParts, startedMs: number): JsonOut {
+  const { role } = node.basicStatus().softState;
   const ledMs = member.nowMs() - member.leaderSinceMs;
   return {
     name: members.member(member.memberId)?.name ?? '',

@@ -138,6 +138,20 @@ test('only the server sees all parts of a member at once', () => {
   deepEqual(others, ['member/assembly.ts']);
 });
 
+test('outside the replica and the assembly, a component names the members of the replica that it uses', () => {
+  const reachesThrough = /\b(member|replica)\??\.(node|loop|inbox)\b|\bloop\.(node|logWriter|peerMessages)\b/;
+  const takesWhole = /(?<!Pick<\s*)\b(Replica|RaftLoop|Inbox)\b/;
+  const found = files
+    .filter((file) => !isForTests(file) && !/^member\/(replica\/|assembly\.ts)/.test(file))
+    .flatMap((file) => {
+      const text = readFileSync(join(source, file), 'utf8');
+      const code = text.replace(/\/\*[\s\S]*?\*\/|\/\/.*$|^import [^;]*;/gm, '');
+      const match = reachesThrough.exec(code) ?? (text.includes('/replica/') ? takesWhole.exec(code) : null);
+      return match === null ? [] : `${file} uses ${match[0]}`;
+    });
+  deepEqual(found, []);
+});
+
 test('clients import nothing of the server', () => {
   const found: string[] = [];
   const reached = new Set(files.filter((file) => layerOf(file) === 'client' && !isForTests(file)));

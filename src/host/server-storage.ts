@@ -65,15 +65,15 @@ export function snapshotStoreOf(
     position() {
       const assembled = server()?.assembled;
       if (assembled === undefined || assembled.mode.current === 'halted') return undefined;
-      const { member, node, committer } = assembled;
+      const { inbox, node, committer } = assembled;
       const { term, log } = node.raft;
       return {
         term,
         lastIndex: log.lastIndex(),
         committed: log.committed,
         durable: committer.durable,
-        held: member.historyGuard?.heldIndex,
-        missedBytes: log.unstable.snapshot && member.missedBytes,
+        held: inbox.historyGuard?.heldIndex,
+        missedBytes: log.unstable.snapshot && inbox.missedBytes,
       };
     },
   };

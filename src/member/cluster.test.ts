@@ -256,7 +256,7 @@ test('invalid and forged messages change nothing', () => {
   ];
   for (const member of few.members)
     for (const message of messages) {
-      member.replica.received({ ...message, to: message.to === leader.id ? member.id : message.to });
+      member.parts.inbox.received({ ...message, to: message.to === leader.id ? member.id : message.to });
       few.pass(200);
     }
   few.untilLed();

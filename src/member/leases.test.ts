@@ -91,7 +91,7 @@ test('the proposals that a leader makes by itself are dropped if it is deposed w
   other.replica.proposeAsLeader(requestField.leaseRevoke, revocation(lease), waiter);
   const own = leader.put('a client asked for this');
   const term = leader.replica.term + 1;
-  leader.replica.received({ ...newMessage(messageType.heartbeat, leader.id), from: other.id, term });
+  leader.parts.inbox.received({ ...newMessage(messageType.heartbeat, leader.id), from: other.id, term });
   few.turn();
   deepEqual(told, ['notLeader', 'notLeader']);
   few.untilLed();

@@ -56,7 +56,7 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
     { run: (nowMs) => committer.tick(nowMs) },
 
     // Asks a new or reconnected leader whether it has this member's history, for up to 30 s.
-    { duringInstall: true, run: () => member.historyGuard?.tick() },
+    { duringInstall: true, run: () => parts.inbox.historyGuard?.tick() },
     // Keeps the list of peers in the data directory current, for a repair that has nothing else to go by.
     { run: () => repair.recordMembers() },
     // Notices after three heartbeats that the leader counts on entries that this member's log has lost.

@@ -130,7 +130,7 @@ export class Server {
   }
 
   received(message: Message): void {
-    this.assembled.boundary.run(() => this.assembled.member.received(message));
+    this.assembled.boundary.run(() => this.assembled.inbox.received(message));
   }
 
   /** Calls `listener` when there is work to do earlier than `work` last returned. */

@@ -130,7 +130,7 @@ test('a leader that cannot commit counts each forwarded write that it has no roo
   few.lose = ({ type }) => type === messageType.appResp;
   for (let i = 0; i < 20; i++, few.turn()) for (const each of followers) each.put('k', 'v'.repeat(100_000));
   few.pass(300);
-  const { committed, node } = leader.replica;
+  const [{ committed }, { node }] = [leader.replica, leader.parts];
   const refused = verdictsOf(leader).get('uncommittedEntries') ?? 0;
   ok(refused > 0);
   equal(refused + node.raft.log.lastIndex() - committed, 20 * followers.length);

@@ -95,7 +95,7 @@ test('the leader waits for a learner that lags, but not for a replica', () => {
 
 test('the leader keeps its log for an absent replica, but only for a while', () => {
   const { few, leader, learner, published } = withLearner({ readReplica: true });
-  const { loop } = leader.replica;
+  const { loop } = leader.parts;
   published();
   few.settle();
   few.isolate(4);

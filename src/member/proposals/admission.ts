@@ -81,7 +81,7 @@ export const reasons = {
   storeLag: 'wait',
 
   // On the leader, which counts the writes that followers forward too. If these stalls last, clients see timeouts.
-  /** The leader's own disk is far behind, so it commits nothing more for now: see `Replica.#isOutrun`. */
+  /** The leader's own disk is far behind, so it commits nothing more for now: see `Inbox.#isOutrun`. */
   leaderBacklog: 'wait',
   /** Uncommitted entries fill their memory. The leader offers its own writes again, but a forwarded one is lost. */
   uncommittedEntries: 'wait',

@@ -32,7 +32,7 @@ for (const [history, outcome] of [
       directory: { recordCopy() {} } as never,
       hasDiffered: () => false,
     });
-    replica.received = (message) => void (guard.admits(message) && outcomes.push('accepted'));
+    parts.inbox.received = (message) => void (guard.admits(message) && outcomes.push('accepted'));
     const respond = (verdict: HistoryVerdict) => {
       const report = { memberId: idToHex(leader.id), clusterId: idToHex(replica.clusterId), history: verdict };
       questions.shift()?.({ status: 200, body: utf8(JSON.stringify(report)) });
@@ -43,7 +43,7 @@ for (const [history, outcome] of [
     equal(guard.admits(fromLeader(messageType.heartbeat)), true);
     respond('same');
     const metadata = { index: committed + 100, term, confState: emptyConfState };
-    replica.received({ ...fromLeader(messageType.snap), snapshot: { metadata, data: utf8('') } });
+    parts.inbox.received({ ...fromLeader(messageType.snap), snapshot: { metadata, data: utf8('') } });
     deepEqual([outcomes, questions.length, guard.heldIndex], [[], 1, metadata.index]);
     respond(history);
     deepEqual(outcomes, [outcome]);

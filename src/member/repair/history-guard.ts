@@ -15,6 +15,7 @@ import { contradictionIn, type HistoryMark, markOf, type OwnHistory } from '../d
 import type { Boundary } from '../lifecycle/boundary.js';
 import type { Mode } from '../ports/mode.js';
 import type { World } from '../ports/world.js';
+import type { Inbox } from '../replica/inbox.js';
 import type { Replica } from '../replica/replica.js';
 import { contradictedRevision } from './snapshot-history.js';
 import { askPeer } from './survey.js';
@@ -24,7 +25,8 @@ const timeoutMs = 2000;
 const silentMsMax = 30_000;
 
 export interface HistoryGuardParts {
-  readonly member: Pick<Replica, 'memberId' | 'clusterId' | 'applied' | 'received' | 'nowMs'>;
+  readonly member: Pick<Replica, 'memberId' | 'clusterId' | 'applied' | 'nowMs'>;
+  readonly inbox: Pick<Inbox, 'received'>;
   readonly node: Pick<RawNode, 'raft'>;
   readonly store: Store;
   readonly mode: Mode;
@@ -124,7 +126,7 @@ export class HistoryGuard {
   }
 
   #ask(question: Question): void {
-    const { world, member, boundary } = this.#parts;
+    const { world, member, inbox, boundary } = this.#parts;
     const { mark } = question;
     const leader = this.#leader;
     question.isAsked = true;
@@ -141,7 +143,7 @@ export class HistoryGuard {
       this.#released = held;
       if (held === undefined) return;
       boundary.run(() => {
-        if (history === 'same' || this.#continuesHistory(held)) member.received(held);
+        if (history === 'same' || this.#continuesHistory(held)) inbox.received(held);
       });
     });
   }

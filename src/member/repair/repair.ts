@@ -24,6 +24,7 @@ import type { LogWriter } from '../log/log-writer.js';
 import type { MemberApi } from '../ports/member-api.js';
 import type { Mode } from '../ports/mode.js';
 import type { World } from '../ports/world.js';
+import type { Inbox } from '../replica/inbox.js';
 import type { RaftLoop } from '../replica/raft-loop.js';
 import type { Replica } from '../replica/replica.js';
 import type { ResourceMonitor } from '../resources/resource-monitor.js';
@@ -44,7 +45,8 @@ export interface RepairParts {
   readonly boundary: Boundary;
   readonly world: Pick<World, 'send'> & HistoryGuardParts['world'];
   readonly log: Logger;
-  readonly member: MemberApi & Pick<Replica, 'applied' | 'isStalled' | 'abandon' | 'received' | 'historyGuard'>;
+  readonly member: MemberApi & Pick<Replica, 'applied' | 'isStalled' | 'abandon'>;
+  readonly inbox: Pick<Inbox, 'received' | 'historyGuard'>;
   readonly node: Pick<RawNode, 'raft' | 'status' | 'abstains' | 'missesAcknowledged' | 'silentTicks'>;
   readonly loop: Pick<RaftLoop, 'needsSnapshot' | 'transferLeader'>;
   readonly logWriter: Pick<LogWriter, 'isReceiving'>;
@@ -72,7 +74,7 @@ export class Repair {
   #nextSurveyMs = 0;
 
   constructor(options: MemberOptions, parts: RepairParts) {
-    const { link, member, node, store, mode, world, boundary } = parts;
+    const { link, member, inbox, node, store, mode, world, boundary } = parts;
     const directory = link?.directory;
     this.#parts = parts;
     this.#options = options;
@@ -80,8 +82,8 @@ export class Repair {
     this.#boundary = boundary;
     boundary.listeners.add(() => this.#abandon());
     const hasDiffered = () => this.hasDiffered;
-    if (link !== undefined)
-      member.historyGuard = new HistoryGuard({ member, node, store, mode, world, boundary, directory, hasDiffered });
+    const guarded = { member, inbox, node, store, mode, world, boundary, directory, hasDiffered };
+    if (link !== undefined) inbox.historyGuard = new HistoryGuard(guarded);
     this.catchUp();
   }
 

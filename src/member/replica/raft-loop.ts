@@ -249,6 +249,13 @@ export class RaftLoop {
     return progress !== undefined && (progress.state === 'snapshot' || progress.next < log.firstIndex());
   }
 
+  /** Called once per heartbeat interval. */
+  tick(): void {
+    this.node.tick();
+    this.#repeatTimeoutNow();
+    this.logWriter.tick();
+  }
+
   /** Makes raft's clock advance by this many heartbeat intervals at once. */
   advance(ticks: number): void {
     if (this.isStopped) return;
@@ -284,7 +291,7 @@ export class RaftLoop {
    * Tells the target of a transfer again to campaign. Raft does that once, and the target ignores it while a membership
    * change waits for its commit to be stored. A target that has campaigned ignores the copy, whose term is older.
    */
-  repeatTimeoutNow(): void {
+  #repeatTimeoutNow(): void {
     const { leadTransferee, tracker, log, term } = this.node.raft;
     if (tracker.get(leadTransferee)?.match !== log.lastIndex()) return;
     this.peerMessages.add({ ...newMessage(messageType.timeoutNow, leadTransferee), from: this.#parts.memberId, term });

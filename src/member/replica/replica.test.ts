@@ -58,7 +58,7 @@ class Run {
     const { member } = this.parts;
     for (member.endTurn(); this.#unwritten.length > 0; member.endTurn()) {
       this.#written.push(this.#unwritten.shift() as WalBatch);
-      member.loop.persisted();
+      this.parts.loop.persisted();
     }
   }
 
@@ -69,7 +69,7 @@ class Run {
       this.settle();
       for (const message of this.#sent.splice(0)) {
         const answered = answer(message);
-        if (answered !== undefined) this.parts.member.received(answered);
+        if (answered !== undefined) this.parts.inbox.received(answered);
       }
       this.settle();
     }

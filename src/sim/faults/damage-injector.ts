@@ -100,8 +100,8 @@ export class DamageInjector {
     return copies.some(({ host, world, rows }) => {
       // A peer cannot send a database that has a damaged block.
       if (world.files.damagedBlocks.length > 0) return false;
-      const { member } = host?.assembled ?? {};
-      const isAhead = member?.node.abstains === false && member.applied >= own.applied;
+      const assembled = host?.assembled;
+      const isAhead = assembled?.node.abstains === false && assembled.member.applied >= own.applied;
       return isAhead && liveRowsOf(own).some((row) => rows.has(row));
     });
   }

@@ -235,13 +235,13 @@ export const pastFaults = {
   secondChangeDropped: {
     profile: 'slowCommits',
     violations: [hasWaited('a call of /etcdserverpb.Cluster/\\w+')],
-    plant({ assembled: { member, node } }) {
-      const { received } = member;
-      member.received = (message) => {
+    plant({ assembled: { member, inbox, node } }) {
+      const { received } = inbox;
+      inbox.received = (message) => {
         const isChange =
           message.type === messageType.prop && message.entries.some(({ type }) => type !== entryType.normal);
         if (isChange && member.isLeader) node.step(message);
-        else received.call(member, message);
+        else received.call(inbox, message);
       };
     },
   },

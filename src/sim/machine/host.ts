@@ -139,7 +139,7 @@ export class SimHost implements PeerProcess {
     this.invariants = new MemberInvariants(this.server);
     this.#halfReplaced.watch(this.assembled);
     if (options.fault === 'votesTooEarly') this.assembled.node.abstains = false;
-    if (options.fault === 'conflictIgnored') this.assembled.member.historyGuard = undefined;
+    if (options.fault === 'conflictIgnored') this.assembled.inbox.historyGuard = undefined;
     if (options.fault === 'abstainerCounted') this.assembled.repair.surveyAll = (done) => done(new Map());
     this.#alive = this.assembled;
     this.#nextTickMs = world.nowMs + world.random.below(memberDefaults.heartbeatMs);

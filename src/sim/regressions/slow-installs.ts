@@ -58,7 +58,7 @@ export const slowInstalls: readonly Scenario[] = [
     seen: /a second snapshot/,
     async play(cluster) {
       const { machine, finish } = await installing(cluster);
-      const { member, budget, node } = cluster.hostOf(machine).assembled;
+      const { inbox, budget, node } = cluster.hostOf(machine).assembled;
       const { snapshots } = cluster.network;
       for (let round = 0; round < 8; round++) {
         for (let i = 0; i < 30; i++) {
@@ -73,7 +73,7 @@ export const slowInstalls: readonly Scenario[] = [
         .reduce((sum, { data }) => sum + data.length + 512, 0);
       // The last append may overshoot the limit. All entries together are over twenty times as large.
       rule(heldBytes < 4 * budget.writeBytes, () => `${heldBytes} bytes wait in memory`);
-      const { missedBytes } = member;
+      const { missedBytes } = inbox;
       finish();
       await cluster.settle();
       rule(cluster.network.snapshots === snapshots, () => 'the member has needed a second snapshot');
@@ -89,13 +89,13 @@ export const slowInstalls: readonly Scenario[] = [
     async play(cluster) {
       const follower = await LaggingFollower.of(cluster, 'etcd');
       const finish = await heldInstallation(cluster, cluster.hostOf(follower.machine));
-      const { member, node } = cluster.hostOf(follower.machine).assembled;
+      const { member, inbox, node } = cluster.hostOf(follower.machine).assembled;
       for (let bytes = 0; bytes < follower.snapshotBytes; bytes += 1000) {
         cluster.clientOf(cluster.leader).put('later', 'v'.repeat(1000));
         await cluster.answered();
       }
       await cluster.run(1000);
-      const { applied, missedBytes } = member;
+      const [{ applied }, { missedBytes }] = [member, inbox];
       const isDropping = node.raft.log.lastIndex() < cluster.checker.lastIndex;
       // An etcd leader is told to stop keeping its log by this figure.
       rule(!isDropping || missedBytes > 0, () => 'the member does not know how much it has missed');

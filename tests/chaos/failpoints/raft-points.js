@@ -7,6 +7,8 @@ import { Applier } from '../../../dist/member/applying/applier.js';
 import { LogWriter } from '../../../dist/member/log/log-writer.js';
 import { PeerMessages } from '../../../dist/member/peers/peer-messages.js';
 import { requestField } from '../../../dist/member/ports/member-api.js';
+import { Inbox } from '../../../dist/member/replica/inbox.js';
+import { RaftLoop } from '../../../dist/member/replica/raft-loop.js';
 import { Replica } from '../../../dist/member/replica/replica.js';
 import { Restoring } from '../../../dist/member/snapshot/restoring.js';
 import { StateCommitter } from '../../../dist/member/state/state-committer.js';
@@ -27,8 +29,8 @@ around(WalWriter.prototype, 'append', (proceed, [batch]) => {
 });
 // etcd passes this point with each heartbeat, although it writes nothing then. Its tests rely on that to stall a write
 // of an idle leader.
-around(Replica.prototype, 'tick', (proceed, _, self) => {
-  if (self.isLeader && beforeSave.awaitsFirstSleep) self.node.propose([new Uint8Array()]);
+around(RaftLoop.prototype, 'tick', (proceed, _, self) => {
+  if (self.leader.isOwn && beforeSave.awaitsFirstSleep) self.node.propose([new Uint8Array()]);
   proceed();
 });
 around(WalWriter.prototype, 'close', (proceed) => {
@@ -58,7 +60,7 @@ around(PeerMessages.prototype, 'flush', (proceed) => {
 
 // As in etcd, this drops messages of all types.
 const dropHeartbeat = new Failpoint('raftDropHeartbeat');
-around(Replica.prototype, 'received', (proceed) => {
+around(Inbox.prototype, 'received', (proceed) => {
   if (dropHeartbeat.hit() === undefined) proceed();
 });
 

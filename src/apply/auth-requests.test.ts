@@ -3,6 +3,7 @@ import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import { AuthUserAddRequestSchema, AuthUserChangePasswordRequestSchema } from '../gen/etcdserverpb/rpc_pb.js';
+import { backgroundContext } from '../member/ports/member-api.js';
 import { SoloMember } from '../server/fixtures/solo-member.js';
 import { type RequestField, requestField } from './request-field.js';
 
@@ -17,6 +18,7 @@ function apply<Schema extends DescMessage>(
   const bytes = toBinary(schema, create(schema, fields));
   let result = '';
   member.propose(field, bytes, 0, bytes.length, {
+    context: backgroundContext,
     applied: (outcome) => {
       result = outcome.kind === 'refused' ? outcome.error : outcome.kind;
     },

@@ -7,13 +7,14 @@ import { allowAllGuard } from '../auth/guard.js';
 import { noBytes, text, utf8 } from '../base/bytes.js';
 import { Unservable } from '../base/unservable.js';
 import { AlarmRequest_AlarmAction, AlarmRequestSchema, AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
+import { backgroundContext } from '../member/ports/member-api.js';
 import { buckets, clusterVersionKey } from '../mvcc/buckets.js';
 import { SoloMember } from '../server/fixtures/solo-member.js';
 import { plainV2Request, type V2Request, writeV2Request } from '../wire/messages/v2-request.js';
 import { Writer } from '../wire/proto/writer.js';
 import { type RequestField, requestField } from './request-field.js';
 
-const waiter = { applied() {}, failed() {} };
+const waiter = { context: backgroundContext, applied() {}, failed() {} };
 
 test('a request of a later version stops the member', () => {
   const member = new SoloMember();

@@ -14,6 +14,7 @@ import { openStoredValues, type StoredValues } from '../disk/values/stored-value
 import { type Assembled, assemble } from '../member/assembly.js';
 import { memberDefaults } from '../member/config/options.js';
 import { emptyLog } from '../member/log/recovered-log.js';
+import { backgroundContext } from '../member/ports/member-api.js';
 import { noPeers } from '../member/ports/peers.js';
 import { storeMaintenance } from '../server/store-maintenance.js';
 import { KeyValue } from '../wire/messages/key-value.js';
@@ -83,6 +84,7 @@ class Run {
     write(request);
     let answered = false;
     this.parts.member.propose(field, request.bytes, 0, request.at, {
+      context: backgroundContext,
       applied: ({ kind }) => {
         answered = kind !== 'refused';
       },

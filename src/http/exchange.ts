@@ -6,7 +6,10 @@
  *
  * Most endpoints do not need this: `whole` turns a function from a request value to a response value into a `Serve`.
  */
+
+import { thisMember } from '../auth/caller.js';
 import { type Bytes, concatBytes, noBytes, utf8 } from '../base/bytes.js';
+import type { RequestContext } from '../member/ports/member-api.js';
 import { errorResponse, type Handler, type HttpHead, type HttpResponse } from './message.js';
 
 /** Callbacks for what the client does during an exchange. */
@@ -39,6 +42,7 @@ export interface Receiver {
 
 export type ResponseHeaders = Readonly<Record<string, string>>;
 const noHeaders: ResponseHeaders = {};
+const always = (): boolean => true;
 
 /** What many responses have in common. It is encoded once for all that pass the same `headers` object. */
 export interface ReplyKind {
@@ -58,7 +62,7 @@ function merged(common: ResponseHeaders, headers: ResponseHeaders): ResponseHead
   return last.result;
 }
 
-export abstract class Exchange {
+export abstract class Exchange implements RequestContext {
   /** Headers of the response, whichever endpoint sends it. */
   protected common: ResponseHeaders = noHeaders;
   /** Called once, with the status of the response and the number in its counter header. */
@@ -67,12 +71,29 @@ export abstract class Exchange {
   gatheredBytes = 0;
   /** The v2 user whose password was sent, and whether it was right. */
   login: { readonly user: string; readonly isRight: boolean } | undefined = undefined;
+  /** The v2 API sets these two when it admits the request. */
+  caller = thisMember;
+  isAllowed = always;
+  readonly hasClient = true;
+  readonly span = undefined;
 
   constructor(
     public head: HttpHead,
     /** Limit for endpoints that need the whole body in memory. They refuse a longer one. */
     readonly bodyBytesMax: number,
   ) {}
+
+  get canceled(): boolean {
+    return this.ended;
+  }
+
+  get deadlineMs(): number {
+    return Number.POSITIVE_INFINITY;
+  }
+
+  authorize(): 'permissionDenied' | undefined {
+    return this.isAllowed() ? undefined : 'permissionDenied';
+  }
 
   /** The length of the body as the client has announced it; 0 if it has not. */
   get announcedBytes(): number {

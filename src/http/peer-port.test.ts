@@ -6,6 +6,7 @@ import { type Bytes, noBytes, text } from '../base/bytes.js';
 import type { MemberId } from '../base/ids.js';
 import { silentLogger } from '../base/logger.js';
 import type { Member } from '../cluster/member.js';
+import { confirmRead } from '../member/reads/reads.js';
 import { RecordingGuard } from '../server/fixtures/recording-guard.js';
 import type { ErrorName } from '../wire/errors.js';
 import { ask as askValue } from './fixtures/value-exchange.js';
@@ -35,7 +36,7 @@ function ask(
           if (failure === undefined) waiter.changed([one]);
           else waiter.failed(failure);
         },
-        readIndex: (waiter) => (failure === undefined ? waiter.confirmed() : waiter.failed(failure)),
+        readIndex: (waiter) => (failure === undefined ? confirmRead(waiter, 0) : waiter.failed(failure)),
         progressJson: () => '{"committed":7}',
         downgradeEnabled: () => true,
       }),

@@ -11,7 +11,7 @@ import { type Member, memberJson } from '../cluster/member.js';
 import { membershipTexts } from '../cluster/texts.js';
 import { progressPath } from '../member/membership/learner-progress.js';
 import type { ChangeWaiter } from '../member/membership/reconfiguration.js';
-import type { ReadWaiter } from '../member/ports/member-api.js';
+import { backgroundContext, type ReadWaiter } from '../member/ports/member-api.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import { errorResponse, type Handler, jsonResponse } from './message.js';
 import { rootRefusal } from './root-refusal.js';
@@ -55,6 +55,7 @@ function downgradeHandler(port: PeerPort): Handler {
   return (_, respond) => {
     const headers = ofCluster(port);
     port.readIndex({
+      context: backgroundContext,
       confirmed() {
         const body = String(port.downgradeEnabled());
         respond({ status: 200, headers: { ...headers, 'Content-Type': 'text/plain' }, body });
@@ -78,16 +79,13 @@ function promoteHandler(port: PeerPort): Handler {
       const body = jsonText({ message: 'Internal Server Error' });
       respond({ ...jsonResponse(body), status: 500, headers: { ...headers, 'Content-Type': 'application/json' } });
     };
-    const promote = () => {
-      // Another member forwards this on behalf of a user, with the user's token. Its certificate names no user.
-      const refusal = rootRefusal(port.guard, { headers: asked, peer });
-      if (refusal !== undefined) return failed(refusal);
-      const changed = (members: readonly Member[]) => respond(memberList(port, members));
-      port.promote(id as MemberId, asked.authorization, { changed, failed });
-    };
+    // Another member forwards this on behalf of a user, with the user's token. Its certificate names no user.
+    const context = { ...backgroundContext, authorize: () => rootRefusal(port.guard, { headers: asked, peer }) };
+    const changed = (members: readonly Member[]) => respond(memberList(port, members));
+    const promote = () => port.promote(id as MemberId, asked.authorization, { context, changed, failed });
     // This member may not have applied the user's login yet.
     if (port.guard.isOpen) promote();
-    else port.readIndex({ confirmed: promote, failed });
+    else port.readIndex({ context, confirmed: promote, failed });
   };
 }
 

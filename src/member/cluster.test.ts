@@ -8,6 +8,7 @@ import { type MemberId, noMember } from '../base/ids.js';
 import { newMessage } from '../raft/message.js';
 import { MemoryCluster, recoveredFrom, type TestMember } from '../server/fixtures/memory-cluster.js';
 import { confChangeType, entryType, type Message, messageType } from '../wire/raftpb/types.js';
+import { backgroundContext } from './ports/member-api.js';
 
 const { prop, readIndex, heartbeatResp, heartbeat } = messageType;
 
@@ -67,12 +68,14 @@ test('a membership change is dropped when its client has gone', () => {
   few.isolate(3);
   const member = few.member(3);
   few.until(() => member.replica.leader === noMember, 'a member without a leader');
-  const removal = (nodeId: number, gone: boolean) => {
+  const removal = (nodeId: number) => {
+    const context = { ...backgroundContext };
     const change = { type: confChangeType.removeNode, nodeId: BigInt(nodeId) as MemberId, context: undefined };
-    member.replica.proposeConfChange(change, { applied() {}, failed() {}, gone: () => gone });
+    member.replica.proposeConfChange(change, { context, applied() {}, failed() {} });
+    return context;
   };
-  removal(1, true);
-  removal(2, false);
+  removal(1).canceled = true;
+  removal(2);
   equal(member.replica.pendingProposals, 2);
   few.pass(200);
   equal(member.replica.pendingProposals, 1);
@@ -277,7 +280,7 @@ test('a removed member learns of it and stops, and the others ignore it', () => 
   const told: string[] = [];
   leader.replica.proposeConfChange(
     { type: confChangeType.removeNode, nodeId: gone.id, context: undefined },
-    { applied: ({ kind }) => told.push(kind), failed: (error) => told.push(error) },
+    { context: backgroundContext, applied: ({ kind }) => told.push(kind), failed: (error) => told.push(error) },
   );
   few.until(() => told.length > 0, 'the change');
   deepEqual(told, ['done']);
@@ -302,7 +305,7 @@ test('a removed leader stops after the others have learned of its removal', () =
   few.settle();
   leader.replica.proposeConfChange(
     { type: confChangeType.removeNode, nodeId: leader.id, context: undefined },
-    { applied() {}, failed() {} },
+    { context: backgroundContext, applied() {}, failed() {} },
   );
   few.until(() => leader.hasLeft, 'the change');
   leader.crash();
@@ -408,7 +411,7 @@ test('in a burst of writes, the commit of a change to users or members is sent a
   const removal = (leader: TestMember) =>
     leader.replica.proposeConfChange(
       { type: confChangeType.removeNode, nodeId: 3n as MemberId, context: undefined },
-      { applied() {}, failed() {} },
+      { context: backgroundContext, applied() {}, failed() {} },
     );
   for (const change of [roleAdd, removal]) {
     const few = new MemoryCluster(3);

@@ -10,6 +10,7 @@ import { LeaseGrantRequestSchema, LeaseRevokeRequestSchema } from '../gen/etcdse
 import { newMessage } from '../raft/message.js';
 import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
 import { messageType } from '../wire/raftpb/types.js';
+import { backgroundContext } from './ports/member-api.js';
 
 const lease = 7n as LeaseId;
 
@@ -85,7 +86,11 @@ test('the proposals that a leader makes by itself are dropped if it is deposed w
   grant(leader, lease, 60n);
   few.settle();
   const told: string[] = [];
-  const waiter = { applied: () => told.push('applied'), failed: (error: string) => told.push(error) };
+  const waiter = {
+    context: backgroundContext,
+    applied: () => told.push('applied'),
+    failed: (error: string) => told.push(error),
+  };
   leader.replica.proposeAsLeader(requestField.leaseRevoke, revocation(lease), waiter);
   const other = few.member(leader.id === 1n ? 2 : 1);
   other.replica.proposeAsLeader(requestField.leaseRevoke, revocation(lease), waiter);

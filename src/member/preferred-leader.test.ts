@@ -7,6 +7,7 @@ import type { LeaseId } from '../base/ids.js';
 import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
 import { messageType } from '../wire/raftpb/types.js';
 import { memberDefaults } from './config/options.js';
+import { backgroundContext } from './ports/member-api.js';
 
 const waitMs = 3000;
 
@@ -36,7 +37,7 @@ function started(priorities: readonly number[], handOverWaitMs = waitMs) {
 }
 
 function moveLeader(few: MemoryCluster, to: number): void {
-  const waiter = { isOperator: true, gone: () => false, moved() {}, failed() {} } as const;
+  const waiter = { isOperator: true, context: backgroundContext, moved() {}, failed() {} } as const;
   few.leader?.parts.transfer.move(few.member(to).id, few.nowMs + 5000, waiter);
 }
 

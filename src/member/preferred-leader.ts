@@ -19,6 +19,7 @@ import {
   type Preference,
   waitMsOf,
 } from './leadership/preference.js';
+import { backgroundContext } from './ports/member-api.js';
 import type { Peers } from './ports/peers.js';
 import { askPeers, canCommit, type Survey } from './repair/survey.js';
 import type { RaftLoop } from './replica/raft-loop.js';
@@ -130,6 +131,6 @@ export class PreferredLeader {
     const failed = () => {
       this.#preference = afterAttempt(this.#preference, to);
     };
-    transfer.move(to, nowMs + this.#options.electionMs, { gone: () => false, moved() {}, failed });
+    transfer.move(to, nowMs + this.#options.electionMs, { context: backgroundContext, moved() {}, failed });
   }
 }

@@ -6,6 +6,7 @@ import { utf8 } from '../base/bytes.js';
 import { jsonText } from '../base/json.js';
 import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
 import { messageType } from '../wire/raftpb/types.js';
+import { backgroundContext } from './ports/member-api.js';
 import { askPeers, reportJson, type SurveyParts } from './repair/survey.js';
 
 function clusterOf(options = {}) {
@@ -56,7 +57,11 @@ test('a member whose disk has stalled does not count on itself when it removes a
   leader.put('key');
   few.pass(6000);
   const errors: string[] = [];
-  victim.parts.reconfiguration.remove(other.id, { changed() {}, failed: (error) => errors.push(error) });
+  victim.parts.reconfiguration.remove(other.id, {
+    context: backgroundContext,
+    changed() {},
+    failed: (error) => errors.push(error),
+  });
   few.pass(500);
   deepEqual(errors, ['unhealthy']);
   equal(victim.parts.repair.describe().isStalled, true);
@@ -78,7 +83,11 @@ test('no member counts on a follower between two snapshots that fail', () => {
     // Members without a data directory ask nobody.
     const peers: SurveyParts['peers'] = { ask: (...asked) => few.ask(replica.memberId, ...asked) };
     parts.repair.survey = (done) => askPeers({ peers, own: replica, timeoutMs: 500 }, parts.members.list(), done);
-    parts.reconfiguration.remove(other.id, { changed() {}, failed: (error) => errors.push(error) });
+    parts.reconfiguration.remove(other.id, {
+      context: backgroundContext,
+      changed() {},
+      failed: (error) => errors.push(error),
+    });
   }
   few.pass(500);
   deepEqual(errors, ['unhealthy', 'unhealthy', 'unhealthy']);

@@ -19,6 +19,7 @@ import {
   ResignRequestSchema,
 } from '../gen/v3electionpb/v3election_pb.js';
 import { LockRequestSchema, LockResponseSchema, UnlockRequestSchema } from '../gen/v3lockpb/v3lock_pb.js';
+import { backgroundContext } from '../member/ports/member-api.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { RecordingGuard } from '../server/fixtures/recording-guard.js';
 import { SoloMember } from '../server/fixtures/solo-member.js';
@@ -357,7 +358,11 @@ function searchAmongMany(name: string, leave: 'before' | 'meanwhile') {
   for (let i = 0; i < 30_000; i++) txn.put(utf8(`e/m${i}`), noBytes, 0n as LeaseId);
   txn.end();
   const deleteAll = () => {
-    member.propose(requestField.deleteRange, everyCandidate, 0, everyCandidate.length, { applied() {}, failed() {} });
+    member.propose(requestField.deleteRange, everyCandidate, 0, everyCandidate.length, {
+      context: backgroundContext,
+      applied() {},
+      failed() {},
+    });
     member.settle();
   };
   if (leave === 'before') deleteAll();

@@ -35,7 +35,7 @@ import {
   type TxnResponse,
   TxnResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import type { ProposalWaiter } from '../member/ports/member-api.js';
+import { backgroundContext, type ProposalWaiter } from '../member/ports/member-api.js';
 import { type Admission, reasons } from '../member/proposals/admission.js';
 import { KeyState, type KeyVisitor } from '../mvcc/key-index.js';
 import { atOneRevision } from '../mvcc/one-revision.js';
@@ -45,9 +45,9 @@ import { variantBit, type WatchSink, type WatchStream } from '../mvcc/watch/watc
 import { bareError, type ErrorName, errors } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
 import type { Answers } from './answers.js';
+import { CallContext } from './call-context.js';
 import { type UserLimits, WatchCount } from './clients/user-limits.js';
 import { wholeBody } from './deferred-ranges.js';
-import { waitingClient } from './generated-method.js';
 
 /**
  * TTL of a lease that the server grants itself: the default of `concurrency.NewSession`. Nothing renews such a lease.
@@ -213,12 +213,10 @@ export class Acquisition {
    */
   read({ key, end }: KeyRange, step: Step<number>, permission = this.permission(key, end)): void {
     const { answers, store } = this.parts;
-    const confirmed = () => {
-      const { refusal } = permission;
-      if (refusal === undefined) step.done(store.revision);
-      else step.failed(refusal);
-    };
-    answers.member.readIndex({ confirmed, failed: (error) => step.failed(error) });
+    // The transport ends a canceled call, and only then does its method delete the key.
+    const context = { ...backgroundContext, authorize: () => permission.refusal };
+    const confirmed = () => step.done(store.revision);
+    answers.member.readIndex({ context, confirmed, failed: (error) => step.failed(error) });
   }
 
   /** Whether a key still has its place in the queue. Its lease may have ended, or another call may have deleted it. */
@@ -275,15 +273,14 @@ export class Acquisition {
     const { member, guard } = this.parts.answers;
     const caller = guard.present(this.#caller);
     if (typeof caller === 'string') return step.failed(caller);
+    const call = this.#call;
     const waiter: ProposalWaiter = {
-      caller,
-      span: this.#call.span,
-      ...(!this.#outlivesCall && waitingClient(this.#call)),
+      context: this.#outlivesCall ? { ...backgroundContext, caller, span: call.span } : new CallContext(call, caller),
       applied: (outcome) => (outcome.kind === 'refused' ? step.failed(outcome.error) : step.done(outcome)),
       failed: (error) => step.failed(error),
     };
     const { userLimits } = this.parts;
-    const admitted = userLimits && newLease ? userLimits.admitGrant(this.#call, newLease, waiter) : waiter;
+    const admitted = userLimits && newLease ? userLimits.admitGrant(call, newLease, waiter) : waiter;
     if (admitted === undefined) step.failed('quotaExceeded');
     else member.propose(field, bytes, 0, bytes.length, admitted);
   }

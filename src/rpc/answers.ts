@@ -85,9 +85,13 @@ export class Answers {
     const caller = this.#localLogins?.callerOf(call) ?? this.callerOf(call);
     if (caller === undefined || this.guard.isOpen || demand === 'token') return caller;
     const refusal = demand === 'root' ? this.guard.root(caller) : this.guard.user(caller);
-    if (refusal === undefined) return caller;
-    refuse(call, refusal);
-    return undefined;
+    return refusal === undefined ? caller : void refuse(call, refusal);
+  }
+
+  /** Why the caller may not do what only root may; undefined if it may. */
+  rootError(call: Call): Refusal {
+    const caller = this.#localLogins?.callerOf(call) ?? this.guard.identify(call);
+    return typeof caller === 'string' ? caller : this.guard.root(caller);
   }
 
   /** Why the caller may not read these keys; undefined if it may. */

@@ -1,4 +1,6 @@
 /** The methods of `etcdserverpb.Maintenance` that concern the whole cluster: `MoveLeader` and `Downgrade`. */
+
+import { thisMember } from '../auth/caller.js';
 import type { MemberId } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
 import { finalizeAction, shortVersion } from '../cluster/version.js';
@@ -11,10 +13,10 @@ import {
 } from '../gen/etcdserverpb/rpc_pb.js';
 import type { TransferWaiter } from '../member/leadership/leader-transfer.js';
 import type { Downgrades } from '../member/membership/downgrades.js';
-import { errors } from '../wire/errors.js';
+import { type ErrorName, errors } from '../wire/errors.js';
 import type { Method } from '../wire/grpc/service.js';
 import type { Answers } from './answers.js';
-import { generatedHeader, generatedMethod, waitingClient } from './generated-method.js';
+import { generatedHeader, generatedMethod } from './generated-method.js';
 
 export interface ClusterMaintenanceParts {
   readonly answers: Answers;
@@ -33,10 +35,9 @@ export function clusterMaintenanceMethods(parts: ClusterMaintenanceParts): [stri
 
 function moveLeader({ answers, transfer }: ClusterMaintenanceParts): Method {
   return generatedMethod(answers, MoveLeaderRequestSchema, MoveLeaderResponseSchema, (request, reply) => {
-    const { call } = reply;
-    transfer.move(request.targetID as MemberId, call.deadlineMs, {
+    transfer.move(request.targetID as MemberId, reply.deadlineMs, {
       isOperator: true,
-      gone: () => call.ended,
+      context: reply,
       moved: () => reply.answer({}),
       failed: (error) => reply.refuse(error),
     });
@@ -50,28 +51,26 @@ function downgrade({ answers, log, downgrades, clusterVersion }: ClusterMaintena
     const before = clusterVersion();
     const answer = (cluster = clusterVersion()) =>
       reply.answer({ header: generatedHeader(answers), version: shortVersion(cluster ?? '') });
-    const client = waitingClient(reply.call);
-    if (action === finalizeAction)
-      return downgrades.finalize((error) => (error === undefined ? answer() : reply.refuse(error)), client);
+    const ended = (error?: ErrorName) => (error === undefined ? answer() : reply.refuse(error));
+    // The member proposes these changes in its own name.
+    reply.caller = thisMember;
+    if (action === finalizeAction) return downgrades.finalize(ended, reply);
     switch (action) {
       case DowngradeAction.VALIDATE:
-        return downgrades.validate(version, (error) => (error === undefined ? answer(before) : reply.refuse(error)));
-      case DowngradeAction.ENABLE:
-        return downgrades.enable(
-          version,
-          (error) => {
-            if (error === undefined) return answer();
-            log.warn('reject downgrade request', { error: errors[error].text });
-            reply.refuse(error);
-          },
-          client,
-        );
+        return downgrades.validate(version, (error) => (error === undefined ? answer(before) : ended(error)), reply);
+      case DowngradeAction.ENABLE: {
+        const enabled = (error?: ErrorName) => {
+          if (error !== undefined) log.warn('reject downgrade request', { error: errors[error].text });
+          ended(error);
+        };
+        return downgrades.enable(version, enabled, reply);
+      }
       case DowngradeAction.CANCEL:
-        // As in etcd, the response is OK even if the cancellation failed.
+        // As in etcd, a permitted caller gets OK even if the cancellation failed.
         return downgrades.cancel((error) => {
           if (error !== undefined) log.warn('failed to cancel downgrade', { error: errors[error].text });
-          answer();
-        }, client);
+          ended(error && reply.authorize());
+        }, reply);
       default:
         reply.refuse('unknownMethod');
     }

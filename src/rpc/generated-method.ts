@@ -7,28 +7,37 @@
 import { create, type DescMessage, type MessageInitShape, type MessageShape, toBinary } from '@bufbuild/protobuf';
 import type { Outcome } from '../apply/outcome.js';
 import type { Caller } from '../auth/caller.js';
-import type { Demand } from '../auth/demands.js';
-import type { ProposalWaiter, ReadWaiter, WaitingClient } from '../member/ports/member-api.js';
+import { type Demand, methodDemands } from '../auth/demands.js';
+import type { ProposalWaiter, ReadWaiter } from '../member/ports/member-api.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { decodeGenerated } from '../wire/messages/generated.js';
 import { type Answers, refuse, refuseMalformed, refuseUnproposed } from './answers.js';
+import { CallContext } from './call-context.js';
 
 /** Answers or refuses one call. */
-export class Reply<Response extends DescMessage> {
-  /** Known once the caller has been admitted. */
-  caller: Caller | undefined;
+export class Reply<Response extends DescMessage> extends CallContext {
+  #needsRoot = false;
 
   constructor(
-    readonly call: Call,
+    call: Call,
     private readonly answers: Answers,
     private readonly schema: Response,
-  ) {}
+  ) {
+    super(call);
+  }
 
   /** Returns the caller if it meets the demand, which defaults to the method's own. Otherwise refuses the call. */
-  admitted(demand?: Demand): Caller | undefined {
-    this.caller = this.answers.admitted(this.call, demand);
-    return this.caller;
+  admitted(demand: Demand = methodDemands[this.call.path] ?? 'root'): Caller | undefined {
+    const caller = this.answers.admitted(this.call, demand);
+    if (caller !== undefined) this.caller = caller;
+    this.#needsRoot = demand === 'root';
+    return caller;
+  }
+
+  /** Applying checks no token, and for a change of members or of the version not even the role. */
+  override authorize(): ErrorName | undefined {
+    return this.#needsRoot ? this.answers.rootError(this.call) : undefined;
   }
 
   answer(response: MessageInitShape<Response>): void {
@@ -83,22 +92,18 @@ export function generatedHeader({ member }: Answers, revision = member.revision)
   };
 }
 
-export const waitingClient = (call: Call): WaitingClient => ({ gone: () => call.ended, deadlineMs: call.deadlineMs });
-
 /** A waiter that passes the outcome to `answer`, or refuses the call if there is none. */
 export function whenApplied<Response extends DescMessage>(
   reply: Reply<Response>,
   answer: (outcome: Outcome) => void,
 ): ProposalWaiter {
   return {
-    caller: reply.caller,
-    span: reply.call.span,
-    ...waitingClient(reply.call),
+    context: reply,
     applied: (outcome) => (outcome.kind === 'refused' ? reply.refuse(outcome.error) : answer(outcome)),
     failed: (error) => reply.refuse(error),
   };
 }
 
 export function whenConfirmed<Response extends DescMessage>(reply: Reply<Response>, answer: () => void): ReadWaiter {
-  return { confirmed: answer, failed: (error) => refuseUnproposed(reply.call, error) };
+  return { context: reply, confirmed: answer, failed: (error) => refuseUnproposed(reply.call, error) };
 }

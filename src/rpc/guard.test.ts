@@ -11,7 +11,7 @@ import * as pb from '../gen/etcdserverpb/rpc_pb.js';
 import { HealthCheckRequestSchema, HealthListRequestSchema } from '../gen/grpc/health/v1/health_pb.js';
 import * as election from '../gen/v3electionpb/v3election_pb.js';
 import { LockRequestSchema, UnlockRequestSchema } from '../gen/v3lockpb/v3lock_pb.js';
-import { requestField } from '../member/ports/member-api.js';
+import { backgroundContext, requestField } from '../member/ports/member-api.js';
 import { MemoryCluster } from '../server/fixtures/memory-cluster.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { RecordingGuard } from '../server/fixtures/recording-guard.js';
@@ -31,10 +31,8 @@ function asked<Schema extends DescMessage>(
 }
 const nobodyIsAsked = { message: noBytes, questions: [] };
 const rootIsAsked = { message: noBytes, questions: ['root'] };
-/** A change of users or roles is checked before it is proposed, and again when it is applied. */
-const rootIsAskedTwice = ['root', 'root'];
-/** A request that waits before it is proposed is checked again after that. */
-const rootIsAskedThrice = [...rootIsAskedTwice, 'root'];
+/** Root is checked at admission, after each wait, when the request is proposed, and for users and roles when it is applied. */
+const rootIsAskedTimes = (count: number) => new Array<string>(count).fill('root');
 
 /** One request for each method, and the questions that the guard gets about it for a user without the role root. */
 const requests: Readonly<Record<string, { readonly message: Uint8Array; readonly questions: readonly string[] }>> = {
@@ -88,56 +86,56 @@ const requests: Readonly<Record<string, { readonly message: Uint8Array; readonly
   'etcdserverpb.Cluster/MemberAdd': asked(
     pb.MemberAddRequestSchema,
     { peerURLs: ['http://1:1'], isLearner: true },
-    rootIsAskedThrice,
+    rootIsAskedTimes(5),
   ),
-  'etcdserverpb.Cluster/MemberRemove': asked(pb.MemberRemoveRequestSchema, { ID: 99n }, rootIsAskedThrice),
-  'etcdserverpb.Cluster/MemberUpdate': asked(pb.MemberUpdateRequestSchema, { ID: 99n }, rootIsAskedTwice),
-  'etcdserverpb.Cluster/MemberPromote': asked(pb.MemberPromoteRequestSchema, { ID: 99n }, ['root']),
+  'etcdserverpb.Cluster/MemberRemove': asked(pb.MemberRemoveRequestSchema, { ID: 99n }, rootIsAskedTimes(5)),
+  'etcdserverpb.Cluster/MemberUpdate': asked(pb.MemberUpdateRequestSchema, { ID: 99n }, rootIsAskedTimes(3)),
+  'etcdserverpb.Cluster/MemberPromote': asked(pb.MemberPromoteRequestSchema, { ID: 99n }, rootIsAskedTimes(2)),
   'etcdserverpb.Maintenance/Status': { message: noBytes, questions: ['user'] },
-  'etcdserverpb.Maintenance/Alarm': asked(pb.AlarmRequestSchema, { action: 2, alarm: 1 }, ['root']),
+  'etcdserverpb.Maintenance/Alarm': asked(pb.AlarmRequestSchema, { action: 2, alarm: 1 }, rootIsAskedTimes(2)),
   'etcdserverpb.Maintenance/Defragment': rootIsAsked,
   'etcdserverpb.Maintenance/Hash': rootIsAsked,
   'etcdserverpb.Maintenance/HashKV': rootIsAsked,
   'etcdserverpb.Maintenance/Snapshot': rootIsAsked,
   'etcdserverpb.Maintenance/MoveLeader': rootIsAsked,
   'etcdserverpb.Maintenance/Downgrade': rootIsAsked,
-  'etcdserverpb.Auth/AuthEnable': asked(pb.AuthEnableRequestSchema, {}, rootIsAskedTwice),
-  'etcdserverpb.Auth/AuthDisable': asked(pb.AuthDisableRequestSchema, {}, rootIsAskedTwice),
+  'etcdserverpb.Auth/AuthEnable': asked(pb.AuthEnableRequestSchema, {}, rootIsAskedTimes(3)),
+  'etcdserverpb.Auth/AuthDisable': asked(pb.AuthDisableRequestSchema, {}, rootIsAskedTimes(3)),
   'etcdserverpb.Auth/AuthStatus': asked(pb.AuthStatusRequestSchema, {}, []),
   'quorate.Auth/AuthenticateLocally': asked(pb.AuthenticateRequestSchema, { name: 'ada', password: 'p' }, []),
   'etcdserverpb.Auth/Authenticate': asked(pb.AuthenticateRequestSchema, { name: 'ada', password: 'p' }, []),
-  'etcdserverpb.Auth/UserAdd': asked(pb.AuthUserAddRequestSchema, { name: 'ada', password: 'p' }, rootIsAskedThrice),
+  'etcdserverpb.Auth/UserAdd': asked(pb.AuthUserAddRequestSchema, { name: 'ada', password: 'p' }, rootIsAskedTimes(5)),
   'etcdserverpb.Auth/UserGet': asked(pb.AuthUserGetRequestSchema, { name: 'ada' }, ['root']),
   'etcdserverpb.Auth/UserList': rootIsAsked,
-  'etcdserverpb.Auth/UserDelete': asked(pb.AuthUserDeleteRequestSchema, { name: 'bob' }, rootIsAskedTwice),
+  'etcdserverpb.Auth/UserDelete': asked(pb.AuthUserDeleteRequestSchema, { name: 'bob' }, rootIsAskedTimes(3)),
   'etcdserverpb.Auth/UserChangePassword': asked(
     pb.AuthUserChangePasswordRequestSchema,
     { name: 'bob', password: 'q' },
-    rootIsAskedThrice,
+    rootIsAskedTimes(5),
   ),
   'etcdserverpb.Auth/UserGrantRole': asked(
     pb.AuthUserGrantRoleRequestSchema,
     { user: 'bob', role: 'root' },
-    rootIsAskedTwice,
+    rootIsAskedTimes(3),
   ),
   'etcdserverpb.Auth/UserRevokeRole': asked(
     pb.AuthUserRevokeRoleRequestSchema,
     { name: 'bob', role: 'reader' },
-    rootIsAskedTwice,
+    rootIsAskedTimes(3),
   ),
-  'etcdserverpb.Auth/RoleAdd': asked(pb.AuthRoleAddRequestSchema, { name: 'writer' }, rootIsAskedTwice),
+  'etcdserverpb.Auth/RoleAdd': asked(pb.AuthRoleAddRequestSchema, { name: 'writer' }, rootIsAskedTimes(3)),
   'etcdserverpb.Auth/RoleGet': asked(pb.AuthRoleGetRequestSchema, { role: 'reader' }, ['root']),
   'etcdserverpb.Auth/RoleList': rootIsAsked,
-  'etcdserverpb.Auth/RoleDelete': asked(pb.AuthRoleDeleteRequestSchema, { role: 'reader' }, rootIsAskedTwice),
+  'etcdserverpb.Auth/RoleDelete': asked(pb.AuthRoleDeleteRequestSchema, { role: 'reader' }, rootIsAskedTimes(3)),
   'etcdserverpb.Auth/RoleGrantPermission': asked(
     pb.AuthRoleGrantPermissionRequestSchema,
     { name: 'reader', perm: { key: utf8('z') } },
-    rootIsAskedTwice,
+    rootIsAskedTimes(3),
   ),
   'etcdserverpb.Auth/RoleRevokePermission': asked(
     pb.AuthRoleRevokePermissionRequestSchema,
     { role: 'reader', key: utf8('a') },
-    rootIsAskedTwice,
+    rootIsAskedTimes(3),
   ),
   'v3lockpb.Lock/Lock': asked(LockRequestSchema, { name: utf8('n'), lease }, [
     'read n/5',
@@ -176,9 +174,13 @@ class Server {
     this.services = server.services.methods;
     this.guard.isOpen = true;
     const grant = toBinary(pb.LeaseGrantRequestSchema, create(pb.LeaseGrantRequestSchema, { ID: lease, TTL: 60n }));
-    replica.propose(requestField.leaseGrant, grant, 0, grant.length, { applied() {}, failed() {} });
+    replica.propose(requestField.leaseGrant, grant, 0, grant.length, {
+      context: backgroundContext,
+      applied() {},
+      failed() {},
+    });
     const put = toBinary(pb.PutRequestSchema, create(pb.PutRequestSchema, { key: utf8('held'), lease }));
-    replica.propose(requestField.put, put, 0, put.length, { applied() {}, failed() {} });
+    replica.propose(requestField.put, put, 0, put.length, { context: backgroundContext, applied() {}, failed() {} });
     const { auth } = parts;
     auth.addUser('bob', utf8('hash'));
     auth.addRole('reader');

@@ -27,7 +27,7 @@ import { CompactionRequest, DeleteRangeRequest, PutRequest } from '../wire/messa
 import { type RequestOp, TxnRequest } from '../wire/messages/txn-request.js';
 import type { DecodeFailure } from '../wire/proto/failure.js';
 import { refuse } from './answers.js';
-import { PendingRead } from './pending-read.js';
+import { PendingRead } from './call-context.js';
 import { RangeMethod, type RangeParts } from './range.js';
 import { RangeStreamMethod } from './range-stream.js';
 import { ReadTxns } from './read-txn.js';

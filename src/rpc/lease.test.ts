@@ -28,7 +28,7 @@ import {
   LeaseTimeToLiveResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
 import { Lessor, type RenewWaiter, type TimeToLiveWaiter } from '../lease/lessor.js';
-import { type ReadWaiter, requestField } from '../member/ports/member-api.js';
+import { backgroundContext, type ReadWaiter, requestField } from '../member/ports/member-api.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { RecordingGuard } from '../server/fixtures/recording-guard.js';
 import { SoloMember } from '../server/fixtures/solo-member.js';
@@ -57,7 +57,11 @@ class Server {
     const forgetCheckpoint = (ID: LeaseId, waiter: ReadWaiter) => {
       const bytes = encodeCheckpoint(ID, 0n);
       const applied = () => waiter.confirmed();
-      member.propose(requestField.leaseCheckpoint, bytes, 0, bytes.length, { applied, failed: waiter.failed });
+      member.propose(requestField.leaseCheckpoint, bytes, 0, bytes.length, {
+        context: backgroundContext,
+        applied,
+        failed: waiter.failed,
+      });
     };
     const proof = { isSure: true, whenSure: (waiter: ReadWaiter) => waiter.confirmed() };
     this.lessor = new Lessor({
@@ -201,7 +205,11 @@ test('a renewal resets a checkpointed TTL', () => {
   const server = new Server();
   server.grant(1n, 600n);
   const bytes = encodeCheckpoint(1n, 100n);
-  server.member.propose(requestField.leaseCheckpoint, bytes, 0, bytes.length, { applied: () => {}, failed: () => {} });
+  server.member.propose(requestField.leaseCheckpoint, bytes, 0, bytes.length, {
+    context: backgroundContext,
+    applied: () => {},
+    failed: () => {},
+  });
   server.member.settle();
   equal(server.member.leases.freshSecondsOf(0), 100);
   const call = server.open('LeaseKeepAlive');

@@ -22,8 +22,8 @@ import { decodeFailure, streamRefusal } from '../wire/proto/failure.js';
 import { Reader } from '../wire/proto/reader.js';
 import { Writer } from '../wire/proto/writer.js';
 import { type Answers, refuse } from './answers.js';
+import { PendingRead } from './call-context.js';
 import { LargeResponse, LargeResponseMethod, type ResponseSlices, untilWritable } from './large-response.js';
-import { PendingRead } from './pending-read.js';
 import { validateRangeStream } from './validate.js';
 
 /** etcd sends all keys in one chunk if the limit is negative. Here, such a chunk has at most this many keys. */

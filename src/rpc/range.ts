@@ -20,9 +20,9 @@ import { RangeRequest } from '../wire/messages/kv-requests.js';
 import { writeRangeEnd, writeRangeKv } from '../wire/messages/kv-responses.js';
 import { decodeFailure } from '../wire/proto/failure.js';
 import { type Answers, refuse, refuseMalformed, refuseTooLarge } from './answers.js';
+import { PendingRead } from './call-context.js';
 import type { FairShares } from './clients/fair-shares.js';
 import { LargeResponse, LargeResponseMethod, type ResponseSlices, untilWritable } from './large-response.js';
-import { PendingRead } from './pending-read.js';
 import { validateRange } from './validate.js';
 
 /** Parts of 64 KiB that one slice may send: half a millisecond of copying out of the value store. */

@@ -7,7 +7,7 @@
 import type { Guard } from '../auth/guard.js';
 import type { Bytes } from '../base/bytes.js';
 import type { Boundary } from '../member/lifecycle/boundary.js';
-import type { ReadWaiter } from '../member/ports/member-api.js';
+import { backgroundContext, type ReadWaiter } from '../member/ports/member-api.js';
 import type { Mode } from '../member/ports/mode.js';
 import type { Verdicts } from '../member/proposals/admission.js';
 import type { Restoring } from '../member/snapshot/restoring.js';
@@ -172,6 +172,7 @@ export class ServedMethod implements Method {
       for (const next of queue) next();
     };
     this.#parts.member.readIndex({
+      context: backgroundContext,
       confirmed: release,
       failed: (error) => {
         if (this.kind === 'unary') refuseUnproposed(call, error);

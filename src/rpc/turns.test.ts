@@ -22,6 +22,7 @@ import {
   TxnRequestSchema,
   TxnResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
+import { backgroundContext } from '../member/ports/member-api.js';
 import { PagedKeyIndex } from '../mvcc/index/paged-key-index.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { SoloMember } from '../server/fixtures/solo-member.js';
@@ -227,7 +228,11 @@ test('concurrent transactions share the turn, and canceled ones cost nothing', (
 test('no turn exceeds its slice: revoking a lease that has all keys', () => {
   const { member, effort, turns } = start();
   const message = toBinary(LeaseRevokeRequestSchema, create(LeaseRevokeRequestSchema, { ID: lease }));
-  member.propose(requestField.leaseRevoke, message, 0, message.length, { applied() {}, failed() {} });
+  member.propose(requestField.leaseRevoke, message, 0, message.length, {
+    context: backgroundContext,
+    applied() {},
+    failed() {},
+  });
   member.settle();
   equal(member.store.index.liveKeys, 0);
   ok(turns() > 5 && effort.most <= turnCostMax, `a turn cost ${effort.most}, of ${turns()}`);

@@ -19,8 +19,8 @@ import type { Call, Method } from '../wire/grpc/service.js';
 import { writePutResponse } from '../wire/messages/kv-responses.js';
 import type { RequestOp } from '../wire/messages/txn-request.js';
 import { type DecodeFailure, decodeFailure } from '../wire/proto/failure.js';
-import type { Span } from '../wire/traces/span.js';
 import { type Answers, refuse, refuseMalformed, refuseTooLarge, refuseUnproposed } from './answers.js';
+import { CallContext } from './call-context.js';
 import { sendLargeAnswer } from './large-answer.js';
 import { LargeResponseMethod } from './large-response.js';
 
@@ -33,16 +33,14 @@ export interface WriteParts {
 }
 
 /** Waits for a write, and answers the call with its outcome. */
-export class WriteReply implements ProposalWaiter {
+export class WriteReply extends CallContext implements ProposalWaiter {
   constructor(
     private readonly parts: WriteParts,
-    private readonly call: Call,
+    call: Call,
     private readonly physical: boolean,
-    readonly caller?: Caller,
-  ) {}
-
-  get span(): Span | undefined {
-    return this.call.span;
+    caller?: Caller,
+  ) {
+    super(call, caller);
   }
 
   /** `permission` is that of a transaction that only reads. */
@@ -87,14 +85,6 @@ export class WriteReply implements ProposalWaiter {
 
   failed(error: ErrorName): void {
     refuse(this.call, error);
-  }
-
-  get deadlineMs(): number {
-    return this.call.deadlineMs;
-  }
-
-  gone(): boolean {
-    return this.call.ended;
   }
 }
 
@@ -152,13 +142,13 @@ export abstract class WriteMethod extends LargeResponseMethod implements Method 
 
   #awaitAlarmCheck(call: Call, bytes: Bytes): void {
     if (this.answers.callerOf(call) === undefined) return;
+    const context = new CallContext(call);
     const decide = () => {
-      if (call.ended) return;
       const error = this.parts.admission.afterAlarmCheck(call.usage);
       if (error === undefined) this.message(call, bytes, 0, bytes.length);
       else refuse(call, error);
     };
-    this.#member.readIndex({ confirmed: decide, failed: (error) => refuseUnproposed(call, error) });
+    this.#member.readIndex({ context, confirmed: decide, failed: (error) => refuseUnproposed(call, error) });
   }
 
   protected accepted(call: Call, bytes: Bytes, start: number, end: number): void {

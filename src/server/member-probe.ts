@@ -10,6 +10,7 @@ import { idToHex, noMember } from '../base/ids.js';
 import type { HealthProbe } from '../http/health-probe.js';
 import type { Assembled } from '../member/assembly.js';
 import { leasesPath } from '../member/leases/peer-lessor.js';
+import { backgroundContext } from '../member/ports/member-api.js';
 import { getRequest } from '../member/ports/peers.js';
 import type { RawNode } from '../raft/raw-node.js';
 import { errors } from '../wire/errors.js';
@@ -61,6 +62,7 @@ export class MemberProbe implements HealthProbe {
     }
     this.#waiting.set(done, member.nowMs() + member.requestTimeoutMs);
     member.readIndex({
+      context: backgroundContext,
       confirmed: () => {
         boundary.run(() => store.get(someKey));
         // The read may have found damage.

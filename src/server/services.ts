@@ -266,7 +266,7 @@ function lessorsOf({ member, leases, deadlines, leaseTasks, peers, options }: As
     proof: leaseTasks.leadership,
     alwaysCatchUp: !options.fastLeaseKeepAlive,
     ...(leaseTasks.checkpoints && {
-      forgetCheckpoint: (id: LeaseId, waiter: ReadWaiter) => leaseTasks.forgetCheckpoint(id, waiter),
+      forgetCheckpoint: (id: LeaseId, waiter: Omit<ReadWaiter, 'context'>) => leaseTasks.forgetCheckpoint(id, waiter),
       hasPendingCheckpoint: (ttlSeconds) => leaseTasks.hasPendingCheckpoint && leaseTasks.isCheckpointed(ttlSeconds),
     }),
   });

@@ -5,6 +5,7 @@ import type { Member } from '../../cluster/member.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import { backupStatusPath } from '../../http/backup-status.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
+import { backgroundContext } from '../../member/ports/member-api.js';
 import { getRequest } from '../../member/ports/peers.js';
 import { memberMarker } from '../../v2/marker-leases.js';
 import { BackupError } from '../errors.js';
@@ -206,7 +207,7 @@ export class LiveSource implements MemberSource {
       if (this.#marked === member.applied) this.timeline.confirmed(askedMs, readClocks(), this.clock.isTrusted);
       done(true);
     };
-    member.readIndex({ confirmed, failed: () => done(false) });
+    member.readIndex({ context: backgroundContext, confirmed, failed: () => done(false) });
     this.#beginTurn();
   }
 

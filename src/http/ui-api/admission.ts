@@ -3,6 +3,7 @@ import type { Caller } from '../../auth/caller.js';
 import type { Guard } from '../../auth/guard.js';
 import type { KeyRange } from '../../auth/key-range.js';
 import type { LocalLogins } from '../../auth/local-logins.js';
+import { backgroundContext } from '../../member/ports/member-api.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import type { AccessRules } from '../access.js';
 import { errorResponse, type Handler, type HttpRequest, type Respond } from '../message.js';
@@ -56,7 +57,12 @@ export function forUsers(
       };
       // This member may not have applied the user's login yet.
       if (guard.loginEntry(credentials) <= member.applied) answer();
-      else member.readIndex({ confirmed: answer, failed: (error) => respond(errorResponse(503, errors[error].text)) });
+      else
+        member.readIndex({
+          context: backgroundContext,
+          confirmed: answer,
+          failed: (error) => respond(errorResponse(503, errors[error].text)),
+        });
     });
 }
 

@@ -3,6 +3,7 @@
  */
 import type { BackupCounters } from '../../base/backup-counters.js';
 import { jsonText } from '../../base/json.js';
+import { backgroundContext } from '../../member/ports/member-api.js';
 import { errors } from '../../wire/errors.js';
 import { errorResponse, jsonResponse, type Respond } from '../message.js';
 import type { ViewedMember } from './viewed-member.js';
@@ -36,6 +37,7 @@ export function requestSnapshot(
   respond: Respond,
 ): void {
   member.readIndex({
+    context: backgroundContext,
     confirmed() {
       backup.wantedIndex = member.applied;
       backup.snapshotRequests++;

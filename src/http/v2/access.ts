@@ -22,11 +22,8 @@ export interface AccessParts extends Pick<V2Parts, 'guard' | 'mode' | 'v2'> {
   readonly usersByCertificate: boolean;
 }
 
-/**
- * Gets the caller for the log, or undefined if the request is refused. An answer that takes long asks `isAllowed` before
- * each of its parts.
- */
-type Decided = (caller: Caller | undefined, isAllowed: () => boolean) => void;
+/** What a request needs: the use of a key, the role root, or that and `mayChangeMembers`. */
+type Need = KeyUse | 'root' | 'members';
 
 /** Only whole groups of letters can be decoded. */
 const basic = /^basic ((?:[\w+/]{4})*(?:[\w+/]{2}==|[\w+/]{3}=)?)$/i;
@@ -43,16 +40,25 @@ export class Access {
     this.#parts = parts;
   }
 
-  toKey(exchange: Exchange, use: KeyUse, decided: Decided): void {
+  /**
+   * `decided` gets the caller for the log, or undefined if the request is refused. The decision stands until `decided`
+   * returns. From then on, `exchange.isAllowed` checks it again.
+   */
+  toKey(exchange: Exchange, use: KeyUse, decided: (caller: Caller | undefined) => void): void {
+    if (!this.refusedWithoutStore(exchange)) this.#decide(exchange, use, decided);
+  }
+
+  #decide(exchange: Exchange, need: Need, decided: (caller: Caller | undefined) => void): void {
     const { store, guard } = this.#parts;
-    if (this.refusedWithoutStore(exchange)) return;
     if (!store.isEnabled) {
       const caller = this.#openCaller(exchange);
-      return decided(caller, () => this.#isStillAllowed(exchange, use, caller));
+      decided(caller);
+      exchange.isAllowed = () => this.#isStillAllowed(exchange, need, caller);
+      return;
     }
     this.#identify(exchange, (user) => {
-      const isAllowed = () => this.#isStillAllowed(exchange, use, user);
-      decided(user !== undefined && this.#permits(user, use) ? guard.self : undefined, isAllowed);
+      decided(user !== undefined && this.#permits(user, need) ? guard.self : undefined);
+      exchange.isAllowed = () => this.#isStillAllowed(exchange, need, user);
     });
   }
 
@@ -64,7 +70,8 @@ export class Access {
     return cause !== false;
   }
 
-  #permits(user: User | 'guest', use: KeyUse): boolean {
+  #permits(user: User | 'guest', use: Need): boolean {
+    if (typeof use === 'string') return user !== 'guest' && user.roles?.includes(rootName) === true;
     const names = user === 'guest' ? [guestName] : (user.roles ?? []);
     // The rule for recursive requests does not concern guests.
     const asked = user === 'guest' ? { ...use, recursive: false } : use;
@@ -78,8 +85,9 @@ export class Access {
    * Checks a request again, by the users and roles of now. `before` is who it was admitted as. Passwords take long to
    * check, so a login counts as long as its user has the same hash.
    */
-  #isStillAllowed(exchange: Exchange, use: KeyUse, before: Caller | User | 'guest' | undefined): boolean {
+  #isStillAllowed(exchange: Exchange, use: Need, before: Caller | User | 'guest' | undefined): boolean {
     const { store, guard } = this.#parts;
+    if (use === 'members' && !this.mayChangeMembers(exchange)) return false;
     if (!store.isEnabled) {
       if (guard.isOpen) return true;
       const caller = before instanceof Caller ? guard.present(before) : this.#openCaller(exchange);
@@ -97,13 +105,12 @@ export class Access {
   }
 
   /** Serves a request that is not for keys, or refuses it. Only root may make it, unless etcd answers everybody. */
-  whenPermitted(exchange: Exchange, isForAll: boolean, serve: () => void): void {
+  whenPermitted(exchange: Exchange, isForAll: boolean, serve: () => void, need: Need = 'root'): void {
     if (!isForAll && this.refusedWithoutStore(exchange)) return;
-    const decided = (may: boolean) =>
-      may ? serve() : exchange.answer(messageResponse(401, 'Insufficient credentials'));
-    if (!this.#parts.store.isEnabled) return decided(this.#openCaller(exchange) !== undefined);
-    if (isForAll) return decided(true);
-    this.#identify(exchange, (user) => decided(typeof user === 'object' && user.roles?.includes(rootName) === true));
+    if (isForAll && this.#parts.store.isEnabled) return serve();
+    this.#decide(exchange, need, (caller) =>
+      caller === undefined ? exchange.answer(messageResponse(401, 'Insufficient credentials')) : serve(),
+    );
   }
 
   /** A member gets all data of v3. So, as in etcd, being the root of v2 is not enough once v3 has users. */

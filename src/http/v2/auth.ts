@@ -16,6 +16,7 @@ import {
   type UserChange,
   withRootRole,
 } from '../../v2/users.js';
+import type { ErrorName } from '../../wire/errors.js';
 import { type Exchange, type Serve, whole } from '../exchange.js';
 import type { HttpRequest, HttpResponse } from '../message.js';
 import { type Access, passwordCall } from './access.js';
@@ -24,8 +25,6 @@ import { faultResponse, jsonAnswer, messageResponse, wrongMethod } from './respo
 import { readRole, readUser } from './user-json.js';
 import { isMissing, isOutdated, isThere, type UserStore } from './user-store.js';
 import { failure } from './writes.js';
-
-type Respond = (response: HttpResponse) => void;
 
 const empty: HttpResponse = { status: 200, headers: { 'Content-Type': 'application/json' }, body: '' };
 const methods = ['GET', 'PUT', 'DELETE'];
@@ -36,10 +35,7 @@ export function authRoutes(
   access: Access,
 ): readonly (readonly [path: string, serve: Serve])[] {
   const auth = new Auth(parts, store, access);
-  const served = (
-    serve: (request: HttpRequest, exchange: Exchange, respond: Respond) => void,
-    isOpen = false,
-  ): Serve => {
+  const served = (serve: (request: HttpRequest, exchange: Exchange) => void, isOpen = false): Serve => {
     return (exchange) =>
       whole((request, respond) => {
         const { method, path } = request;
@@ -50,14 +46,14 @@ export function authRoutes(
         if (access.refusedWithoutStore(exchange)) return;
         access.whenPermitted(exchange, isOpen && method === 'GET', () => {
           exchange.addHeaders({ 'X-Etcd-Cluster-Id': idToHex(parts.member.clusterId) });
-          serve(request, exchange, respond);
+          serve(request, exchange);
         });
       })(exchange);
   };
-  const users = served((request, exchange, respond) => auth.users(request, exchange, respond));
-  const roles = served((request, exchange, respond) => auth.roles(request, exchange, respond));
+  const users = served((request, exchange) => auth.users(request, exchange));
+  const roles = served((request, exchange) => auth.roles(request, exchange));
   return [
-    ['/v2/auth/enable', served((request, _, respond) => auth.enable(request, respond), true)],
+    ['/v2/auth/enable', served((request, exchange) => auth.enable(request, exchange), true)],
     ['/v2/auth/users', users],
     ['/v2/auth/users/', users],
     ['/v2/auth/roles', roles],
@@ -77,56 +73,54 @@ class Auth {
   }
 
   /** Changes depend on what is there now, so this member must not be behind. */
-  #whenCurrent(respond: Respond, then: () => void): void {
-    this.#parts.member.readIndex({ confirmed: then, failed: (error) => respond(faultResponse(failure(error))) });
+  #whenCurrent(exchange: Exchange, then: () => void): void {
+    const failed = (error: ErrorName) => exchange.answer(faultResponse(failure(error)));
+    this.#parts.member.readIndex({ context: exchange, confirmed: then, failed });
   }
 
-  enable({ method }: HttpRequest, respond: Respond): void {
+  enable({ method }: HttpRequest, exchange: Exchange): void {
     const store = this.#store;
-    if (method === 'GET') return respond(jsonAnswer({ enabled: store.isEnabled }));
-    this.#whenCurrent(respond, () => {
+    if (method === 'GET') return exchange.answer(jsonAnswer({ enabled: store.isEnabled }));
+    this.#whenCurrent(exchange, () => {
       const isWanted = method === 'PUT';
-      if (store.isEnabled === isWanted) return refuse(respond, 409, `auth: already ${isWanted ? 'en' : 'dis'}abled`);
-      const set = () =>
-        store.enable(
-          isWanted,
-          done(respond, () => empty),
-        );
+      if (store.isEnabled === isWanted) return refuse(exchange, 409, `auth: already ${isWanted ? 'en' : 'dis'}abled`);
+      const ended = done(exchange, () => empty);
+      const set = () => store.enable(isWanted, exchange, ended);
       if (!isWanted) return set();
       if (store.user(rootName) === undefined)
-        return refuse(respond, 409, 'auth: No root user available, please create one');
+        return refuse(exchange, 409, 'auth: No root user available, please create one');
       if (store.role(guestName) !== undefined) return set();
-      store.putRole(guestRole, true, (answer) => (isFault(answer) ? respond(faultResponse(answer)) : set()));
+      store.putRole(guestRole, true, exchange, (answer) => (isFault(answer) ? ended(answer) : set()));
     });
   }
 
-  users(request: HttpRequest, exchange: Exchange, respond: Respond): void {
+  users(request: HttpRequest, exchange: Exchange): void {
     const { method, path, body } = request;
     const name = nameIn(path);
     if (name === undefined)
-      return respond(jsonAnswer({ users: listOrNull(this.#store.users.map((user) => this.#shown(user))) }));
-    if (method === 'GET') return this.#showUser(name, respond);
-    if (method === 'DELETE') return this.#whenCurrent(respond, () => this.#deleteUser(name, respond));
+      return exchange.answer(jsonAnswer({ users: listOrNull(this.#store.users.map((user) => this.#shown(user))) }));
+    if (method === 'GET') return this.#showUser(name, exchange);
+    if (method === 'DELETE') return this.#whenCurrent(exchange, () => this.#deleteUser(name, exchange));
     const change = readUser(text(body));
-    if (change === undefined) return refuse(respond, 400, 'Invalid JSON in request body.');
-    if (change.user !== name) return refuse(respond, 400, 'User JSON name does not match the name in the URL');
+    if (change === undefined) return refuse(exchange, 400, 'Invalid JSON in request body.');
+    if (change.user !== name) return refuse(exchange, 400, 'User JSON name does not match the name in the URL');
     const isChange = isGiven(change.grant) || isGiven(change.revoke);
     if (isChange && isGiven(change.roles))
-      return refuse(respond, 400, 'User JSON contains both roles and grant/revoke');
-    this.#whenCurrent(respond, () => {
+      return refuse(exchange, 400, 'User JSON contains both roles and grant/revoke');
+    this.#whenCurrent(exchange, () => {
       const old = this.#store.user(name);
-      if (!isChange && (isGiven(change.roles) || old === undefined)) this.#createUser(change, exchange, respond);
-      else if (old === undefined) refuse(respond, 404, `auth: User ${name} does not exist.`);
-      else this.#changeUser(old, change, exchange, respond);
+      if (!isChange && (isGiven(change.roles) || old === undefined)) this.#createUser(change, exchange);
+      else if (old === undefined) refuse(exchange, 404, `auth: User ${name} does not exist.`);
+      else this.#changeUser(old, change, exchange);
     });
   }
 
-  #showUser(name: string, respond: Respond): void {
+  #showUser(name: string, exchange: Exchange): void {
     const user = this.#store.user(name);
-    if (user === undefined) return refuse(respond, 404, `auth: User ${name} does not exist.`);
+    if (user === undefined) return refuse(exchange, 404, `auth: User ${name} does not exist.`);
     const missing = (user.roles ?? []).find((role) => this.#store.role(role) === undefined);
-    if (missing !== undefined) return refuse(respond, 404, `auth: Role ${missing} does not exist.`);
-    respond(jsonAnswer(this.#shown(name)));
+    if (missing !== undefined) return refuse(exchange, 404, `auth: Role ${missing} does not exist.`);
+    exchange.answer(jsonAnswer(this.#shown(name)));
   }
 
   #shown(name: string): JsonOut {
@@ -134,29 +128,29 @@ class Auth {
     return { user: name, roles: roles.length > 0 ? roles : undefined };
   }
 
-  #createUser(change: UserChange, exchange: Exchange, respond: Respond): void {
+  #createUser(change: UserChange, exchange: Exchange): void {
     const { user, roles, password } = withRootRole(change);
-    if (password === undefined) return refuse(respond, 400, `auth: Cannot create user ${user} with an empty password`);
+    if (password === undefined) return refuse(exchange, 400, `auth: Cannot create user ${user} with an empty password`);
     this.#hash(exchange, password, (hash) => {
       const status = isGiven(change.roles) ? 200 : 201;
-      const created = done(respond, () => jsonAnswer({ user, roles }, status));
-      this.#store.putUser({ user, password: hash, roles }, true, (answer) => {
-        if (isThere(answer)) refuse(respond, 409, `auth: User ${user} already exists.`);
+      const created = done(exchange, () => jsonAnswer({ user, roles }, status));
+      this.#store.putUser({ user, password: hash, roles }, true, exchange, (answer) => {
+        if (isThere(answer)) refuse(exchange, 409, `auth: User ${user} already exists.`);
         else created(answer);
       });
     });
   }
 
-  #changeUser(old: User, change: UserChange, exchange: Exchange, respond: Respond): void {
+  #changeUser(old: User, change: UserChange, exchange: Exchange): void {
     const put = (hash?: string) => {
       // Its roles may have changed while the password was hashed.
       const present = this.#store.user(old.user);
-      if (present === undefined) return refuse(respond, 404, `auth: User ${old.user} does not exist.`);
+      if (present === undefined) return refuse(exchange, 404, `auth: User ${old.user} does not exist.`);
       const changed = changedUser(present, change, hash);
-      if (isUserFault(changed)) return refuse(respond, changed.status, changed.why);
+      if (isUserFault(changed)) return refuse(exchange, changed.status, changed.why);
       const { user, roles } = changed;
       const again = () => put(hash);
-      this.#store.putUser(changed, false, this.#updated(exchange, { user, roles }, again));
+      this.#store.putUser(changed, false, exchange, this.#updated(exchange, { user, roles }, again));
     };
     if (change.password === undefined) put();
     else this.#hash(exchange, change.password, put, old.password);
@@ -180,52 +174,53 @@ class Auth {
     this.#parts.passwords.hash(passwordCall(exchange), password, hashed, present);
   }
 
-  #deleteUser(name: string, respond: Respond): void {
+  #deleteUser(name: string, exchange: Exchange): void {
     if (this.#store.isEnabled && name === rootName)
-      return refuse(respond, 403, 'auth: Cannot delete root user while auth is enabled.');
-    this.#store.deleteUser(name, deleted(respond, `auth: User ${name} does not exist`));
+      return refuse(exchange, 403, 'auth: Cannot delete root user while auth is enabled.');
+    this.#store.deleteUser(name, exchange, deleted(exchange, `auth: User ${name} does not exist`));
   }
 
-  roles({ method, path, body }: HttpRequest, exchange: Exchange, respond: Respond): void {
+  roles({ method, path, body }: HttpRequest, exchange: Exchange): void {
     const store = this.#store;
     const name = nameIn(path);
     if (name === undefined)
-      return respond(jsonAnswer({ roles: store.roles.flatMap((role) => store.role(role) ?? []) }));
+      return exchange.answer(jsonAnswer({ roles: store.roles.flatMap((role) => store.role(role) ?? []) }));
     const role = store.role(name);
     if (method === 'GET')
       return role === undefined
-        ? refuse(respond, 404, `auth: Role ${name} does not exist.`)
-        : respond(jsonAnswer(role));
+        ? refuse(exchange, 404, `auth: Role ${name} does not exist.`)
+        : exchange.answer(jsonAnswer(role));
     const change = method === 'PUT' ? readRole(text(body)) : undefined;
     if (method === 'PUT') {
-      if (change === undefined) return refuse(respond, 400, 'Invalid JSON in request body.');
-      if (change.role !== name) return refuse(respond, 400, 'Role JSON name does not match the name in the URL');
+      if (change === undefined) return refuse(exchange, 400, 'Invalid JSON in request body.');
+      if (change.role !== name) return refuse(exchange, 400, 'Role JSON name does not match the name in the URL');
       if (isChange(change) && !isEmpty(change.permissions))
-        return refuse(respond, 400, 'Role JSON contains both permissions and grant/revoke');
+        return refuse(exchange, 400, 'Role JSON contains both permissions and grant/revoke');
     }
-    if (name === rootName) return refuse(respond, 403, 'auth: Cannot modify role root: is root role.');
-    this.#whenCurrent(respond, () => {
-      if (change === undefined) store.deleteRole(name, deleted(respond, `auth: Role ${name} doesn't exist.`));
-      else if (isChange(change)) this.#changeRole(change, exchange, respond);
-      else this.#createRole(change, respond);
+    if (name === rootName) return refuse(exchange, 403, 'auth: Cannot modify role root: is root role.');
+    this.#whenCurrent(exchange, () => {
+      if (change === undefined)
+        store.deleteRole(name, exchange, deleted(exchange, `auth: Role ${name} doesn't exist.`));
+      else if (isChange(change)) this.#changeRole(change, exchange);
+      else this.#createRole(change, exchange);
     });
   }
 
-  #createRole({ role, permissions }: RoleChange, respond: Respond): void {
-    const created = done(respond, () => jsonAnswer({ role, permissions }, 201));
-    this.#store.putRole({ role, permissions }, true, (answer) => {
-      if (isThere(answer)) refuse(respond, 409, `auth: Role ${role} already exists.`);
+  #createRole({ role, permissions }: RoleChange, exchange: Exchange): void {
+    const created = done(exchange, () => jsonAnswer({ role, permissions }, 201));
+    this.#store.putRole({ role, permissions }, true, exchange, (answer) => {
+      if (isThere(answer)) refuse(exchange, 409, `auth: Role ${role} already exists.`);
       else created(answer);
     });
   }
 
-  #changeRole(change: RoleChange, exchange: Exchange, respond: Respond): void {
+  #changeRole(change: RoleChange, exchange: Exchange): void {
     const old = this.#store.role(change.role);
-    if (old === undefined) return refuse(respond, 404, `auth: Role ${change.role} does not exist.`);
+    if (old === undefined) return refuse(exchange, 404, `auth: Role ${change.role} does not exist.`);
     const changed = changedRole(old, change);
-    if (isUserFault(changed)) return refuse(respond, changed.status, changed.why);
-    const again = () => this.#changeRole(change, exchange, respond);
-    this.#store.putRole(changed, false, this.#updated(exchange, changed, again));
+    if (isUserFault(changed)) return refuse(exchange, changed.status, changed.why);
+    const again = () => this.#changeRole(change, exchange);
+    this.#store.putRole(changed, false, exchange, this.#updated(exchange, changed, again));
   }
 }
 
@@ -236,16 +231,16 @@ const listOrNull = (list: readonly JsonOut[]): JsonOut => (list.length === 0 ? n
 /** `/v2/auth/users/ada` names a user, and `/v2/auth/users/` does not. */
 const nameIn = (path: string): string | undefined => path.split('/')[4] || undefined;
 
-function refuse(respond: Respond, status: number, why: string): void {
-  respond(messageResponse(status, why));
+function refuse(exchange: Exchange, status: number, why: string): void {
+  exchange.answer(messageResponse(status, why));
 }
 
 /** Answers when a write was applied. */
-function done(respond: Respond, response: () => HttpResponse): (answer: Answer) => void {
-  return (answer) => respond(isFault(answer) ? faultResponse(answer) : response());
+function done(exchange: Exchange, response: () => HttpResponse): (answer: Answer) => void {
+  return (answer) => exchange.answer(isFault(answer) ? faultResponse(answer) : response());
 }
 
-function deleted(respond: Respond, missing: string): (answer: Answer) => void {
-  const ended = done(respond, () => empty);
-  return (answer) => (isMissing(answer) ? refuse(respond, 404, missing) : ended(answer));
+function deleted(exchange: Exchange, missing: string): (answer: Answer) => void {
+  const ended = done(exchange, () => empty);
+  return (answer) => (isMissing(answer) ? refuse(exchange, 404, missing) : ended(answer));
 }

@@ -3,7 +3,7 @@
  * in the metrics. Thousands of them may come in a second, so each is one object.
  */
 
-import { Caller, thisMember } from '../../auth/caller.js';
+import { Caller } from '../../auth/caller.js';
 import { type Bytes, utf8 } from '../../base/bytes.js';
 import { jsonText } from '../../base/json.js';
 import { Slab } from '../../base/slab.js';
@@ -25,7 +25,6 @@ const nsPerMs = 1_000_000n;
 const nsPerSecond = 1_000_000_000n;
 const shortActions: ReadonlySet<string> = new Set(['set', 'compareAndSwap', 'create', 'update']);
 const slab = new Slab();
-const notAdmitted = (): boolean => false;
 
 export class KeyCall extends WholeBody implements Write {
   readonly #keys: Keys;
@@ -33,8 +32,7 @@ export class KeyCall extends WholeBody implements Write {
   #beganMs = 0;
   #usage: Usage | undefined;
   #rest: Task | undefined;
-  isAllowed = notAdmitted;
-  caller: Caller = thisMember;
+  readonly context = this.exchange;
   request: V2Request = plainV2Request;
 
   /** Without `asked`, the body tells what is asked for. */
@@ -54,28 +52,27 @@ export class KeyCall extends WholeBody implements Write {
     const asked = this.#asked ?? this.#keys.read(exchange.head, body);
     if (isFault(asked)) return exchange.answer(faultResponse(asked));
     this.#asked = asked;
-    this.#keys.whenAllowed(exchange, asked, (caller, isAllowed) => this.#begin(asked, caller, isAllowed));
+    this.#keys.whenAllowed(exchange, asked, (caller) => this.#begin(asked, caller));
   }
 
   brokenOff(reason: string): void {
     this.exchange.answer(faultResponse(requestFault('invalidForm', reason)));
   }
 
-  #begin(asked: KeyRequest, caller: Caller, isAllowed: () => boolean): void {
+  #begin(asked: KeyRequest, caller: Caller): void {
     const { member, requests, wallMs } = this.#keys.parts;
-    const { method } = this.exchange.head;
-    this.isAllowed = isAllowed;
+    const { context } = this;
+    const { method } = context.head;
     this.#beganMs = member.nowMs();
     requests.received(this.#name);
     this.#count(asked);
     if (method === 'HEAD' || (method === 'GET' && !asked.quorum)) return this.#list(asked);
     if (method === 'GET') {
       const failed = (error: Parameters<typeof failure>[0]) => this.#answer(faultResponse(failure(error)));
-      const confirmed = () => (isAllowed() ? this.#list(asked) : failed('permissionDenied'));
-      return member.readIndex({ confirmed, failed });
+      return member.readIndex({ context, confirmed: () => this.#list(asked), failed });
     }
-    this.caller = new Caller(caller.from, caller.username, caller.authRevision);
-    this.caller.usage = this.#usage;
+    context.caller = new Caller(caller.from, caller.username, caller.authRevision);
+    context.caller.usage = this.#usage;
     this.request = writeOf(method, asked, wallMs());
     this.#keys.writes.add(this);
   }
@@ -111,7 +108,6 @@ export class KeyCall extends WholeBody implements Write {
       listings: v2.listings,
       taskQueue,
       usage: this.#usage,
-      isAllowed: this.isAllowed,
       ended: () => this.#ended(200),
     });
   }
@@ -132,10 +128,6 @@ export class KeyCall extends WholeBody implements Write {
     if (this.#usage !== undefined) this.#usage.sentBytes += body.length;
     this.#keys.reply(this.exchange, status, body);
     this.#ended(status);
-  }
-
-  gone(): boolean {
-    return this.exchange.ended;
   }
 
   #answer(response: HttpResponse): void {

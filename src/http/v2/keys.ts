@@ -66,19 +66,15 @@ export class Keys {
     return requestFault('invalidForm', `a key has at most ${levelsMax} levels`);
   }
 
-  whenAllowed(
-    exchange: Exchange,
-    { path, recursive }: KeyRequest,
-    then: (caller: Caller, isAllowed: () => boolean) => void,
-  ): void {
+  whenAllowed(exchange: Exchange, { path, recursive }: KeyRequest, then: (caller: Caller) => void): void {
     const { method } = exchange.head;
     const writes = method !== 'GET' && method !== 'HEAD';
     const refuse = (fault: Fault) => exchange.answer(faultResponse(fault));
     const use = { path: exchange.head.path.slice(prefix.length), recursive, writes };
-    this.#access.toKey(exchange, use, (caller, isAllowed) => {
+    this.#access.toKey(exchange, use, (caller) => {
       if (caller === undefined) refuse(insufficient);
       else if (isPrivate(path)) refuse({ error: 'keyNotFound', cause: path, index: this.parts.v2.index });
-      else then(caller, isAllowed);
+      else then(caller);
     });
   }
 
@@ -104,8 +100,7 @@ export class Keys {
 
   #watch(exchange: Exchange, asked: KeyRequest): Receiver {
     const poll = new Poll(exchange, this.parts.v2.watchers, asked);
-    this.whenAllowed(exchange, asked, (_, isAllowed) => {
-      poll.isAllowed = isAllowed;
+    this.whenAllowed(exchange, asked, () => {
       if (!exchange.ended) this.#begin(exchange, poll, asked.waitIndex);
     });
     return poll;

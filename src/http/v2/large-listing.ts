@@ -14,8 +14,6 @@ interface LargeListingParts {
   readonly listings: Listings;
   readonly usage?: Usage | undefined;
   readonly taskQueue: TaskQueue;
-  /** Whether the client still has the permission. */
-  isAllowed(): boolean;
   /** Called once, when the response is complete or cut off. */
   ended(): void;
 }
@@ -51,12 +49,12 @@ export function sendLargeListing(exchange: Exchange, listing: Listing, parts: La
 }
 
 /** Ends early if the client has left or lost its permission, or if it has stalled while memory is short. */
-function* writePieces(exchange: Exchange, listing: Listing, { listings, isAllowed }: LargeListingParts): Slices {
+function* writePieces(exchange: Exchange, listing: Listing, { listings }: LargeListingParts): Slices {
   /** Since when the client has had no room; undefined while it has some. */
   let waitingSinceMs: number | undefined;
   while (!listing.isWhole) {
     const nowMs = yield waitingSinceMs === undefined ? 0 : stalledMs;
-    if (exchange.ended || !isAllowed()) return;
+    if (exchange.ended || !exchange.isAllowed()) return;
     waitingSinceMs = exchange.writable ? undefined : (waitingSinceMs ?? nowMs);
     if (waitingSinceMs === undefined) exchange.write(listing.take(workSizes.listedNodes).slice());
     else if (nowMs - waitingSinceMs >= stalledMs && listings.keptBytes > keptBytesHigh) return;

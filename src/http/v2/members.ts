@@ -4,7 +4,7 @@ import { idFromHex, idToHex, type MemberId, noMember } from '../../base/ids.js';
 import { parseMemberUrls } from '../../base/urls.js';
 import type { Member } from '../../cluster/member.js';
 import type { ErrorName } from '../../wire/errors.js';
-import { bodiless, type Serve, whole } from '../exchange.js';
+import { bodiless, type Exchange, type Serve, whole } from '../exchange.js';
 import { errorResponse, type HttpRequest, type HttpResponse, textType } from '../message.js';
 import type { Access } from './access.js';
 import { parseBody } from './body-json.js';
@@ -30,14 +30,15 @@ export function membersEndpoint(parts: V2Parts, access: Access): Serve {
     whole((request, respond) => {
       const { method } = request;
       if (!methods.includes(method)) return respond(wrongMethod(...methods));
-      access.whenPermitted(exchange, method === 'GET', () => {
+      const serve = () => {
         if (method !== 'GET' && !access.mayChangeMembers(exchange))
           return respond(
             messageResponse(401, 'Insufficient credentials: only a root of the v3 API may change members'),
           );
         exchange.addHeaders({ 'X-Etcd-Cluster-Id': idToHex(parts.member.clusterId) });
-        answer({ ...parts, gone: () => exchange.ended }, request, respond);
-      });
+        answer({ ...parts, context: exchange }, request, respond);
+      };
+      access.whenPermitted(exchange, method === 'GET', serve, 'members');
     })(exchange);
 }
 
@@ -56,7 +57,7 @@ function answer(parts: CallParts, request: HttpRequest, respond: Answer): void {
   );
 }
 
-type CallParts = V2Parts & { readonly gone: () => boolean };
+type CallParts = V2Parts & { readonly context: Exchange };
 type Answer = (response: HttpResponse) => void;
 
 const noContent: HttpResponse = { status: 204, headers: {}, body: '' };
@@ -117,13 +118,14 @@ function peerUrlsIn(json: string): readonly string[] | undefined {
   }
 }
 
-function waiter({ members, gone }: CallParts, id: MemberId, answer: Answer, changed: () => HttpResponse) {
+function waiter({ members, context }: CallParts, id: MemberId, answer: Answer, changed: () => HttpResponse) {
   return {
-    gone,
+    context,
     changed: () => answer(changed()),
     failed(error: ErrorName) {
       if (error === 'peerUrlExists') answer(messageResponse(409, 'membership: peerURL exists'));
       else if (error === 'memberExists') answer(messageResponse(409, 'membership: ID exists'));
+      else if (error === 'permissionDenied') answer(messageResponse(401, 'Insufficient credentials'));
       else if (error !== 'memberNotFound') answer(messageResponse(500, 'Internal Server Error'));
       else if (members.isRemoved(id)) answer(messageResponse(410, `Member permanently removed: ${idToHex(id)}`));
       else answer(messageResponse(404, `No such member: ${idToHex(id)}`));

@@ -14,8 +14,6 @@ const unreadBytesMax = 32 << 20;
 
 type Watched = Pick<Watcher, 'path' | 'recursive' | 'stream'>;
 
-const notAdmitted = () => false;
-
 export class Poll implements Receiver, Watcher {
   readonly lasts = true;
   readonly #exchange: Exchange;
@@ -25,8 +23,6 @@ export class Poll implements Receiver, Watcher {
   readonly stream: boolean;
   /** Set before it is added to the watchers. */
   since = 0;
-  /** Set when the request is admitted. */
-  isAllowed: () => boolean = notAdmitted;
   #unread: Bytes[] | undefined;
   #unreadBytes = 0;
 
@@ -41,7 +37,7 @@ export class Poll implements Receiver, Watcher {
   notify({ line }: EventFacts): void {
     const exchange = this.#exchange;
     // The head has been sent already. The client learns the reason when it asks again.
-    if (!this.isAllowed()) return this.cleared();
+    if (!exchange.isAllowed()) return this.cleared();
     if (!this.stream) return exchange.end(line);
     if (exchange.writable && this.#unread === undefined) return exchange.write(line);
     this.#unread ??= [];

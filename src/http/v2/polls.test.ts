@@ -122,9 +122,8 @@ test('a client that does not read is given up', async () => {
 
 test('a client that does not read is given up sooner if the events are large', () => {
   const watchers = new Watchers();
-  const exchange = { writable: false, end() {} } as Exchange;
+  const exchange = { writable: false, isAllowed: (): boolean => true, end() {} } as Exchange;
   const poll = new Poll(exchange, watchers, { path: '/a', recursive: false, stream: true });
-  poll.isAllowed = () => true;
   watchers.add(poll);
   const event = { line: new Uint8Array(4 << 20) } as Partial<EventFacts> as EventFacts;
   let events = 0;

@@ -8,6 +8,7 @@ import { privateRoot } from '../../v2/node.js';
 import { type Answer, isFault } from '../../v2/store.js';
 import { enabledPath, isAuthEnabled, type Role, rootName, rootRole, type User, withRootRole } from '../../v2/users.js';
 import { plainV2Request, type V2Request } from '../../wire/messages/v2-request.js';
+import type { Exchange } from '../exchange.js';
 import type { V2Parts } from './parts.js';
 import type { Writes } from './writes.js';
 
@@ -49,52 +50,52 @@ export class UserStore {
   }
 
   /** `isNew`: it must not exist yet. Otherwise, it must still be as it is now, or the answer `isOutdated`. */
-  putUser({ user, password, roles }: User, isNew: boolean, done: Done): void {
-    this.#put(`${usersPath}/${user}`, jsonText({ user, password, roles }), isNew, done);
+  putUser({ user, password, roles }: User, isNew: boolean, exchange: Exchange, done: Done): void {
+    this.#put(`${usersPath}/${user}`, jsonText({ user, password, roles }), isNew, exchange, done);
   }
 
-  putRole({ role, permissions }: Role, isNew: boolean, done: Done): void {
-    this.#put(`${rolesPath}/${role}`, jsonText({ role, permissions }), isNew, done);
+  putRole({ role, permissions }: Role, isNew: boolean, exchange: Exchange, done: Done): void {
+    this.#put(`${rolesPath}/${role}`, jsonText({ role, permissions }), isNew, exchange, done);
   }
 
-  enable(isEnabled: boolean, done: Done): void {
-    this.#prepared(() => this.#write({ path: enabledPath, value: utf8(String(isEnabled)), prevExist: true }, done));
+  enable(isEnabled: boolean, exchange: Exchange, done: Done): void {
+    this.#prepared({ path: enabledPath, value: utf8(String(isEnabled)), prevExist: true }, exchange, done);
   }
 
-  deleteUser(name: string, done: Done): void {
-    this.#prepared(() => this.#write({ method: 'DELETE', path: `${usersPath}/${name}` }, done));
+  deleteUser(name: string, exchange: Exchange, done: Done): void {
+    this.#prepared({ method: 'DELETE', path: `${usersPath}/${name}` }, exchange, done);
   }
 
-  deleteRole(name: string, done: Done): void {
-    this.#prepared(() => this.#write({ method: 'DELETE', path: `${rolesPath}/${name}` }, done));
+  deleteRole(name: string, exchange: Exchange, done: Done): void {
+    this.#prepared({ method: 'DELETE', path: `${rolesPath}/${name}` }, exchange, done);
   }
 
-  #put(path: string, value: string, isNew: boolean, done: Done): void {
+  #put(path: string, value: string, isNew: boolean, exchange: Exchange, done: Done): void {
     const prevIndex = isNew ? 0n : BigInt(this.#parts.v2.modifiedOf(path));
-    this.#prepared(() => this.#write({ path, value: utf8(value), prevExist: !isNew, prevIndex }, done));
+    this.#prepared({ path, value: utf8(value), prevExist: !isNew, prevIndex }, exchange, done);
   }
 
   /** Creates the directories before the first write. */
-  #prepared(then: () => void): void {
-    if (this.#parts.v2.valueOf(enabledPath) !== undefined) return then();
+  #prepared(request: Partial<V2Request>, exchange: Exchange, done: Done): void {
+    if (this.#parts.v2.valueOf(enabledPath) !== undefined) return this.#write(request, exchange, done);
     const steps = [
       ...[privateRoot, usersPath, rolesPath].map((path) => ({ path, isDirectory: true, prevExist: false })),
       { path: enabledPath, value: utf8('false'), prevExist: false },
     ];
     const next = (): void => {
       const step = steps.shift();
-      if (step === undefined) then();
+      if (step === undefined) this.#write(request, exchange, done);
       // What exists already was created by another member. If a step fails for another reason, so does the request.
-      else this.#write(step, next);
+      else this.#write(step, exchange, next);
     };
     next();
   }
 
-  #write(request: Partial<V2Request>, done: Done): void {
+  #write(request: Partial<V2Request>, exchange: Exchange, done: Done): void {
     const { guard, wallMs } = this.#parts;
     const time = BigInt(wallMs()) * 1_000_000n;
-    const whole = { ...plainV2Request, ...request, time };
-    this.#writes.add({ caller: guard.self, request: whole, answered: done, gone: () => false });
+    exchange.caller = guard.self;
+    this.#writes.add({ context: exchange, request: { ...plainV2Request, ...request, time }, answered: done });
   }
 }
 

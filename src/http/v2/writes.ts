@@ -7,8 +7,7 @@
 
 import type { Outcome } from '../../apply/outcome.js';
 import { v2Cost } from '../../apply/v2-requests.js';
-import type { Caller } from '../../auth/caller.js';
-import { type ProposalWaiter, requestField } from '../../member/ports/member-api.js';
+import { type ProposalWaiter, type RequestContext, requestField } from '../../member/ports/member-api.js';
 import { reasons } from '../../member/proposals/admission.js';
 import type { Fault } from '../../v2/errors.js';
 import { writeRefusal } from '../../v2/marker-leases.js';
@@ -19,13 +18,9 @@ import { Writer } from '../../wire/proto/writer.js';
 import type { V2Parts } from './parts.js';
 
 export interface Write {
-  readonly caller: Caller;
+  readonly context: RequestContext;
   readonly request: V2Request;
   answered(answer: Answer): void;
-  /** The client has left. */
-  gone(): boolean;
-  /** Asked again if the write has had to wait. */
-  isAllowed?(): boolean;
 }
 
 export class Writes {
@@ -50,9 +45,8 @@ export class Writes {
     this.#waiting = [];
     for (const each of waiting) {
       const { write, untilMs } = each;
-      if (write.gone()) continue;
-      if (write.isAllowed?.() === false) write.answered(insufficient);
-      else if (refusal === undefined) this.#propose(write);
+      if (write.context.canceled) continue;
+      if (refusal === undefined) this.#propose(write);
       else if (nowMs < untilMs) this.#waiting.push(each);
       else write.answered(internalFault(refusal));
     }
@@ -62,7 +56,7 @@ export class Writes {
     const { request } = write;
     const { member, admission, v2 } = this.#parts;
     const kind = request.method === 'PUT' && v2.has(request.path) ? 'update' : 'new';
-    const reason = admission.admit(kind, v2Cost(request), write.caller.usage);
+    const reason = admission.admit(kind, v2Cost(request), write.context.caller.usage);
     if (reason !== undefined) return write.answered(failure(reasons[reason]));
     const writer = this.#writer;
     writeV2Request(writer, request);
@@ -72,14 +66,10 @@ export class Writes {
 }
 
 class ProposedWrite implements ProposalWaiter {
-  readonly caller: Caller;
+  readonly context: RequestContext;
 
   constructor(readonly write: Write) {
-    this.caller = write.caller;
-  }
-
-  gone(): boolean {
-    return this.write.gone();
+    this.context = write.context;
   }
 
   applied(outcome: Outcome): void {
@@ -88,7 +78,8 @@ class ProposedWrite implements ProposalWaiter {
   }
 
   failed(error: ErrorName): void {
-    if (error === 'tooManyRequests' && this.caller.usage !== undefined) this.caller.usage.refused++;
+    const { usage } = this.context.caller;
+    if (error === 'tooManyRequests' && usage !== undefined) usage.refused++;
     this.write.answered(failure(error));
   }
 }

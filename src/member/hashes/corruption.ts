@@ -22,7 +22,7 @@ import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import { errors } from '../../wire/errors.js';
 import type { PeerHash } from '../../wire/messages/hash-kv-json.js';
 import { askPeerHashes, type PeerHashAnswer, type PeerHashParts } from '../peers/peer-hashes.js';
-import type { MemberApi } from '../ports/member-api.js';
+import { backgroundContext, type MemberApi } from '../ports/member-api.js';
 import { raiseCorrupt } from '../ports/own-requests.js';
 import type { HashKvAnswer, KvHashing } from './kv-hashing.js';
 
@@ -112,6 +112,7 @@ export class CorruptionChecker {
       if (!first.ok) return done(errors[first.error].text);
       askPeerHashes(this.#parts, first.revision, (peers) => {
         member.readIndex({
+          context: backgroundContext,
           confirmed: () =>
             hashing.hashKv(0, (second) => {
               if (!second.ok) return done(errors[second.error].text);

@@ -14,7 +14,7 @@ import type { MembershipStore } from '../../cluster/store.js';
 import type { MemberHash } from '../../diagnosis/hash-verdict.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import { askPeerHashes, type PeerHashAnswer, type PeerHashParts } from '../peers/peer-hashes.js';
-import type { MemberApi } from '../ports/member-api.js';
+import { backgroundContext, type MemberApi } from '../ports/member-api.js';
 import { askEach, getRequest, type Peers } from '../ports/peers.js';
 import type { KvHashing } from './kv-hashing.js';
 
@@ -102,7 +102,11 @@ function tellApart(
       const counts = isStill || new Set(told.values()).size === 1;
       done(new Map([...hashes, ...marked.map(({ id }) => [id, counts ? told.get(id) : undefined] as const)]));
     };
-    member.readIndex({ confirmed: () => finish(member.applied === applied), failed: () => finish(false) });
+    member.readIndex({
+      context: backgroundContext,
+      confirmed: () => finish(member.applied === applied),
+      failed: () => finish(false),
+    });
   });
 }
 
@@ -131,7 +135,7 @@ function findAhead(
   const ahead = () =>
     answers.filter((answer) => answer.kind === 'hash' && answer.hash.current > member.revision).map(({ id }) => id);
   if (ahead().length === 0 || member.leader === noMember) done([]);
-  else member.readIndex({ confirmed: () => done(ahead()), failed: () => done([]) });
+  else member.readIndex({ context: backgroundContext, confirmed: () => done(ahead()), failed: () => done([]) });
 }
 
 interface Counts {

@@ -5,13 +5,14 @@ import { test } from 'node:test';
 import type { MemberId } from '../../base/ids.js';
 import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
 import { confChangeType } from '../../wire/raftpb/types.js';
+import { backgroundContext } from '../ports/member-api.js';
 
 const id = (n: number) => BigInt(n) as MemberId;
 
 function move({ parts, replica }: TestMember, to: number, timeoutMs = 3000, gone = false) {
   const told: string[] = [];
   parts.transfer.move(id(to), replica.nowMs() + timeoutMs, {
-    gone: () => gone,
+    context: { ...backgroundContext, canceled: gone },
     moved: () => told.push('moved'),
     failed: (error) => told.push(error),
   });
@@ -43,7 +44,7 @@ test('a transfer succeeds if its target has yet to store the commit of a members
   const [leader, target] = [cluster.member(1), cluster.member(3)];
   target.diskMs = 150;
   const removal = { type: confChangeType.removeNode, nodeId: id(2), context: undefined };
-  leader.replica.proposeConfChange(removal, { applied() {}, failed() {} });
+  leader.replica.proposeConfChange(removal, { context: backgroundContext, applied() {}, failed() {} });
   const isStored = () => leader.parts.node.raft.tracker.get(target.id)?.match === leader.replica.committed;
   cluster.until(() => leader.parts.members.isRemoved(id(2)) && isStored(), 'the removal');
   equal(target.parts.members.isRemoved(id(2)), false);

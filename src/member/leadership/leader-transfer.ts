@@ -10,18 +10,16 @@ import type { MembershipStore } from '../../cluster/store.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import type { AppendTimes } from '../peers/append-times.js';
+import { backgroundContext, type Waiter } from '../ports/member-api.js';
 import type { Peers } from '../ports/peers.js';
 import type { RaftLoop } from '../replica/raft-loop.js';
 import type { Replica } from '../replica/replica.js';
 import type { SnapshotSends } from '../snapshot/snapshot-sends.js';
 
-export interface TransferWaiter {
+export interface TransferWaiter extends Waiter {
   /** Set for `move-leader`. */
   readonly isOperator?: true;
-  /** Whether the client has gone. */
-  gone(): boolean;
   moved(): void;
-  failed(error: ErrorName): void;
 }
 
 interface Transfer {
@@ -84,7 +82,7 @@ export class LeaderTransfer {
   tick(nowMs: number): void {
     while ((this.#lingering[0]?.untilMs ?? Number.POSITIVE_INFINITY) <= nowMs) this.#lingering.shift()?.done();
     if (this.#waiting.length === 0) return;
-    this.#waiting = this.#waiting.filter(({ waiter }) => !waiter.gone());
+    this.#waiting = this.#waiting.filter(({ waiter }) => !waiter.context.canceled);
     this.#finishSucceeded();
     const { peers, member } = this.#parts;
     for (const transfer of this.#waiting) {
@@ -146,7 +144,7 @@ export class LeaderTransfer {
         const lingerMs = Math.max(this.#parts.heartbeatMs, member.nowMs() - beganMs);
         this.#lingering.push({ untilMs: member.nowMs() + lingerMs, done });
       };
-      const waiter = { gone: () => false, moved, failed: attempt };
+      const waiter = { context: backgroundContext, moved, failed: attempt };
       this.#begin({ from: member.leader, to, waiter, beganMs, untilMs, beforeStop: true });
     };
     attempt('unhealthy');

@@ -13,7 +13,7 @@
  *
  * Source: thesis section 6.4.1 for confirmations that stay valid, 3.10 for leadership transfers.
  */
-import type { MemberApi, ReadWaiter } from '../ports/member-api.js';
+import { backgroundContext, type MemberApi, type ReadWaiter } from '../ports/member-api.js';
 
 export interface LeadershipMember extends Pick<MemberApi, 'isLeader' | 'nowMs' | 'readIndex' | 'term'> {
   readonly isHandingOver: boolean;
@@ -35,7 +35,7 @@ export class Leadership {
 
   /** The last term in which a transfer has begun. Confirmations in that term are valid only for the moment. */
   #handingOverTerm = 0;
-  readonly #waiting = new Set<{ readonly waiter: ReadWaiter }>();
+  readonly #waiting = new Set<{ readonly waiter: Omit<ReadWaiter, 'context'> }>();
 
   constructor(member: LeadershipMember, { heartbeatMs, electionMs }: LeadershipTimes) {
     this.#member = member;
@@ -55,7 +55,7 @@ export class Leadership {
   }
 
   /** Confirms if this member still led after the call, or if it cannot have been deposed yet. Otherwise, it fails. */
-  whenSure(waiter: ReadWaiter): void {
+  whenSure(waiter: Omit<ReadWaiter, 'context'>): void {
     if (this.isSure) return waiter.confirmed();
     if (!this.#member.isLeader) return waiter.failed('notPrimaryLessor');
     const askedMs = this.#member.nowMs();
@@ -68,6 +68,7 @@ export class Leadership {
       waiter.confirmed();
     };
     this.#member.readIndex({
+      context: backgroundContext,
       // Applying waits for this member's disk, and says nothing about who leads.
       leaderConfirmed: confirmed,
       confirmed,

@@ -14,6 +14,7 @@ import type { RawNode } from '../../raft/raw-node.js';
 import { type MemberOptions, stallElections } from '../config/options.js';
 import type { LogWriter } from '../log/log-writer.js';
 import type { AppendTimes } from '../peers/append-times.js';
+import { backgroundContext } from '../ports/member-api.js';
 import type { Replica } from '../replica/replica.js';
 import type { StateCommitter } from '../state/state-committer.js';
 import type { LeaderTransfer } from './leader-transfer.js';
@@ -100,6 +101,10 @@ export class StalledLeader {
     this.#lastSuccessor = successor.id;
     const transferee = { 'transferee-member-id': idToHex(successor.id) };
     log.warn('the disk has stalled; transferring leadership', { ...fields, ...transferee });
-    transfer.move(successor.id, nowMs + this.#times.electionMs, { gone: () => false, moved() {}, failed() {} });
+    transfer.move(successor.id, nowMs + this.#times.electionMs, {
+      context: backgroundContext,
+      moved() {},
+      failed() {},
+    });
   }
 }

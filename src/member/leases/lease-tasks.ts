@@ -18,7 +18,7 @@ import { Expiry } from '../../lease/expiry.js';
 import type { LeaseStore } from '../../lease/store.js';
 import { errors } from '../../wire/errors.js';
 import { Leadership, type LeadershipMember, type LeadershipTimes } from '../leadership/leadership.js';
-import type { ProposalWaiter, ReadWaiter } from '../ports/member-api.js';
+import { backgroundContext, type ProposalWaiter, type ReadWaiter } from '../ports/member-api.js';
 import type { Replica } from '../replica/replica.js';
 import { PendingRevocations, type UnappliedLog } from './pending-revocations.js';
 
@@ -91,7 +91,7 @@ export class LeaseTasks {
   }
 
   /** Clears the checkpoint of a renewed lease, which has its full time again. */
-  forgetCheckpoint(id: LeaseId, waiter: ReadWaiter): void {
+  forgetCheckpoint(id: LeaseId, waiter: Omit<ReadWaiter, 'context'>): void {
     const before = this.#written;
     this.#proposeCheckpoint([{ id, remainingSeconds: 0 }], {
       applied: () => {
@@ -149,7 +149,7 @@ export class LeaseTasks {
     if (this.revocations.has(id)) return this.expiry.ended();
     const bytes = toBinary(LeaseRevokeRequestSchema, create(LeaseRevokeRequestSchema, { ID: id }));
     this.#parts.member.proposeAsLeader(requestField.leaseRevoke, bytes, {
-      caller: this.#parts.guard.self,
+      context: { ...backgroundContext, caller: this.#parts.guard.self },
       applied: (outcome) => {
         if (outcome.kind === 'leaseRevoke') this.expired++;
         else if (outcome.kind === 'refused') this.#logFailure(id, errors[outcome.error].text);
@@ -166,8 +166,9 @@ export class LeaseTasks {
     this.#parts.log.warn('failed to revoke lease', { 'lease-id': idToHex(id).padStart(16, '0'), error });
   }
 
-  #proposeCheckpoint(checkpoints: readonly LeaseCheckpoint[], waiter: ProposalWaiter): void {
-    this.#parts.member.proposeAsLeader(requestField.leaseCheckpoint, encodeCheckpoints(checkpoints), waiter);
+  #proposeCheckpoint(checkpoints: readonly LeaseCheckpoint[], waiter: Omit<ProposalWaiter, 'context'>): void {
+    const own = { ...waiter, context: backgroundContext };
+    this.#parts.member.proposeAsLeader(requestField.leaseCheckpoint, encodeCheckpoints(checkpoints), own);
   }
 }
 

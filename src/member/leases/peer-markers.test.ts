@@ -5,9 +5,10 @@ import { noBytes } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
 import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
 import { memberMarker, writeRefusal } from '../../v2/marker-leases.js';
+import { backgroundContext } from '../ports/member-api.js';
 
 const id = 4n as MemberId;
-const ignored = { changed() {}, failed() {} };
+const ignored = { context: backgroundContext, changed() {}, failed() {} };
 
 function cluster(servesV2 = true) {
   const few = new MemoryCluster(3, { servesV2, strictReconfigCheck: false, clientUrls: ['http://client'] });

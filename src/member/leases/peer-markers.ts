@@ -10,6 +10,7 @@
 import type { LeaseId, MemberId } from '../../base/ids.js';
 import type { Member } from '../../cluster/member.js';
 import { type MarkerStores, memberMarker } from '../../v2/marker-leases.js';
+import { backgroundContext } from '../ports/member-api.js';
 import { askEach, getRequest, type Peers } from '../ports/peers.js';
 import type { Replica } from '../replica/replica.js';
 
@@ -42,6 +43,7 @@ export class PeerMarkers {
     };
     // To a member that replays an old part of the log, members of etcd look as if they had never published.
     this.#parts.member.readIndex({
+      context: backgroundContext,
       confirmed: () => this.#changeAll('grant', this.#unmarked(), ended),
       failed: ended,
     });

@@ -19,6 +19,7 @@ import type { V2Store } from '../../v2/store.js';
 import { isAuthEnabled } from '../../v2/users.js';
 import { plainV2Request, writeV2Request } from '../../wire/messages/v2-request.js';
 import { Writer } from '../../wire/proto/writer.js';
+import { backgroundContext } from '../ports/member-api.js';
 import type { World } from '../ports/world.js';
 import type { Replica } from '../replica/replica.js';
 import { PeerMarkers } from './peer-markers.js';
@@ -136,7 +137,8 @@ export class V2Tasks {
 
   #propose(field: RequestField, bytes: Bytes, ended: () => void): void {
     const { member, guard } = this.#parts;
-    member.propose(field, bytes, 0, bytes.length, { caller: guard.self, applied: ended, failed: ended });
+    const context = { ...backgroundContext, caller: guard.self };
+    member.propose(field, bytes, 0, bytes.length, { context, applied: ended, failed: ended });
   }
 }
 

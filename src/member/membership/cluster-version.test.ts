@@ -6,6 +6,7 @@ import { utf8 } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
 import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
 import type { ErrorName } from '../../wire/errors.js';
+import { backgroundContext } from '../ports/member-api.js';
 import type { Ended } from '../ports/own-requests.js';
 import type { Downgrades } from './downgrades.js';
 
@@ -41,7 +42,7 @@ test('the lowest version of all servers, which rises after they are replaced, bu
   const few = led({ 2: '3.6.4' });
   deepEqual(versionsOf(few), ['3.6.0', '3.6.0', '3.6.0']);
   const finalize = () => {
-    few.member(1).parts.downgrades.finalize(() => {});
+    few.member(1).parts.downgrades.finalize(() => {}, backgroundContext);
     few.pass(5000);
     return versionsOf(few);
   };
@@ -71,18 +72,18 @@ test('a downgrade by one minor version, which is cancelled before the servers ar
     request((error) => told.push(error));
     few.settle();
   };
-  ask((ended) => downgrades.cancel(ended));
-  ask((ended) => downgrades.validate('3.5', ended));
-  ask((ended) => downgrades.enable('three', ended));
-  ask((ended) => downgrades.validate('3.6.9', ended));
-  ask((ended) => downgrades.enable('3.6', ended));
+  ask((ended) => downgrades.cancel(ended, backgroundContext));
+  ask((ended) => downgrades.validate('3.5', ended, backgroundContext));
+  ask((ended) => downgrades.enable('three', ended, backgroundContext));
+  ask((ended) => downgrades.validate('3.6.9', ended, backgroundContext));
+  ask((ended) => downgrades.enable('3.6', ended, backgroundContext));
   deepEqual(told, ['noDowngrade', 'downgradeTargetInvalid', 'downgradeVersionFormat', undefined, undefined]);
   deepEqual(few.member(3).parts.members.downgrade, { enabled: true, targetVersion: '3.6.0' });
   few.pass(5000);
   deepEqual(versionsOf(few), ['3.6.0', '3.6.0', '3.6.0']);
   deepEqual(storedBy(few), ['3.6.0', '3.6.0', '3.6.0']);
-  ask((ended) => downgrades.enable('3.5', ended));
-  ask((ended) => downgrades.cancel(ended));
+  ask((ended) => downgrades.enable('3.5', ended, backgroundContext));
+  ask((ended) => downgrades.cancel(ended, backgroundContext));
   deepEqual(told.slice(-2), ['downgradeInProcess', undefined]);
   few.pass(5000);
   deepEqual(versionsOf(few), ['3.7.0', '3.7.0', '3.7.0']);
@@ -105,15 +106,15 @@ test('a cluster that keeps an older version refuses a downgrade that could never
     const few = led({ 3: `${kept}.9` });
     runs(few, {});
     equal(
-      request(few, (downgrades, ended) => downgrades.validate(target, ended)),
+      request(few, (downgrades, ended) => downgrades.validate(target, ended, backgroundContext)),
       'downgradeTargetInvalid',
     );
     equal(
-      request(few, (downgrades, ended) => downgrades.enable(target, ended)),
+      request(few, (downgrades, ended) => downgrades.enable(target, ended, backgroundContext)),
       'downgradeTargetInvalid',
     );
     equal(
-      request(few, (downgrades, ended) => downgrades.cancel(ended)),
+      request(few, (downgrades, ended) => downgrades.cancel(ended, backgroundContext)),
       'noDowngrade',
     );
     equal(versionsOf(few)[0], `${kept}.0`);
@@ -124,7 +125,7 @@ test('a canceled downgrade restores the version from before it, and no higher on
   const afterCancel = (before: string, target: string, atCancel: string) => {
     const few = led({ 3: before });
     equal(
-      request(few, (downgrades, ended) => downgrades.enable(target, ended)),
+      request(few, (downgrades, ended) => downgrades.enable(target, ended, backgroundContext)),
       undefined,
     );
     equal(versionsOf(few)[0], `${target}.0`);
@@ -132,7 +133,7 @@ test('a canceled downgrade restores the version from before it, and no higher on
     // This server stands for one that is older or down, and would otherwise go by its true version.
     few.member(3).parts.downgrades.tick = () => {};
     equal(
-      request(few, (downgrades, ended) => downgrades.cancel(ended)),
+      request(few, (downgrades, ended) => downgrades.cancel(ended, backgroundContext)),
       undefined,
     );
     return versionsOf(few)[0];
@@ -149,11 +150,11 @@ for (const [state, atCancel, version] of [
 ] as const)
   test(`a downgrade that is canceled while a server is ${state} leaves ${version} when it returns`, () => {
     const few = led({});
-    request(few, (downgrades, ended) => downgrades.enable('3.6', ended));
+    request(few, (downgrades, ended) => downgrades.enable('3.6', ended, backgroundContext));
     runs(few, { 3: atCancel });
     if (state === 'down') few.member(3).crash();
     else few.member(3).parts.downgrades.tick = () => {};
-    request(few, (downgrades, ended) => downgrades.cancel(ended));
+    request(few, (downgrades, ended) => downgrades.cancel(ended, backgroundContext));
     few.member(2).crash();
     few.member(2).restart();
     few.pass(20_000);
@@ -181,7 +182,7 @@ test('canceling a downgrade that has not lowered the version changes nothing', (
   runs(few, {});
   for (const { parts } of few.members) parts.members.setDowngrade({ enabled: true, targetVersion: '3.4.0' });
   equal(
-    request(few, (downgrades, ended) => downgrades.cancel(ended)),
+    request(few, (downgrades, ended) => downgrades.cancel(ended, backgroundContext)),
     undefined,
   );
   deepEqual(versionsOf(few), ['3.5.0', '3.5.0', '3.5.0']);

@@ -26,7 +26,7 @@ import {
 } from '../../cluster/version.js';
 import { ClusterVersionSetRequestSchema, DowngradeInfoSetRequestSchema } from '../../gen/membershippb/membership_pb.js';
 import type { ErrorName } from '../../wire/errors.js';
-import type { WaitingClient } from '../ports/member-api.js';
+import { backgroundContext, type RequestContext } from '../ports/member-api.js';
 import { type Ended, proposeOwn } from '../ports/own-requests.js';
 import { askVersions, type VersionParts } from './server-versions.js';
 
@@ -48,28 +48,28 @@ export class Downgrades {
   }
 
   /** Checks whether the cluster can be downgraded to `version`, which is `x.y` or `x.y.z`. */
-  validate(version: string, ended: Ended): void {
+  validate(version: string, ended: Ended, context: RequestContext): void {
     const target = targetOf(version);
     if (target === undefined) return ended('downgradeVersionFormat');
     if (this.#members.version === undefined) return ended('clusterVersionMissing');
-    this.#validate(target, ended);
+    this.#validate(target, context, ended);
   }
 
-  enable(version: string, ended: Ended, client?: WaitingClient): void {
+  enable(version: string, ended: Ended, context: RequestContext): void {
     const target = targetOf(version);
     if (target === undefined) return ended('downgradeVersionFormat');
-    this.#validate(target, (error) => {
+    this.#validate(target, context, (error) => {
       if (error !== undefined) return ended(error);
-      this.#set({ enabled: true, ver: versionText(target) }, ended, client);
+      this.#set({ enabled: true, ver: versionText(target) }, ended, context);
     });
   }
 
-  cancel(ended: Ended, client?: WaitingClient): void {
-    this.#confirmed(ended, () => {
+  cancel(ended: Ended, context: RequestContext): void {
+    this.#confirmed(context, ended, () => {
       const { enabled, targetVersion } = this.#members.downgrade;
       if (!enabled) return ended('noDowngrade');
       this.#seenTarget = targetVersion;
-      this.#set({ enabled: false }, ended, client);
+      this.#set({ enabled: false }, ended, context);
     });
   }
 
@@ -90,7 +90,7 @@ export class Downgrades {
       const { enabled, targetVersion } = this.#members.downgrade;
       if (error === undefined && enabled) this.#seenTarget = targetVersion;
     };
-    this.#confirmed(ended, () => ended());
+    this.#confirmed(backgroundContext, ended, () => ended());
   }
 
   #undo(target: string): void {
@@ -106,35 +106,31 @@ export class Downgrades {
         this.#isBusy = false;
         if (this.#members.version !== target) this.#seenTarget = undefined;
       },
+      backgroundContext,
     );
   }
 
   /** Raises the cluster's version to that of its oldest server. It stays if a server is silent. */
-  finalize(ended: Ended, client?: WaitingClient): void {
-    this.#setVersion((known) => decideClusterVersion({ ...known, isFinal: true }), ended, client);
+  finalize(ended: Ended, context: RequestContext): void {
+    this.#setVersion((known) => decideClusterVersion({ ...known, isFinal: true }), ended, context);
   }
 
-  #setVersion(decide: (known: Known) => Decision, ended: Ended, client?: WaitingClient): void {
+  #setVersion(decide: (known: Known) => Decision, ended: Ended, context: RequestContext): void {
     const members = this.#members;
-    this.#confirmed(ended, () =>
+    this.#confirmed(context, ended, () =>
       askVersions(this.#parts, (servers) => {
         const { version: cluster, downgrade } = members;
         const decision = decide({ cluster, servers, downgrade });
         if (decision.kind !== 'set') return ended(undefined);
         const request = create(ClusterVersionSetRequestSchema, { ver: decision.version });
-        proposeOwn(
-          this.#member,
-          requestField.clusterVersionSet,
-          toBinary(ClusterVersionSetRequestSchema, request),
-          ended,
-          client,
-        );
+        const bytes = toBinary(ClusterVersionSetRequestSchema, request);
+        proposeOwn(this.#member, requestField.clusterVersionSet, bytes, ended, context);
       }),
     );
   }
 
-  #validate(target: Version, ended: Ended): void {
-    this.#confirmed(ended, () => {
+  #validate(target: Version, context: RequestContext, ended: Ended): void {
+    this.#confirmed(context, ended, () => {
       const cluster = parseVersion(this.#members.version ?? '');
       if (cluster === undefined) return ended('clusterVersionMissing');
       if (compareVersions(downgradeTarget(cluster), target) !== 0) return ended('downgradeTargetInvalid');
@@ -146,13 +142,13 @@ export class Downgrades {
   }
 
   /** Waits until this member has caught up with the leader, because its state may be stale. */
-  #confirmed(ended: Ended, act: () => void): void {
-    this.#member.readIndex({ confirmed: act, failed: (error: ErrorName) => ended(error) });
+  #confirmed(context: RequestContext, ended: Ended, act: () => void): void {
+    this.#member.readIndex({ context, confirmed: act, failed: ended });
   }
 
-  #set(request: { readonly enabled: boolean; readonly ver?: string }, ended: Ended, client?: WaitingClient): void {
+  #set(request: { readonly enabled: boolean; readonly ver?: string }, ended: Ended, context: RequestContext): void {
     const bytes = toBinary(DowngradeInfoSetRequestSchema, create(DowngradeInfoSetRequestSchema, request));
-    proposeOwn(this.#member, requestField.downgradeInfoSet, bytes, ended, client);
+    proposeOwn(this.#member, requestField.downgradeInfoSet, bytes, ended, context);
   }
 }
 

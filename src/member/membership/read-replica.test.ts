@@ -7,9 +7,10 @@ import { MemberProbe } from '../../server/member-probe.js';
 import { writeRefusal } from '../../v2/marker-leases.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import type { MemberOptions } from '../config/options.js';
+import { backgroundContext } from '../ports/member-api.js';
 
 const id = 4n as MemberId;
-const ignored = { changed() {}, failed() {} };
+const ignored = { context: backgroundContext, changed() {}, failed() {} };
 
 function withLearner(own: Partial<MemberOptions>, all: Partial<MemberOptions> = {}) {
   const few = new MemoryCluster(3, { strictReconfigCheck: false, ...all });

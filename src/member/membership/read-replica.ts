@@ -12,6 +12,7 @@ import type { MembershipStore } from '../../cluster/store.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import type { MemberOptions } from '../config/options.js';
 import type { V2Tasks } from '../leases/v2-tasks.js';
+import { backgroundContext } from '../ports/member-api.js';
 import type { RaftLoop } from '../replica/raft-loop.js';
 import type { Replica } from '../replica/replica.js';
 import type { ClusterEvents } from '../state/cluster-events.js';
@@ -52,6 +53,7 @@ export class ReadReplica {
     if (this.#catchUp !== 'behind' || !this.#isNew) return;
     this.#catchUp = 'reading';
     member.readIndex({
+      context: backgroundContext,
       confirmed: () => {
         this.#catchUp = 'done';
       },

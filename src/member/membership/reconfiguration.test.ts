@@ -10,18 +10,21 @@ import { type Member, memberJson } from '../../cluster/member.js';
 import { ask } from '../../http/fixtures/value-exchange.js';
 import { MemoryCluster, recoveredFrom, type TestMember } from '../../server/fixtures/memory-cluster.js';
 import { confChangeType, messageType } from '../../wire/raftpb/types.js';
+import { backgroundContext } from '../ports/member-api.js';
 import type { PeerAnswer } from '../ports/peers.js';
 import { repairPath } from '../repair/survey.js';
 import { progressJson } from './learner-progress.js';
+import type { ChangeWaiter } from './reconfiguration.js';
 
 const id = (n: number) => BigInt(n) as MemberId;
 const url = (n: number) => `http://${n}`;
 const answerOf = (status: number, body: string): PeerAnswer => ({ status, body: utf8(body) });
 
 /** Collects the results of a change: the ids of the members after it, or the error. */
-function toldOf(change: (waiter: { changed(members: readonly Member[]): void; failed(error: string): void }) => void) {
+function toldOf(change: (waiter: ChangeWaiter) => void) {
   const told: (string | number[])[] = [];
   change({
+    context: backgroundContext,
     changed: (members) => told.push(members.map((member) => Number(member.id))),
     failed: (error) => told.push(error),
   });
@@ -57,6 +60,7 @@ function servePromotions(few: MemoryCluster): void {
     const [, asked] = /^\/members\/promote\/(\d+)$/.exec(path) ?? [];
     if (asked === undefined) return answered(undefined);
     member.parts.reconfiguration.promote(id(Number(asked)), undefined, {
+      context: backgroundContext,
       changed: (members) => answered(answerOf(200, jsonText(members.map(memberJson)))),
       failed: (error) => {
         if (error === 'memberNotFound') answered(answerOf(404, 'membership: ID not found'));
@@ -397,8 +401,10 @@ test('a change that waits for another is refused if its caller loses permission,
   const leader = few.untilLed();
   few.settle();
   few.isolate(Number(leader.id));
-  const update = (refusal: () => 'permissionDenied' | undefined) =>
-    toldOf((waiter) => leader.parts.reconfiguration.update(id(3), [url(9)], { ...waiter, refusal }));
+  const update = (authorize: () => 'permissionDenied' | undefined) =>
+    toldOf((waiter) =>
+      leader.parts.reconfiguration.update(id(3), [url(9)], { ...waiter, context: { ...backgroundContext, authorize } }),
+    );
   const revokedMs = few.nowMs + 500;
   const told = [
     update(() => undefined),
@@ -430,7 +436,7 @@ test('a leader that is left alone reads every write that the removed member has 
   for (let i = 0; i < 50; i++) leader.put(`k${i}`);
   few.pass(100);
   const removal = { type: confChangeType.removeNode, nodeId: removed.id, context: undefined };
-  leader.replica.proposeConfChange(removal, { applied() {}, failed() {} });
+  leader.replica.proposeConfChange(removal, { context: backgroundContext, applied() {}, failed() {} });
   few.pass(100);
   const puts = [...'abcdefghijklmnopqrstuvwxyz'].map((value) => removed.put('late', value));
   few.until(() => puts.every(({ length }) => length > 0), 'the writes');

@@ -24,7 +24,7 @@ import { membershipTexts } from '../../cluster/texts.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import { type ConfChange, type ConfChangeType, confChangeType } from '../../wire/raftpb/types.js';
-import type { MemberApi, WaitingClient } from '../ports/member-api.js';
+import { backgroundContext, type MemberApi, rejectIfStale, type Waiter } from '../ports/member-api.js';
 import type { PeerAnswer } from '../ports/peers.js';
 import type { World } from '../ports/world.js';
 import type { Survey } from '../repair/survey.js';
@@ -32,12 +32,9 @@ import type { Replica } from '../replica/replica.js';
 import { askLearnerIndex } from './learner-progress.js';
 import { unfitForChange } from './quorum-check.js';
 
-export interface ChangeWaiter extends WaitingClient {
+export interface ChangeWaiter extends Waiter {
   /** The members after the change. */
   changed(members: readonly ClusterMember[]): void;
-  failed(error: ErrorName): void;
-  /** Why the caller may no longer change the members. Applying a change checks no permission. */
-  refusal?(): ErrorName | undefined;
 }
 
 /** A member must have been connected for this long to count as healthy. Source: etcd `HealthInterval`. */
@@ -109,8 +106,6 @@ export class Reconfiguration {
   update(id: MemberId, peerUrls: readonly string[], waiter: ChangeWaiter): void {
     const member = { id, peerUrls, isLearner: false, name: '', clientUrls: [] };
     const context = encodeContext({ member, isPromote: false });
-    const error = waiter.refusal?.();
-    if (error !== undefined) return waiter.failed(error);
     const again = () => this.update(id, peerUrls, waiter);
     if (!this.#postpones(again, waiter))
       this.#propose({ type: confChangeType.updateNode, nodeId: id, context }, waiter);
@@ -137,7 +132,14 @@ export class Reconfiguration {
   promoteForPeer(id: MemberId, token: string | undefined, waiter: ChangeWaiter): void {
     const { member } = this.#parts;
     const untilMs = member.nowMs() + member.requestTimeoutMs;
-    this.promote(id, token, { ...waiter, gone: () => member.nowMs() >= untilMs });
+    const context = {
+      ...backgroundContext,
+      authorize: () => waiter.context.authorize(),
+      get canceled() {
+        return member.nowMs() >= untilMs;
+      },
+    };
+    this.promote(id, token, { ...waiter, context });
   }
 
   /** `share` is how much of the log the learner has. */
@@ -152,7 +154,7 @@ export class Reconfiguration {
   #counted(waiter: ChangeWaiter): ChangeWaiter {
     const { counters } = this.#parts;
     return {
-      ...waiter,
+      context: waiter.context,
       changed(members) {
         counters.learnerPromoteSuccesses++;
         waiter.changed(members);
@@ -177,8 +179,7 @@ export class Reconfiguration {
     const { leader } = this.#parts.member;
     for (const forwarded of this.#forwarded) {
       if (forwarded.asking) continue;
-      const { gone, deadlineMs = Number.POSITIVE_INFINITY } = forwarded.waiter;
-      if (gone?.() === true || nowMs >= deadlineMs) this.#end(forwarded, 'contextDeadlineExceeded');
+      if (rejectIfStale(forwarded.waiter, nowMs)) this.#forget(forwarded);
       else if (nowMs >= forwarded.untilMs) this.#end(forwarded, leader === noMember ? 'noLeader' : 'timeout');
       else if (leader !== noMember) this.#ask(forwarded, nowMs);
     }
@@ -225,7 +226,7 @@ export class Reconfiguration {
         this.#decidePromotion(id, index / committed, waiter);
       });
     };
-    member.readIndex({ confirmed, failed: later });
+    member.readIndex({ context: waiter.context, confirmed, failed: later });
   }
 
   #end(forwarded: Forwarded, error: ErrorName): void {
@@ -247,7 +248,7 @@ export class Reconfiguration {
     const changesVoters = () =>
       change.type === confChangeType.addNode || members.member(change.nodeId)?.isLearner === false;
     const passes = (survey?: Survey): boolean => {
-      const error = waiter.refusal?.() ?? refusal() ?? (survey && this.#refusalOfUnfit(change, survey));
+      const error = refusal() ?? (survey && this.#refusalOfUnfit(change, survey));
       if (error !== undefined) waiter.failed(error);
       return error === undefined;
     };
@@ -261,6 +262,7 @@ export class Reconfiguration {
       };
       // Nothing was proposed, so Go's client may repeat the change.
       member.readIndex({
+        context: waiter.context,
         confirmed,
         failed: (error) => waiter.failed(error === 'timeout' ? 'contextDeadlineExceeded' : error),
       });
@@ -274,7 +276,7 @@ export class Reconfiguration {
   /** Returns true if the change must not go on now. The next tick calls `again`, unless the call has ended or timed out. */
   #postpones(again: () => void, waiter: ChangeWaiter): boolean {
     const { member } = this.#parts;
-    if (waiter.gone?.() === true) return true;
+    if (rejectIfStale(waiter, member.nowMs())) return true;
     if (!member.hasPendingChange) return false;
     const untilMs = this.#postponedUntilMs.get(waiter) ?? member.nowMs() + member.requestTimeoutMs;
     this.#postponedUntilMs.set(waiter, untilMs);
@@ -310,8 +312,7 @@ export class Reconfiguration {
         else waiter.changed(members.list());
       },
       failed: (error) => waiter.failed(error),
-      gone: waiter.gone,
-      deadlineMs: waiter.deadlineMs,
+      context: waiter.context,
     });
   }
 

@@ -5,7 +5,7 @@ import { create, toBinary } from '@bufbuild/protobuf';
 import type { MemberId } from '../../base/ids.js';
 import { AlarmRequest_AlarmAction, AlarmRequestSchema, AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
-import { requestField } from '../ports/member-api.js';
+import { backgroundContext, requestField } from '../ports/member-api.js';
 
 const { NOSPACE, CORRUPT, NONE } = AlarmType;
 
@@ -30,7 +30,7 @@ for (const role of ['follower', 'leader'])
     ] as const;
     for (const [id, alarm] of kept) raise(leader, id, alarm);
     few.settle();
-    one.parts.reconfiguration.remove(removed.id, { changed() {}, failed() {} });
+    one.parts.reconfiguration.remove(removed.id, { context: backgroundContext, changed() {}, failed() {} });
     few.until(() => staying.every((member) => alarmsOf(member).length === 2), 'two alarms are left');
 
     // As by a corruption check that was still running.

@@ -4,7 +4,7 @@
  */
 import type { Outcome } from '../../apply/outcome.js';
 import type { RequestField } from '../../apply/request-field.js';
-import type { Caller } from '../../auth/caller.js';
+import { type Caller, thisMember } from '../../auth/caller.js';
 import type { Bytes } from '../../base/bytes.js';
 import type { ClusterId, MemberId } from '../../base/ids.js';
 import type { ErrorName } from '../../wire/errors.js';
@@ -12,35 +12,62 @@ import type { Span } from '../../wire/traces/span.js';
 
 export { type RequestField, requestField } from '../../apply/request-field.js';
 
-/** The client that waits for a request, if it has one. */
-export interface WaitingClient {
-  /**
-   * Whether the client has gone. Once true, it must stay true. The request is then dropped unless raft has taken it,
-   * because it could undo the client's later ones. Until then, it is proposed again if it was lost with a leader. A
-   * request without a client is neither dropped nor repeated.
-   */
-  readonly gone?: (() => boolean) | undefined;
+/** Who made a request, and for how long they wait. It decides whether a request goes on, never what its entry does. */
+export interface RequestContext {
+  /** The caller that an entry is applied for. */
+  readonly caller: Caller;
+  /** Whether the client has stopped waiting. Once true, it stays true. */
+  readonly canceled: boolean;
   /** When the client stops waiting, by `nowMs`. Its transport may notice that only later. */
-  readonly deadlineMs?: number | undefined;
+  readonly deadlineMs: number;
+  /** Whether a proposal that was lost with a leader is proposed again. That is safe only while a client waits. */
+  readonly hasClient: boolean;
+  readonly span: Span | undefined;
+  /** Checks again what neither applying nor reading will check. Returns why the caller is no longer permitted. */
+  authorize(): ErrorName | undefined;
 }
 
-export interface ProposalWaiter extends WaitingClient {
-  /** The caller that the entry is applied for. Without one, it is this member itself, which has no user. */
-  readonly caller?: Caller | undefined;
-  /** The span of the call that waits, if it is traced. */
-  readonly span?: Span | undefined;
-  /** The entry was applied on this member. */
-  applied(outcome: Outcome): void;
-  /** The request was refused, or its outcome is unknown because it timed out or the member stopped. */
+/** The context of a member's own requests, like Go's `context.Background()`. */
+export const backgroundContext: RequestContext = {
+  caller: thisMember,
+  canceled: false,
+  deadlineMs: Number.POSITIVE_INFINITY,
+  hasClient: false,
+  span: undefined,
+  authorize: () => undefined,
+};
+
+/** A write of a client that has given up must be dropped, because it could undo the client's later writes. */
+export const isDone = (context: RequestContext, nowMs: number): boolean =>
+  context.canceled || nowMs >= context.deadlineMs;
+
+/**
+ * Fails a request that may not go on, and then returns true. The member calls this whenever it accepts a proposal or
+ * confirms a read, so a service need not check again after its own waits.
+ */
+export function rejectIfStale(waiter: Waiter, nowMs: number): boolean {
+  const { context } = waiter;
+  const error = isDone(context, nowMs) ? 'contextDeadlineExceeded' : context.authorize();
+  if (error !== undefined) waiter.failed(error);
+  return error !== undefined;
+}
+
+export interface Waiter {
+  readonly context: RequestContext;
+  /** The request was rejected, or its outcome is unknown because it timed out or the member stopped. */
   failed(error: ErrorName): void;
 }
 
-export interface ReadWaiter {
+export interface ProposalWaiter extends Waiter {
+  /** The entry was applied on this member. */
+  applied(outcome: Outcome): void;
+}
+
+export interface ReadWaiter extends Waiter {
   /** This member's state is now at least as new as any response that was sent before the read began. */
   confirmed(): void;
   /** A quorum has confirmed the leader, but this member's state may still be behind. It is not always called. */
   leaderConfirmed?(): void;
-  failed(error: ErrorName): void;
 }
 
 export interface MemberApi {

@@ -8,7 +8,7 @@ import type { MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
-import type { MemberApi, WaitingClient } from './member-api.js';
+import { backgroundContext, type MemberApi } from './member-api.js';
 
 /** Called with the error if the request was refused or failed, and otherwise with undefined. */
 export type Ended = (error: ErrorName | undefined) => void;
@@ -18,10 +18,10 @@ export function proposeOwn(
   field: RequestField,
   bytes: Bytes,
   ended: Ended,
-  client?: WaitingClient,
+  context = backgroundContext,
 ): void {
   member.propose(field, bytes, 0, bytes.length, {
-    ...client,
+    context,
     applied: (outcome: Outcome) => ended(outcome.kind === 'refused' ? outcome.error : undefined),
     failed: ended,
   });

@@ -8,7 +8,7 @@ import type { Outcome } from '../../apply/outcome.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import type { ErrorName } from '../../wire/errors.js';
 import type { ConfChange } from '../../wire/raftpb/types.js';
-import type { ProposalWaiter } from '../ports/member-api.js';
+import { type ProposalWaiter, rejectIfStale } from '../ports/member-api.js';
 import { Proposals } from './proposals.js';
 import type { RequestIds } from './request-ids.js';
 
@@ -37,6 +37,7 @@ export class ConfChangeProposals {
   }
 
   add(change: Omit<ConfChange, 'id'>, waiter: ProposalWaiter, nowMs: number): void {
+    if (rejectIfStale(waiter, nowMs)) return;
     if ((change.context?.length ?? 0) > memberBytesMax) return waiter.failed('requestTooLarge');
     const id = this.#ids.next();
     this.#waiting.wait(id, waiter, nowMs);

@@ -9,7 +9,7 @@ import type { Bytes } from '../../base/bytes.js';
 import { SerialMap } from '../../base/serial-map.js';
 import type { Usage } from '../../base/usage.js';
 import type { ErrorName } from '../../wire/errors.js';
-import type { ProposalWaiter } from '../ports/member-api.js';
+import { isDone, type ProposalWaiter } from '../ports/member-api.js';
 import type { InFlight } from './writes-in-flight.js';
 
 class Pending {
@@ -24,7 +24,7 @@ class Pending {
     readonly inFlight: InFlight | undefined,
     readonly bytes: number,
   ) {
-    this.usage = waiter.caller?.usage;
+    this.usage = waiter.context.caller.usage;
   }
 }
 
@@ -58,7 +58,8 @@ export class Proposals {
   *repeatable(afterId: number, beforeId: number): Generator<{ readonly id: number; readonly entry: Bytes }> {
     for (const { id, entry, waiter } of this.#pending.values()) {
       if (id >= beforeId) return;
-      if (id > afterId && entry !== undefined && waiter.gone?.() === false) yield { id, entry };
+      if (id > afterId && entry !== undefined && waiter.context.hasClient && !waiter.context.canceled)
+        yield { id, entry };
     }
   }
 
@@ -73,8 +74,7 @@ export class Proposals {
    * after a restart, have no waiter.
    */
   has(id: number): boolean {
-    const pending = this.#pending.get(id);
-    return pending !== undefined && pending.waiter.gone?.() !== true;
+    return this.#pending.get(id)?.waiter.context.canceled === false;
   }
 
   /** Delivers the outcome. Returns when the proposal began, or -1 if it has no waiter. */
@@ -107,14 +107,14 @@ export class Proposals {
   isAbandoned(id: number, nowMs: number): boolean {
     const waiter = this.#pending.get(id)?.waiter;
     if (waiter === undefined) return true;
-    if (waiter.gone?.() !== true && nowMs < (waiter.deadlineMs ?? Number.POSITIVE_INFINITY)) return false;
+    if (!isDone(waiter.context, nowMs)) return false;
     this.failed(id, 'contextDeadlineExceeded');
     return true;
   }
 
   /** Drops the proposals whose clients have gone. */
   dropGone(): void {
-    for (const { id, waiter } of this.#pending.values()) if (waiter.gone?.() === true) this.#take(id);
+    for (const { id, waiter } of this.#pending.values()) if (waiter.context.canceled) this.#take(id);
   }
 
   failAll(error: ErrorName): void {

@@ -4,10 +4,9 @@
  */
 
 import { beginRequest } from '../../apply/request-span.js';
-import { thisMember } from '../../auth/caller.js';
 import type { Bytes } from '../../base/bytes.js';
 import type { ErrorName } from '../../wire/errors.js';
-import type { ProposalWaiter, RequestField } from '../ports/member-api.js';
+import { type ProposalWaiter, type RequestField, rejectIfStale } from '../ports/member-api.js';
 import { admitProposal, type Verdicts } from './admission.js';
 import type { ProposalBatch } from './proposal-batch.js';
 import type { Proposals } from './proposals.js';
@@ -37,23 +36,26 @@ export class Proposer {
 
   /** Adds a request to this turn's batch. Returns its id, or `noRequest` if it was refused. */
   propose(field: RequestField, bytes: Bytes, start: number, end: number, waiter: ProposalWaiter): number {
-    if (waiter.span !== undefined) {
-      const traced = new TracedProposal(waiter, waiter.span, beginRequest(waiter.span, field, bytes, start, end));
+    const { caller, span } = waiter.context;
+    if (span !== undefined && !(waiter instanceof TracedProposal)) {
+      const traced = new TracedProposal(waiter, span, beginRequest(span, field, bytes, start, end));
       const id = this.propose(field, bytes, start, end, traced);
       if (id !== noRequest) traced.sent();
       return id;
     }
     const { member, writes, verdicts, batch, proposals, ids } = this.#parts;
     if (this.#stopped) return fail(waiter, 'stopped');
-    const client = waiter.caller?.usage;
+    const nowMs = member.nowMs();
+    if (rejectIfStale(waiter, nowMs)) return noRequest;
+    const client = caller.usage;
     const inFlight = admitProposal(writes, field, member.committed - member.applied, client);
     if (typeof inFlight === 'string') return fail(waiter, verdicts.refuse(inFlight, client));
     const id = ids.next();
-    batch.caller = waiter.caller ?? thisMember;
+    batch.caller = caller;
     const entry = batch.add(id, field, bytes, start, end);
     if (entry === undefined) return fail(waiter, verdicts.refuse('tooLarge', client));
     if (writes.isStoreBehind && inFlight === writes.ordinary) verdicts.record('storeLag', client);
-    proposals.wait(id, waiter, member.nowMs(), inFlight, end - start).entry = entry;
+    proposals.wait(id, waiter, nowMs, inFlight, end - start).entry = entry;
     return id;
   }
 

@@ -3,10 +3,9 @@
  * consensus and the disks took.
  */
 import type { Outcome } from '../../apply/outcome.js';
-import type { Caller } from '../../auth/caller.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import type { Span } from '../../wire/traces/span.js';
-import type { ProposalWaiter } from '../ports/member-api.js';
+import type { ProposalWaiter, RequestContext } from '../ports/member-api.js';
 
 export class TracedProposal implements ProposalWaiter {
   /** `own` is the span of the request. Without one, its events belong to the call. */
@@ -16,16 +15,8 @@ export class TracedProposal implements ProposalWaiter {
     private readonly own: Span | undefined,
   ) {}
 
-  get caller(): Caller | undefined {
-    return this.waiter.caller;
-  }
-
-  get gone(): (() => boolean) | undefined {
-    return this.waiter.gone?.bind(this.waiter);
-  }
-
-  get deadlineMs(): number | undefined {
-    return this.waiter.deadlineMs;
+  get context(): RequestContext {
+    return this.waiter.context;
   }
 
   /** The request was not refused. */

@@ -15,7 +15,7 @@ export interface Progress {
   nowMs(): number;
 }
 
-type Waiting = { readonly index: number; readonly untilMs: number; readonly waiter: ReadWaiter };
+type Waiting = { readonly index: number; readonly untilMs: number; readonly waiter: Omit<ReadWaiter, 'context'> };
 
 export class AppliedWaits {
   readonly #progress: Progress;
@@ -30,7 +30,7 @@ export class AppliedWaits {
     return this.#waiting.length;
   }
 
-  whenApplied(waiter: ReadWaiter): void {
+  whenApplied(waiter: Omit<ReadWaiter, 'context'>): void {
     const { committed, applied } = this.#progress;
     if (applied >= committed) waiter.confirmed();
     else this.#waiting.push({ index: committed, untilMs: this.#progress.nowMs() + waitMs, waiter });

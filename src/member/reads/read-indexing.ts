@@ -11,7 +11,7 @@ import type { ReadState } from '../../raft/read-only.js';
 import type { ErrorName } from '../../wire/errors.js';
 import type { ReadWaiter } from '../ports/member-api.js';
 import type { RequestIds } from '../proposals/request-ids.js';
-import { Reads, retryMs } from './reads.js';
+import { confirmRead, Reads, retryMs } from './reads.js';
 
 export interface ReadIndexingParts {
   readonly node: RawNode;
@@ -32,8 +32,10 @@ export class ReadIndexing {
     this.#parts = parts;
   }
 
-  add(waiter: ReadWaiter): void {
-    this.#reads.add(waiter, this.#parts.nowMs());
+  /** `isCurrent`: this member needs no round to know that its state is current. */
+  add(waiter: ReadWaiter, isCurrent: boolean): void {
+    if (isCurrent) confirmRead(waiter, this.#parts.nowMs());
+    else this.#reads.add(waiter, this.#parts.nowMs());
   }
 
   get count(): number {
@@ -97,7 +99,7 @@ export class ReadIndexing {
   }
 
   confirm(applied: number): void {
-    this.#reads.confirm(applied);
+    this.#reads.confirm(applied, this.#parts.nowMs);
   }
 
   /** The leader that was asked no longer leads. etcd fails the reads then, but the new leader can answer them too. */

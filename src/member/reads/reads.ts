@@ -9,7 +9,7 @@
  * long, the next one starts anyway, and a repeated question stands for all unanswered rounds.
  */
 import type { ErrorName } from '../../wire/errors.js';
-import type { ReadWaiter } from '../ports/member-api.js';
+import { type ReadWaiter, rejectIfStale } from '../ports/member-api.js';
 
 /** A round that takes longer than this no longer delays the next one, because its message may be lost. */
 const roundAloneMs = 20;
@@ -25,6 +25,10 @@ interface Round {
   readonly committed: number;
   /** The index that must be applied before the round is answered. Undefined until raft returns it. */
   index: number | undefined;
+}
+
+export function confirmRead(waiter: ReadWaiter, nowMs: number): void {
+  if (!rejectIfStale(waiter, nowMs)) waiter.confirmed();
 }
 
 export class Reads {
@@ -109,13 +113,14 @@ export class Reads {
   }
 
   /** Confirms the reads of all rounds whose index is applied. */
-  confirm(applied: number): void {
+  confirm(applied: number, clock: () => number): void {
     if (this.#rounds.length === 0) return;
     const isReady = ({ index }: Round) => index !== undefined && index <= applied;
     if (!this.#rounds.some(isReady)) return;
     const ready = this.#rounds.filter(isReady);
     this.#rounds = this.#rounds.filter((round) => !isReady(round));
-    for (const { waiters } of ready) for (const waiter of waiters) waiter.confirmed();
+    const nowMs = clock();
+    for (const { waiters } of ready) for (const waiter of waiters) confirmRead(waiter, nowMs);
   }
 
   /**

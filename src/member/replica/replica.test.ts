@@ -13,6 +13,7 @@ import { type Message, messageType } from '../../wire/raftpb/types.js';
 import { assemble } from '../assembly.js';
 import { memberDefaults } from '../config/options.js';
 import { emptyLog } from '../log/recovered-log.js';
+import { backgroundContext } from '../ports/member-api.js';
 import { noPeers } from '../ports/peers.js';
 import type { WalBatch } from '../ports/world.js';
 
@@ -81,6 +82,7 @@ class Run {
     request.bytesField(0x0a, utf8(key), 0, key.length);
     const told: string[] = [];
     this.parts.member.propose(requestField.put, request.bytes, 0, request.at, {
+      context: backgroundContext,
       applied: (outcome) => told.push(outcome.kind === 'refused' ? outcome.error : outcome.kind),
       failed: (error) => told.push(error),
     });
@@ -106,7 +108,11 @@ test('without a leader, reads and writes time out, and no later leader carries t
   const run = new Run([own, other]);
   const put = run.put('too-late');
   const read: string[] = [];
-  run.parts.member.readIndex({ confirmed: () => read.push('confirmed'), failed: (error) => read.push(error) });
+  run.parts.member.readIndex({
+    context: backgroundContext,
+    confirmed: () => read.push('confirmed'),
+    failed: (error) => read.push(error),
+  });
   run.pass(6000);
   const second = run.put('in-time');
   run.pass(1500);

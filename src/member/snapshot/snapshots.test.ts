@@ -20,6 +20,7 @@ import {
 import { hashAll, hashKv } from '../../mvcc/store-hashes.js';
 import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
 import { type ConfChangeType, confChangeType, messageType } from '../../wire/raftpb/types.js';
+import { backgroundContext } from '../ports/member-api.js';
 import { decodeConfState } from '../records/conf-state-record.js';
 
 const options = { snapshotCount: 20, catchUpEntries: 5 };
@@ -175,7 +176,7 @@ test('a new, empty member starts from a snapshot', () => {
   const context = utf8('{"id":4,"peerURLs":["http://4"]}');
   leader.replica.proposeConfChange(
     { type: confChangeType.addNode, nodeId: id, context },
-    { applied() {}, failed() {} },
+    { context: backgroundContext, applied() {}, failed() {} },
   );
   few.until(() => joined.replica.applied > 0, 'the snapshot');
   few.settle();
@@ -195,7 +196,7 @@ test('a member publishes itself again at once if its first announcement was part
   const context = utf8('{"id":4,"peerURLs":["http://4"]}');
   leader.replica.proposeConfChange(
     { type: confChangeType.addNode, nodeId: id, context },
-    { applied() {}, failed() {} },
+    { context: backgroundContext, applied() {}, failed() {} },
   );
   const name = (member: TestMember) => member.parts.members.member(id)?.name;
   few.until(() => name(leader) === 'm4', 'the announcement');
@@ -213,7 +214,10 @@ for (const source of ['the log', 'a snapshot'])
     const leader = few.untilLed();
     const change = (type: ConfChangeType, fields: object) => {
       const context = utf8(JSON.stringify({ id: 4, peerURLs: ['http://4'], ...fields }));
-      leader.replica.proposeConfChange({ type, nodeId: 4n as never, context }, { applied() {}, failed() {} });
+      leader.replica.proposeConfChange(
+        { type, nodeId: 4n as never, context },
+        { context: backgroundContext, applied() {}, failed() {} },
+      );
       few.pass(1000);
     };
     few.settle();
@@ -240,7 +244,10 @@ for (const [what, [first, second], before, after] of [
     const shown = ({ voters, learners }: Record<'voters' | 'learners', readonly bigint[]>) => `${voters} ${learners}`;
     const change = (type: ConfChangeType, fields: object) => {
       const context = utf8(JSON.stringify({ id: 4, peerURLs: ['http://4'], ...fields }));
-      leader.replica.proposeConfChange({ type, nodeId: 4n as never, context }, { applied() {}, failed() {} });
+      leader.replica.proposeConfChange(
+        { type, nodeId: 4n as never, context },
+        { context: backgroundContext, applied() {}, failed() {} },
+      );
       few.pass(1000);
     };
     for (let i = 0; i < 30; i++) leader.put(`k${i}`);

@@ -14,6 +14,7 @@ import type { Caller } from '../../auth/caller.js';
 import type { Guard } from '../../auth/guard.js';
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { quotaText } from '../../diagnosis/quotas.js';
+import { backgroundContext } from '../../member/ports/member-api.js';
 import type { Verdicts } from '../../member/proposals/admission.js';
 import { callBytes } from '../../member/proposals/writes-in-flight.js';
 import type { Quotas, TenantLimit } from '../../quotas/quotas.js';
@@ -23,6 +24,7 @@ import { errors } from '../../wire/errors.js';
 import type { Call } from '../../wire/grpc/service.js';
 import type { RequestOp } from '../../wire/messages/txn-request.js';
 import { type Answers, refuse, refuseUnproposed } from '../answers.js';
+import { CallContext } from '../call-context.js';
 import { hasOperation, limitedRequest, type RequestLimits } from './limited-requests.js';
 import { userOf } from './user-limits.js';
 
@@ -112,7 +114,8 @@ export class QuotaGate {
       this.#isChecking = false;
       if (isConfirmed) this.#checkBeganMs = Infinity;
     };
-    this.#parts.answers.member.readIndex({ confirmed: () => ended(true), failed: () => ended(false) });
+    const { member } = this.#parts.answers;
+    member.readIndex({ context: backgroundContext, confirmed: () => ended(true), failed: () => ended(false) });
   }
 
   /** The client may just have created the key, or made room, through another member. */
@@ -122,9 +125,10 @@ export class QuotaGate {
     const heldBytes = kept.length + callBytes;
     this.#heldBytes += heldBytes;
     answers.member.readIndex({
+      context: new CallContext(call),
       confirmed: () => {
         this.#heldBytes -= heldBytes;
-        if (!call.ended && this.admits(call, kept, resume, true)) resume(call, kept);
+        if (this.admits(call, kept, resume, true)) resume(call, kept);
       },
       failed: (error) => {
         this.#heldBytes -= heldBytes;

@@ -75,7 +75,7 @@ export class UserLimits {
   /** Returns the waiter with which to propose the grant, or undefined if the call was refused. */
   admitGrant(call: Call, id: LeaseId, waiter: ProposalWaiter): ProposalWaiter | undefined {
     const { quotas, guard, leases } = this.#parts;
-    const user = waiter.caller && userOf(quotas, guard, call, waiter.caller);
+    const user = userOf(quotas, guard, call, waiter.context.caller);
     if (user === undefined) return waiter;
     // A client that repeats a grant must learn that its lease exists.
     const isNew = !leases.has(id);
@@ -83,7 +83,7 @@ export class UserLimits {
     if (refusal !== undefined) return void call.fail(errors.quotaExceeded.code, refusal);
     user.grants++;
     return {
-      ...waiter,
+      context: waiter.context,
       applied: (outcome) => {
         user.grants--;
         if (outcome.kind === 'leaseGrant') this.owners.add(id, user);

@@ -21,6 +21,7 @@ export class ReadSteps {
     member.readIndex = (waiter) => {
       const { checkQuorum, checkApplied } = this.#arrives();
       readIndex.call(member, {
+        context: waiter.context,
         leaderConfirmed() {
           checkQuorum();
           waiter.leaderConfirmed?.();

@@ -8,7 +8,7 @@ import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { type LeaseId, type MemberId, noMember } from '../../base/ids.js';
 import type { Random } from '../../base/random.js';
 import { LeaseRevokeRequestSchema, WatchResponseSchema } from '../../gen/etcdserverpb/rpc_pb.js';
-import { requestField } from '../../member/ports/member-api.js';
+import { backgroundContext, requestField } from '../../member/ports/member-api.js';
 import { buckets } from '../../mvcc/buckets.js';
 import { newMessage } from '../../raft/index.js';
 import type { RecordingCall } from '../../server/fixtures/recording-call.js';
@@ -67,7 +67,11 @@ const plants = {
         if (host.clockMs < sinceMs + leases.ttlSecondsOf(slot) * 1000) continue;
         seenMs.set(id, Number.POSITIVE_INFINITY);
         const bytes = toBinary(LeaseRevokeRequestSchema, create(LeaseRevokeRequestSchema, { ID: id }));
-        member.propose(requestField.leaseRevoke, bytes, 0, bytes.length, { applied() {}, failed() {} });
+        member.propose(requestField.leaseRevoke, bytes, 0, bytes.length, {
+          context: backgroundContext,
+          applied() {},
+          failed() {},
+        });
       }
     });
   },
@@ -101,7 +105,14 @@ const plants = {
     member.propose = (field, bytes, start, end, waiter) => {
       const refused = random.oneIn(40);
       if (refused) waiter.failed('tooManyRequests');
-      return propose.call(member, field, bytes, start, end, refused ? { applied() {}, failed() {} } : waiter);
+      return propose.call(
+        member,
+        field,
+        bytes,
+        start,
+        end,
+        refused ? { context: backgroundContext, applied() {}, failed() {} } : waiter,
+      );
     };
   },
   /** Some events of a watch are lost. */

@@ -8,7 +8,7 @@ import { type Bytes, text } from '../../base/bytes.js';
 import { type LeaseId, noLease } from '../../base/ids.js';
 import type { WorkClass } from '../../base/thread-time.js';
 import { DeleteRangeRequestSchema, TxnRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
-import { requestField } from '../../member/ports/member-api.js';
+import { backgroundContext, requestField } from '../../member/ports/member-api.js';
 import { entryType, messageType } from '../../wire/raftpb/types.js';
 import type { SimHost } from '../machine/host.js';
 import type { ProfileName } from '../runs/profiles.js';
@@ -54,13 +54,18 @@ export const pastFaults = {
           return propose.call(member, field, bytes, start, end, waiter);
         const { key } = first.value;
         const deletion = toBinary(DeleteRangeRequestSchema, create(DeleteRangeRequestSchema, { key }));
-        const { applied, gone } = waiter;
+        const { applied, context } = waiter;
         // Otherwise no response would be built for an ended call.
-        Object.assign(waiter, { gone: () => !member.isApplying && gone?.() === true });
+        const canceled = { get: () => !member.isApplying && context.canceled };
+        Object.assign(waiter, { context: Object.create(context, { canceled }) });
         waiter.applied = (outcome) => {
           const isFirst = txn?.failure.length !== 0 && outcome.kind === 'txn' && hasSucceeded(outcome.body[0]);
-          if (isFirst && gone?.() === true)
-            member.propose(requestField.deleteRange, deletion, 0, deletion.length, { applied() {}, failed() {} });
+          if (isFirst && context.canceled)
+            member.propose(requestField.deleteRange, deletion, 0, deletion.length, {
+              context: backgroundContext,
+              applied() {},
+              failed() {},
+            });
           applied.call(waiter, outcome);
         };
         return propose.call(member, field, bytes, start, end, waiter);

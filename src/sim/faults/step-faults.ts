@@ -151,6 +151,7 @@ export const stepFaults = {
           isDone = true;
         };
         readIndex.call(member, {
+          context: waiter.context,
           leaderConfirmed: confirmed,
           confirmed,
           failed: (error) => isDone || waiter.failed(error),

@@ -7,6 +7,7 @@ import { noBytes, utf8 } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
 import { AlarmRequest_AlarmAction, AlarmType, Auth, KV, Lease, Maintenance } from '../../gen/etcdserverpb/rpc_pb.js';
 import { pressureRoute } from '../../http/pressure.js';
+import { backgroundContext } from '../../member/ports/member-api.js';
 import { MemoryServers } from '../../server/fixtures/memory-servers.js';
 import { errors } from '../../wire/errors.js';
 import { messageType } from '../../wire/raftpb/types.js';
@@ -151,7 +152,7 @@ for (const [supported, told] of [
 
 test('a learner that is full tells nobody', () => {
   const cluster = new Cluster([], 1);
-  const change = { changed() {}, failed: (error: string) => ok(false, error) };
+  const change = { context: backgroundContext, changed() {}, failed: (error: string) => ok(false, error) };
   const id = 2n as MemberId;
   const added = { id, name: '', peerUrls: ['http://2'], clientUrls: [], isLearner: true };
   cluster.member(1).parts.reconfiguration.add(added, change);
@@ -324,7 +325,11 @@ test('no removal makes the quorum depend on a full member, unless it does alread
   const cluster = new Cluster();
   const remove = (number: number) => {
     const outcomes: string[] = [];
-    const waiter = { changed: () => outcomes.push('removed'), failed: (error: string) => outcomes.push(error) };
+    const waiter = {
+      context: backgroundContext,
+      changed: () => outcomes.push('removed'),
+      failed: (error: string) => outcomes.push(error),
+    };
     cluster.member(1).parts.reconfiguration.remove(cluster.member(number).id, waiter);
     cluster.wait(500);
     return outcomes.join();

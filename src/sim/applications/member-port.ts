@@ -1,7 +1,7 @@
 /** The client port of a simulated member. It reports each request, and can limit their rate or answer in the member's place. */
 import type { Bytes } from '../../base/bytes.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
-import type { ServerConnection } from '../../wire/grpc/server.js';
+import type { ServerConnection } from '../../wire/grpc/server-connection.js';
 import type { Call, Method } from '../../wire/grpc/service.js';
 import { ChunkPool } from '../../wire/http2/output.js';
 import type { SimHost } from '../machine/host.js';

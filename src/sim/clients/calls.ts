@@ -6,7 +6,7 @@ import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import type { Random } from '../../base/random.js';
 import type { RecordingCall } from '../../server/fixtures/recording-call.js';
 import { CallHead, type ClientCall, ClientConnection, type ClientEvents } from '../../wire/grpc/client.js';
-import type { ServerConnection } from '../../wire/grpc/server.js';
+import type { ServerConnection } from '../../wire/grpc/server-connection.js';
 import type { GrpcCode } from '../../wire/grpc/service.js';
 import { ChunkPool } from '../../wire/http2/output.js';
 import { certificateUser, type SimHost } from '../machine/host.js';

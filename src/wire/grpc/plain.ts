@@ -8,8 +8,8 @@ import type { Bytes } from '../../base/bytes.js';
 import type { ConnectionFacts } from '../connection-facts.js';
 import { nameKind } from '../http2/header-field.js';
 import { type Header, RepeatedBlock } from '../http2/hpack-encoder.js';
-import type { ServerConnection } from './server.js';
 import type { ServerCall } from './server-call.js';
+import type { ServerConnection } from './server-connection.js';
 
 /** Serves all plain requests. What belongs to a single request is in `exchange.state`. */
 export interface PlainHandler {

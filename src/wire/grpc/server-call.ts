@@ -6,7 +6,7 @@ import type { Span } from '../traces/span.js';
 import { MessageStream } from './message-receiver.js';
 import type { PlainExchange } from './plain.js';
 import { type RequestHead, uncounted } from './request-head.js';
-import type { ServerConnection } from './server.js';
+import type { ServerConnection } from './server-connection.js';
 import type { Call, CallObserver, GrpcCode, Method } from './service.js';
 
 export class ServerCall extends MessageStream implements Call {

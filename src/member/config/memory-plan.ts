@@ -70,7 +70,7 @@ export function memoryPlanOf({ memoryLimitBytes: limitBytes = Number.POSITIVE_IN
     quotaWaitBytes: Math.max(buffer(16 * mib), 4 * mib),
     /** JSON requests that have not arrived completely. */
     incompleteJsonBytes: buffer(256 * mib),
-    /** The limits of `wire/grpc/server.ts` for incomplete requests and unread responses. */
+    /** The limits of `wire/grpc/backlog.ts` for incomplete requests and unread responses. */
     grpc: {
       loanBytesMax: buffer(64 * mib),
       heldBytesMax: buffer(256 * mib),

@@ -31,7 +31,7 @@ export const reasons = {
   // Before a method sees it. These concern reads too.
   /** The member checks or repairs its data. Its port breaks the connection (`http/repair.ts`), and a call that has begun gets this error. */
   repair: 'stopped',
-  /** The client has not read the earlier responses on its connection (`wire/grpc/server.ts`). */
+  /** The client has not read the earlier responses on its connection (`wire/grpc/backlog.ts`). */
   connectionBacklog: 'wait',
   /** Incomplete requests or unread responses fill the connections' memory. gRPC refuses the stream, and JSON the body. */
   connectionMemory: 'requestTooLarge',

@@ -8,8 +8,10 @@ import type { Bytes } from '../../base/bytes.js';
 import type { ConnectionFacts } from '../connection-facts.js';
 import { nameKind } from '../http2/header-field.js';
 import { type Header, RepeatedBlock } from '../http2/hpack-encoder.js';
+import { errorCode } from '../http2/protocol.js';
 import type { ServerCall } from './server-call.js';
 import type { ServerConnection } from './server-connection.js';
+import { grpcCode } from './service.js';
 
 /** Serves all plain requests. What belongs to a single request is in `exchange.state`. */
 export interface PlainHandler {
@@ -85,12 +87,16 @@ export class PlainExchange {
   }
 
   end(): void {
-    if (!this.ended) this.#connection.endPlain(this.#call);
+    if (this.ended) return;
+    this.#connection.ended(this.#call, grpcCode.ok);
+    this.#connection.http2.sender.end(this.#call, 'data');
   }
 
   /** Ends the response early, so that the client sees that it is incomplete. */
   abort(): void {
-    if (!this.ended) this.#connection.abortPlain(this.#call);
+    if (this.ended) return;
+    this.#connection.ended(this.#call, grpcCode.canceled);
+    this.#connection.http2.reset(this.#call, errorCode.internalError);
   }
 
   /** Closes the client's flow-control window until `resume`. */

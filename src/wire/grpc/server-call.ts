@@ -1,13 +1,24 @@
-/** One call on the server: the `Call` that its method sees, and what the connection stores about it. */
+/**
+ * One call on the server: the `Call` through which its method responds, and what the connection stores about it. A unary
+ * reply is written in one piece: headers, message and trailers, with header blocks that are encoded once per connection.
+ */
 
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { Usage } from '../../base/usage.js';
+import { type Header, RepeatedBlock } from '../http2/hpack-encoder.js';
+import { chunkBytes } from '../http2/output.js';
+import { errorCode, flag, frameHeaderBytes, frameType, writeFrameHeader } from '../http2/protocol.js';
+import { copyBytes } from '../http2/sender.js';
 import type { Span } from '../traces/span.js';
 import { MessageStream } from './message-receiver.js';
+import { messagePrefixBytes, sendMessage, writePrefix } from './messages.js';
 import type { PlainExchange } from './plain.js';
-import { type RequestHead, uncounted } from './request-head.js';
+import { grpcContentType, type RequestHead, uncounted } from './request-head.js';
 import type { ServerConnection } from './server-connection.js';
-import type { Call, CallObserver, GrpcCode, Method } from './service.js';
+import { type Call, type CallObserver, type GrpcCode, grpcCode, type Method } from './service.js';
+import { encodeStatusText } from './status.js';
+
+export const statusOk: Header = { name: ':status', value: '200' };
 
 export class ServerCall extends MessageStream implements Call {
   path = '';
@@ -63,11 +74,11 @@ export class ServerCall extends MessageStream implements Call {
   }
 
   get waitsForReader(): boolean {
-    return this.connection.waitsForReader;
+    return this.connection.backlog.waitsForReader;
   }
 
   get isBackedUp(): boolean {
-    return this.connection.isBackedUp;
+    return this.connection.backlog.isBackedUp;
   }
 
   get writable(): boolean {
@@ -85,36 +96,90 @@ export class ServerCall extends MessageStream implements Call {
     return undefined;
   }
 
+  /** Sends a complete unary response, in one piece if the flow-control windows allow it. */
   reply(message: Bytes, start = 0, end = message.length): void {
-    if (!this.ended) this.connection.reply(this, message, start, end);
+    if (this.ended) return;
+    this.connection.parts.slow?.ended(this, message, start, end);
+    this.observer?.replied(message, start, end);
+    const { sender } = this.connection.http2;
+    const length = end - start + messagePrefixBytes;
+    if (this.headersSent || !sender.canSend(this, length) || this.head?.contentType !== grpcContentType) {
+      this.send(message, start, end, false);
+      return this.end();
+    }
+    this.connection.ended(this, grpcCode.ok);
+    this.countSent(end - start);
+    const headers = this.connection.okHeaders.bytes();
+    this.append(headers, (frameType.headers << 8) | flag.endHeaders);
+    const at = sender.output.reserve(frameHeaderBytes + length);
+    const bytes = sender.output.bytes;
+    const from = writePrefix(bytes, writeFrameHeader(bytes, at, length, frameType.data << 8, this.id), end - start);
+    copyBytes(bytes, from, message, start, end);
+    sender.output.length = from + end - start;
+    sender.sent(this, length);
+    this.append(this.connection.okTrailers.bytes(), (frameType.headers << 8) | flag.endHeaders | flag.endStream);
+    this.connection.http2.endWritten(this);
   }
 
   send(message: Bytes, start = 0, end = message.length, owned = false): void {
-    if (!this.ended) this.connection.send(this, message, start, end, owned);
+    if (this.ended) return;
+    this.sendHeaders();
+    this.countSent(end - start);
+    sendMessage(this.connection.http2.sender, this, message, start, end, owned, false);
   }
 
-  beginMessage(lengthBytes: number): void {
-    if (!this.ended) this.connection.beginMessage(this, lengthBytes);
+  beginMessage(length: number): void {
+    if (this.ended) return;
+    if (this.method?.kind === 'unary') this.connection.parts.slow?.reached('begun', this, length);
+    this.answerBytes = length;
+    this.sendHeaders();
+    this.countSent(length);
+    const prefix = new Uint8Array(messagePrefixBytes);
+    writePrefix(prefix, 0, length);
+    this.connection.http2.sender.beginFrame(this);
+    this.sendPart(prefix);
   }
 
   takePart(): Bytes {
-    return this.connection.takePart();
+    return this.connection.http2.sender.output.pool.allocate();
   }
 
   sendPart(part: Bytes): void {
-    if (!this.ended) this.connection.sendPart(this, part);
+    if (this.ended) return;
+    const { sender } = this.connection.http2;
+    if (part.length === chunkBytes && part.buffer.byteLength === chunkBytes) sender.enqueueLent(this, part);
+    else sender.enqueue(this, part);
+    sender.pumpStream(this);
   }
 
   end(): void {
-    if (!this.ended) this.connection.end(this);
+    if (this.ended) return;
+    if (this.method?.kind === 'unary') this.connection.parts.slow?.reached('sent', this, this.answerBytes);
+    this.sendHeaders();
+    this.connection.ended(this, grpcCode.ok);
+    this.connection.http2.sender.end(this, this.connection.okTrailers);
   }
 
   fail(code: GrpcCode, text: string): void {
-    if (!this.ended) this.connection.fail(this, code, text);
+    if (this.ended) return;
+    const { sender } = this.connection.http2;
+    const headers: Header[] = [];
+    if (!this.headersSent) {
+      headers.push(statusOk, { name: 'content-type', value: this.head?.contentType ?? grpcContentType });
+    }
+    headers.push(
+      { name: 'grpc-status', value: String(code), index: 'passing' },
+      { name: 'grpc-message', value: encodeStatusText(text), index: 'passing' },
+    );
+    if (this.method?.kind === 'unary') this.connection.parts.slow?.ended(this, noBytes, 0, 0, text);
+    this.connection.ended(this, code, text);
+    sender.end(this, new RepeatedBlock(sender.encoder, headers));
   }
 
   refuse(): void {
-    if (!this.ended) this.connection.refuse(this);
+    if (this.ended) return;
+    this.connection.ended(this, grpcCode.unavailable);
+    this.connection.http2.reset(this, errorCode.refusedStream);
   }
 
   pause(): void {
@@ -125,5 +190,37 @@ export class ServerCall extends MessageStream implements Call {
     if (!this.paused) return;
     this.paused = false;
     if (!this.ended) this.connection.resume(this);
+  }
+
+  // These are not #methods, which would add a field to every call.
+
+  private countSent(bytes: number): void {
+    const { counters, usage, connection } = this;
+    counters.sent++;
+    connection.parts.traffic.sentBytes += bytes;
+    connection.backlog.usage = usage;
+    if (usage !== undefined) usage.sentBytes += bytes;
+  }
+
+  private append(block: Bytes, kind: number): void {
+    const { output } = this.connection.http2.sender;
+    const at = output.reserve(frameHeaderBytes + block.length);
+    const payload = writeFrameHeader(output.bytes, at, block.length, kind, this.id);
+    copyBytes(output.bytes, payload, block, 0, block.length);
+    output.length = payload + block.length;
+  }
+
+  private sendHeaders(): void {
+    if (this.headersSent) return;
+    this.headersSent = true;
+    // The work is done, so a cancel cannot leave it running beyond the limit on streams.
+    this.isServed = true;
+    const contentType = this.head?.contentType ?? grpcContentType;
+    const { sender } = this.connection.http2;
+    const block =
+      contentType === grpcContentType
+        ? this.connection.okHeaders.bytes()
+        : sender.encoder.encode([statusOk, { name: 'content-type', value: contentType, index: 'passing' }]);
+    sender.headers(this.id, block, false);
   }
 }

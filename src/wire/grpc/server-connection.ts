@@ -2,34 +2,30 @@
  * One connection of a gRPC server.
  *
  * A call starts with its headers: `#begin` finds the method, or refuses the call. Messages follow, and are read in
- * place if they lie within one chunk. `reply`, `end` or `fail` ends the call. A unary reply is written in one piece:
- * headers, message and trailers, with header blocks that are encoded once per connection.
+ * place if they lie within one chunk. `ServerCall` writes the response, and `Backlog` limits the memory.
  */
 
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { ClientCounters } from '../../base/counters.js';
-import type { Usage } from '../../base/usage.js';
 import type { ConnectionFacts } from '../connection-facts.js';
 import { errors } from '../errors.js';
 import { Connection, unansweredPing } from '../http2/connection.js';
 import type { HeaderBlock } from '../http2/hpack-decoder.js';
 import { type Header, RepeatedBlock } from '../http2/hpack-encoder.js';
-import { chunkBytes } from '../http2/output.js';
-import { errorCode, flag, frameHeaderBytes, frameType, writeFrameHeader } from '../http2/protocol.js';
-import { copyBytes } from '../http2/sender.js';
+import { errorCode } from '../http2/protocol.js';
 import type { StreamEvents } from '../http2/stream-events.js';
 import type { Tracer } from '../traces/tracer.js';
+import { Backlog, type ConnectionVerdicts } from './backlog.js';
 import { CallDeadlines } from './call-deadlines.js';
 import { beginCall, endCall } from './call-span.js';
 import { decompress, type Inflate } from './decompression.js';
 import type { InboxPool } from './inbox.js';
-import { MemoryShare } from './memory-share.js';
 import { MessageReceiver, type MessageSink } from './message-receiver.js';
-import { messagePrefixBytes, sendMessage, writePrefix } from './messages.js';
+import { messagePrefixBytes } from './messages.js';
 import { PlainExchange, type PlainHandler } from './plain.js';
 import { grpcContentType, type Refusal, type Registry } from './request-head.js';
-import type { ConnectionHost, ConnectionVerdicts, GrpcLimits } from './server.js';
-import { ServerCall } from './server-call.js';
+import type { ConnectionHost, GrpcLimits } from './server.js';
+import { ServerCall, statusOk } from './server-call.js';
 import { type GrpcCode, grpcCode } from './service.js';
 import type { SlowCalls } from './slow-calls.js';
 import { encodeStatusText } from './status.js';
@@ -44,7 +40,7 @@ export interface ServerParts {
   readonly slow: SlowCalls | undefined;
   readonly tracer: Tracer | undefined;
   readonly verdicts: ConnectionVerdicts | undefined;
-  /** Memory held by all connections. See `MemoryShare`. */
+  /** Memory held by all connections. See `Backlog`. */
   readonly held: { bytes: number };
   readonly inboxes: InboxPool;
 }
@@ -60,54 +56,32 @@ const lyingPrefixResets = 21;
 const overlongResets = 3;
 
 const streamIdMax = 0x7fff_ffff;
-const delayedCallBytes = 512;
-const resumedMax = 16;
-
-const statusOk: Header = { name: ':status', value: '200' };
 
 export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<ServerCall> {
   readonly http2: Connection<ServerCall>;
   readonly facts: ConnectionFacts;
   /** The services' data about this client. See `Call`. */
   client: unknown = undefined;
-  readonly #registry: Registry;
-  readonly #inflate: Readonly<Record<string, Inflate>>;
-  readonly #plain: PlainHandler | undefined;
-  readonly #traffic: ClientCounters;
-  readonly #clock: (() => number) | undefined;
-  readonly #slow: SlowCalls | undefined;
-  readonly #tracer: Tracer | undefined;
-  readonly #verdicts: ConnectionVerdicts | undefined;
-  readonly #memory: MemoryShare;
+  readonly parts: ServerParts;
+  readonly backlog: Backlog;
+  readonly okHeaders: RepeatedBlock;
+  readonly okTrailers: RepeatedBlock;
   readonly #limits: GrpcLimits;
   readonly #intake: MessageReceiver<ServerCall>;
-  readonly #okHeaders: RepeatedBlock;
-  readonly #okTrailers: RepeatedBlock;
   readonly #deadlines = new CallDeadlines();
-  /** Calls whose requests are not read until the client has taken earlier responses. Oldest first. */
-  readonly #delayed = new Set<ServerCall>();
-  /** The client of the latest call that got a response. */
-  #usage: Usage | undefined;
   #draining = false;
   #hasPeerClosed = false;
 
   constructor(parts: ServerParts, limits: GrpcLimits, host: ConnectionHost) {
-    this.#registry = parts.registry;
-    this.#inflate = parts.inflate;
-    this.#plain = parts.plain;
-    this.#memory = new MemoryShare(limits, parts.held);
-    this.#traffic = parts.traffic;
-    this.#clock = parts.clock;
-    this.#slow = parts.slow;
-    this.#tracer = parts.tracer;
-    this.#verdicts = parts.verdicts;
+    this.parts = parts;
     this.#limits = limits;
     this.facts = host.facts;
     this.http2 = new Connection('server', limits, this, host);
     this.#intake = new MessageReceiver(this.http2, limits, this, parts.inboxes);
+    this.backlog = new Backlog(limits, this.#intake, parts.held, parts.verdicts);
     const { encoder } = this.http2.sender;
-    this.#okHeaders = new RepeatedBlock(encoder, [statusOk, { name: 'content-type', value: grpcContentType }]);
-    this.#okTrailers = new RepeatedBlock(encoder, [{ name: 'grpc-status', value: '0' }]);
+    this.okHeaders = new RepeatedBlock(encoder, [statusOk, { name: 'content-type', value: grpcContentType }]);
+    this.okTrailers = new RepeatedBlock(encoder, [{ name: 'grpc-status', value: '0' }]);
   }
 
   receive(chunk: Bytes, nowMs: number): void {
@@ -123,14 +97,13 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   tick(nowMs: number): void {
     this.http2.tick(nowMs);
     this.resumeDelayed();
-    this.#reportMemory();
+    this.backlog.report();
     if (this.#deadlines.isDue(nowMs)) this.#passDeadlines(nowMs);
   }
 
   /** Whether ticks must be frequent: a deadline or the end of a shutdown is near, or memory must be accounted for. */
   get isUrgent(): boolean {
-    const holdsMemory = this.#memory.bytes + this.#requestBytes + this.http2.sender.queuedBytes > 0;
-    return holdsMemory || this.#draining || this.#deadlines.isDue(this.http2.nowMs + 1000);
+    return this.backlog.holdsMemory || this.#draining || this.#deadlines.isDue(this.http2.nowMs + 1000);
   }
 
   /** Bytes of incomplete messages, and of data that no method has taken yet. */
@@ -142,62 +115,13 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
 
   /** A refusal usually fails the request: grpc-go retries it once, at once, and etcd's client repeats only reads. */
   accept(id: number, block: HeaderBlock): ServerCall | undefined {
-    this.#reportMemory();
     const call = new ServerCall(id, this);
-    if (!this.#memory.isExceeded && !this.#waitsForReader) return call;
-    const { method } = this.#registry.headOf(block);
-    // Keep-alives and watches must get through, whatever else their client does.
-    if (method?.isLongLived === true && !this.#memory.exceeds(2)) return call;
-    if (method !== undefined && this.#requestBytes < this.#limits.heldBytesMax / 2 && this.#waitsForReader) {
-      call.paused = true;
-      this.#delayed.add(call);
-      this.#verdicts?.record('connectionBacklog', this.#usage);
-    } else if (this.#memory.isExceeded) {
-      this.#countRefusal();
-      return undefined;
-    }
-    return call;
+    const { backlog } = this;
+    return !backlog.isFull || backlog.admits(call, this.parts.registry.headOf(block).method) ? call : undefined;
   }
 
-  #countRefusal(): void {
-    if (this.#usage !== undefined) this.#usage.refused++;
-    this.#verdicts?.record('connectionMemory', this.#usage);
-  }
-
-  get #requestBytes(): number {
-    return this.#intake.heldBytes + this.#delayed.size * delayedCallBytes;
-  }
-
-  /** Whether unread responses fill the socket, or most of the memory, so that there is room once the client reads. */
-  get #waitsForReader(): boolean {
-    const { blocked, queuedBytes } = this.http2.sender;
-    if (blocked && queuedBytes > this.#limits.heldShareBytes) return true;
-    return this.#memory.isExceeded && queuedBytes > this.#requestBytes;
-  }
-
-  get waitsForReader(): boolean {
-    this.#reportMemory();
-    return this.#waitsForReader;
-  }
-
-  get isBackedUp(): boolean {
-    return this.waitsForReader && this.#memory.exceeds(2);
-  }
-
-  /** A few at a time, because the response to a linearizable read takes its memory only later. */
   resumeDelayed(): boolean {
-    if (this.#delayed.size === 0) return false;
-    let resumed = 0;
-    for (const call of this.#delayed) {
-      if (this.waitsForReader || resumed++ === resumedMax) break;
-      this.#delayed.delete(call);
-      call.resume();
-    }
-    return resumed > 0;
-  }
-
-  #reportMemory(): void {
-    this.#memory.report(this.#requestBytes + this.http2.sender.queuedBytes);
+    return this.backlog.resumeDelayed();
   }
 
   headers(call: ServerCall, block: HeaderBlock, ended: boolean): void {
@@ -206,13 +130,13 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   }
 
   #begin(call: ServerCall, block: HeaderBlock) {
-    const head = this.#registry.headOf(block);
+    const head = this.parts.registry.headOf(block);
     call.head = head;
     call.path = head.path;
-    if (head.plain && this.#plain !== undefined) {
+    if (head.plain && this.parts.plain !== undefined) {
       call.plain = new PlainExchange(this, call);
       call.isServed = this.#limits.concurrentStreamsMax > streamIdMax && head.path === '/v3/watch';
-      return this.#plain.request(call.plain);
+      return this.parts.plain.request(call.plain);
     }
     if (head.refusal !== undefined) return this.#refuse(call, head.contentType, head.refusal);
     call.method = head.method;
@@ -220,7 +144,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     call.counters.started++;
     head.requests.count++;
     call.beganMs = this.http2.nowMs;
-    if (this.#tracer !== undefined) call.span = beginCall(this.#tracer, call, this.facts.local);
+    if (this.parts.tracer !== undefined) call.span = beginCall(this.parts.tracer, call, this.facts.local);
     if (head.timeoutMs !== Number.POSITIVE_INFINITY) {
       this.#deadlines.set(call, this.http2.nowMs + head.timeoutMs);
     }
@@ -235,11 +159,11 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
       { name: 'grpc-status', value: String(refusal.code), index: 'passing' },
       { name: 'grpc-message', value: encodeStatusText(refusal.text), index: 'passing' },
     ];
-    const accepted = Object.keys(this.#inflate).join(',');
+    const accepted = Object.keys(this.parts.inflate).join(',');
     if (refusal.acceptEncoding && accepted !== '') {
       headers.push({ name: 'grpc-accept-encoding', value: accepted, index: 'passing' });
     }
-    this.#ended(call, refusal.code);
+    this.ended(call, refusal.code);
     this.http2.sender.end(call, new RepeatedBlock(this.http2.sender.encoder, headers));
   }
 
@@ -249,37 +173,29 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     if (call.ended) return;
     if (call.plain !== undefined) {
       call.plain.consumed(end - start);
-      this.#plain?.data(call.plain, bytes, start, end);
-    } else if (!ended && this.#lacksRoomFor(call)) {
+      this.parts.plain?.data(call.plain, bytes, start, end);
+    } else if (!ended && this.backlog.lacksRoomFor(call)) {
       this.http2.refuse(call);
-      this.#countRefusal();
-      this.#ended(call, grpcCode.unavailable);
+      this.backlog.countRefusal();
+      this.ended(call, grpcCode.unavailable);
     } else this.#intake.data(call, bytes, start, end);
     if (ended) this.#finishInput(call);
   }
 
-  /** A client may open thousands of calls first, and then send the beginnings of all their requests. */
-  #lacksRoomFor({ inbox, messages, method }: ServerCall): boolean {
-    const { heldBytes, pool } = this.#intake;
-    const isFull =
-      heldBytes > this.#limits.heldShareBytes && (pool?.usedBytes ?? 0) > 0.75 * this.#limits.heldTotalBytesMax;
-    return isFull && inbox === undefined && messages === 0 && method?.kind === 'unary';
-  }
-
   tooLarge(call: ServerCall, length: number): void {
     const text = `grpc: received message larger than max (${length} vs. ${this.#limits.messageBytesMax})`;
-    this.fail(call, grpcCode.resourceExhausted, text);
+    call.fail(grpcCode.resourceExhausted, text);
     this.http2.spend(length > sendableBytesMax ? lyingPrefixResets : overlongResets);
   }
 
   message(call: ServerCall, format: number, bytes: Bytes, start: number, end: number) {
     if (format === 0) return this.#deliver(call, bytes, start, end);
     if (format !== 1) {
-      return this.fail(call, grpcCode.internal, `grpc: received unexpected payload format ${format}`);
+      return call.fail(grpcCode.internal, `grpc: received unexpected payload format ${format}`);
     }
-    const inflate = this.#inflate[call.head?.encoding ?? ''];
+    const inflate = this.parts.inflate[call.head?.encoding ?? ''];
     const undone = decompress(inflate, bytes, start, end, this.#limits.messageBytesMax);
-    if (undone.message === undefined) this.fail(call, undone.code, undone.text);
+    if (undone.message === undefined) call.fail(undone.code, undone.text);
     if (undone.resets > 0) this.http2.spend(undone.resets);
     if (undone.message !== undefined) this.#deliver(call, undone.message, 0, undone.message.length);
   }
@@ -291,18 +207,18 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     // With a limit on streams, canceling would be a way around it (CVE-2023-44487).
     if (this.#limits.concurrentStreamsMax > streamIdMax) call.isServed = true;
     call.counters.received++;
-    this.#traffic.receivedBytes += end - start;
+    this.parts.traffic.receivedBytes += end - start;
     switch (method.kind) {
       case 'unary':
         // As in grpc-go, the first message is the request, whatever follows it.
         if (call.messages === 1) {
           call.requestBytes = end - start;
-          if (this.#slow === undefined) method.message(call, bytes, start, end);
-          else this.#slow.deliver(method, call, bytes, start, end);
+          if (this.parts.slow === undefined) method.message(call, bytes, start, end);
+          else this.parts.slow.deliver(method, call, bytes, start, end);
         }
         return;
       case 'serverStream':
-        if (call.messages > 1) return this.fail(call, grpcCode.internal, manyMessages);
+        if (call.messages > 1) return call.fail(grpcCode.internal, manyMessages);
         call.only = bytes.slice(start, end);
         this.#intake.heldBytes += call.only.length;
         return;
@@ -317,18 +233,18 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     const { method, plain } = call;
     if (call.paused || call.ended || call.inputFinished) return;
     call.inputFinished = true;
-    if (plain !== undefined) return this.#plain?.requestEnded(plain);
+    if (plain !== undefined) return this.parts.plain?.requestEnded(plain);
     if (method === undefined) return;
     // As in grpc-go, an incomplete prefix is ignored.
     if (call.inbox !== undefined && call.inbox.length >= messagePrefixBytes) {
-      return this.fail(call, method.kind === 'unary' ? grpcCode.unknown : grpcCode.internal, 'unexpected EOF');
+      return call.fail(method.kind === 'unary' ? grpcCode.unknown : grpcCode.internal, 'unexpected EOF');
     }
     switch (method.kind) {
       case 'unary':
-        if (call.messages === 0) this.fail(call, grpcCode.unknown, 'EOF');
+        if (call.messages === 0) call.fail(grpcCode.unknown, 'EOF');
         return;
       case 'serverStream': {
-        if (call.messages === 0) return this.fail(call, grpcCode.internal, noMessage);
+        if (call.messages === 0) return call.fail(grpcCode.internal, noMessage);
         const only = call.only;
         this.#intake.heldBytes -= only.length;
         call.only = noBytes;
@@ -345,128 +261,18 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     if (call.remoteClosed) this.#finishInput(call);
   }
 
-  // Sending responses
-
-  /** Sends a complete unary response, in one piece if the flow-control windows allow it. */
-  reply(call: ServerCall, message: Bytes, start: number, end: number) {
-    this.#slow?.ended(call, message, start, end);
-    call.observer?.replied(message, start, end);
-    const { sender } = this.http2;
-    const length = end - start + messagePrefixBytes;
-    if (call.headersSent || !sender.canSend(call, length) || call.head?.contentType !== grpcContentType) {
-      this.send(call, message, start, end, false);
-      return this.end(call);
-    }
-    this.#ended(call, grpcCode.ok);
-    this.#countSent(call, end - start);
-    const headers = this.#okHeaders.bytes();
-    this.#append(headers, (frameType.headers << 8) | flag.endHeaders, call.id);
-    const at = sender.output.reserve(frameHeaderBytes + length);
-    const bytes = sender.output.bytes;
-    const from = writePrefix(bytes, writeFrameHeader(bytes, at, length, frameType.data << 8, call.id), end - start);
-    copyBytes(bytes, from, message, start, end);
-    sender.output.length = from + end - start;
-    sender.sent(call, length);
-    this.#append(this.#okTrailers.bytes(), (frameType.headers << 8) | flag.endHeaders | flag.endStream, call.id);
-    this.http2.endWritten(call);
-  }
-
-  #countSent({ counters, usage }: ServerCall, bytes: number): void {
-    counters.sent++;
-    this.#traffic.sentBytes += bytes;
-    this.#usage = usage;
-    if (usage !== undefined) usage.sentBytes += bytes;
-  }
-
-  #append(block: Bytes, kind: number, id: number): void {
-    const { output } = this.http2.sender;
-    const at = output.reserve(frameHeaderBytes + block.length);
-    const payload = writeFrameHeader(output.bytes, at, block.length, kind, id);
-    copyBytes(output.bytes, payload, block, 0, block.length);
-    output.length = payload + block.length;
-  }
-
-  #sendHeaders(call: ServerCall): void {
-    if (call.headersSent) return;
-    call.headersSent = true;
-    // The work is done, so a cancel cannot leave it running beyond the limit on streams.
-    call.isServed = true;
-    const contentType = call.head?.contentType ?? grpcContentType;
-    const { sender } = this.http2;
-    const block =
-      contentType === grpcContentType
-        ? this.#okHeaders.bytes()
-        : sender.encoder.encode([statusOk, { name: 'content-type', value: contentType, index: 'passing' }]);
-    sender.headers(call.id, block, false);
-  }
-
-  send(call: ServerCall, message: Bytes, start: number, end: number, owned: boolean): void {
-    this.#sendHeaders(call);
-    this.#countSent(call, end - start);
-    sendMessage(this.http2.sender, call, message, start, end, owned, false);
-  }
-
-  beginMessage(call: ServerCall, length: number): void {
-    if (call.method?.kind === 'unary') this.#slow?.reached('begun', call, length);
-    call.answerBytes = length;
-    this.#sendHeaders(call);
-    this.#countSent(call, length);
-    const prefix = new Uint8Array(messagePrefixBytes);
-    writePrefix(prefix, 0, length);
-    this.http2.sender.beginFrame(call);
-    this.sendPart(call, prefix);
-  }
-
-  takePart(): Bytes {
-    return this.http2.sender.output.pool.allocate();
-  }
-
-  sendPart(call: ServerCall, part: Bytes): void {
-    const { sender } = this.http2;
-    if (part.length === chunkBytes && part.buffer.byteLength === chunkBytes) sender.enqueueLent(call, part);
-    else sender.enqueue(call, part);
-    sender.pumpStream(call);
-  }
-
-  end(call: ServerCall): void {
-    if (call.method?.kind === 'unary') this.#slow?.reached('sent', call, call.answerBytes);
-    this.#sendHeaders(call);
-    this.#ended(call, grpcCode.ok);
-    this.http2.sender.end(call, this.#okTrailers);
-  }
-
-  fail(call: ServerCall, code: GrpcCode, text: string): void {
-    const { sender } = this.http2;
-    const headers: Header[] = [];
-    if (!call.headersSent) {
-      headers.push(statusOk, { name: 'content-type', value: call.head?.contentType ?? grpcContentType });
-    }
-    headers.push(
-      { name: 'grpc-status', value: String(code), index: 'passing' },
-      { name: 'grpc-message', value: encodeStatusText(text), index: 'passing' },
-    );
-    if (call.method?.kind === 'unary') this.#slow?.ended(call, noBytes, 0, 0, text);
-    this.#ended(call, code, text);
-    sender.end(call, new RepeatedBlock(sender.encoder, headers));
-  }
-
-  refuse(call: ServerCall): void {
-    this.#ended(call, grpcCode.unavailable);
-    this.http2.reset(call, errorCode.refusedStream);
-  }
-
   // Ending calls
 
   /** Marks the call as ended. The method receives no further events, but queued data is still sent. */
-  #ended(call: ServerCall, code: GrpcCode, text = ''): void {
+  ended(call: ServerCall, code: GrpcCode, text = ''): void {
     call.ended = true;
     call.observer?.ended(code, text);
-    if (call.paused) this.#delayed.delete(call);
+    if (call.paused) this.backlog.delayed.delete(call);
     if (call.span !== undefined) endCall(call.span, code, text);
     const { handled } = call.counters;
     handled[code] = (handled[code] as number) + 1;
-    if (this.#clock !== undefined && call.method !== undefined) {
-      call.counters.handlingSeconds.observe((this.#clock() - call.beganMs) / 1000);
+    if (this.parts.clock !== undefined && call.method !== undefined) {
+      call.counters.handlingSeconds.observe((this.parts.clock() - call.beganMs) / 1000);
     }
     this.#intake.heldBytes -= call.only.length;
     call.only = noBytes;
@@ -475,27 +281,17 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
 
   aborted(call: ServerCall): void {
     if (call.ended) return;
-    this.#ended(call, grpcCode.canceled);
+    this.ended(call, grpcCode.canceled);
     const { failure } = this.http2;
     const byServer = failure !== '' && failure !== unansweredPing && !this.#hasPeerClosed;
-    if (call.plain !== undefined) this.#plain?.aborted(call.plain, byServer);
+    if (call.plain !== undefined) this.parts.plain?.aborted(call.plain, byServer);
     else call.method?.canceled?.(call, byServer);
   }
 
   drained(call: ServerCall) {
     if (call.ended) return;
-    if (call.plain !== undefined) this.#plain?.drained?.(call.plain);
+    if (call.plain !== undefined) this.parts.plain?.drained?.(call.plain);
     else call.method?.drained?.(call);
-  }
-
-  endPlain(call: ServerCall): void {
-    this.#ended(call, grpcCode.ok);
-    this.http2.sender.end(call, 'data');
-  }
-
-  abortPlain(call: ServerCall): void {
-    this.#ended(call, grpcCode.canceled);
-    this.http2.reset(call, errorCode.internalError);
   }
 
   #passDeadlines(nowMs: number): void {
@@ -503,9 +299,9 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
       if (call.ended) continue;
       // Part of a large response is out. Clients report trailers in the middle of a message as "unexpected EOF".
       if (call.method?.kind === 'unary' && call.headersSent) {
-        this.#ended(call, grpcCode.deadlineExceeded, 'context deadline exceeded');
+        this.ended(call, grpcCode.deadlineExceeded, 'context deadline exceeded');
         this.http2.reset(call, errorCode.cancel);
-      } else this.fail(call, grpcCode.deadlineExceeded, 'context deadline exceeded');
+      } else call.fail(grpcCode.deadlineExceeded, 'context deadline exceeded');
       call.method?.canceled?.(call);
     }
   }
@@ -518,7 +314,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   lost(byPeer = true): void {
     this.#hasPeerClosed = byPeer;
     this.http2.lost();
-    this.#reportMemory();
+    this.backlog.report();
   }
 
   /**
@@ -547,7 +343,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     if (call.ended || call.method?.isLongLived !== true) return;
     const { code, text } = errors.stopped;
     // Go's `KeepAliveOnce` gives up on an error that has one of etcd's exact texts, and otherwise tries another member.
-    this.fail(call, code, call.path === keepAlivePath ? `${text}; try another member` : text);
+    call.fail(code, call.path === keepAlivePath ? `${text}; try another member` : text);
     call.method.canceled?.(call, true);
   }
 

@@ -10,14 +10,13 @@
  */
 
 import { ClientCounters, type MethodCounters } from '../../base/counters.js';
-import type { Usage } from '../../base/usage.js';
 import type { ConnectionFacts } from '../connection-facts.js';
 import { type ConnectionLimits, connectionDefaults } from '../http2/limits.js';
 import type { ChunkPool } from '../http2/output.js';
 import type { Tracer } from '../traces/tracer.js';
+import type { ConnectionVerdicts, MemoryLimits } from './backlog.js';
 import type { Inflate } from './decompression.js';
 import { InboxPool } from './inbox.js';
-import type { MemoryLimits } from './memory-share.js';
 import type { ReceiverLimits } from './message-receiver.js';
 import type { PlainHandler } from './plain.js';
 import { Registry } from './request-head.js';
@@ -36,11 +35,6 @@ export const grpcDefaults: GrpcLimits = {
   heldTotalBytesMax: 536_870_912,
   heldShareBytes: 1_048_576,
 };
-
-/** Told of each call that waits, or is refused, for the memory of its connection. */
-export interface ConnectionVerdicts {
-  record(reason: 'connectionBacklog' | 'connectionMemory', client?: Usage): void;
-}
 
 export interface GrpcServerOptions extends Partial<GrpcLimits> {
   /** Answers requests that are not gRPC. Without it they are refused with status 415, as in grpc-go. */
@@ -82,18 +76,8 @@ export function createGrpcServer(services: Services, options: GrpcServerOptions 
   const concurrentStreamsMax = given.concurrentStreamsMax || grpcDefaults.concurrentStreamsMax;
   const limits: GrpcLimits = { ...grpcDefaults, ...given, concurrentStreamsMax };
   const registry = new Registry(services, (encoding) => Object.hasOwn(inflate, encoding), counters, traffic);
-  const parts = {
-    registry,
-    inflate,
-    plain,
-    traffic,
-    clock,
-    slow,
-    tracer,
-    verdicts,
-    held: { bytes: 0 },
-    inboxes: new InboxPool(),
-  };
+  const shared = { held: { bytes: 0 }, inboxes: new InboxPool() };
+  const parts = { registry, inflate, plain, traffic, clock, slow, tracer, verdicts, ...shared };
   // On a TLS port that also serves HTTP, etcd's gRPC runs inside Go's HTTP server, which has no policy for pings.
   const anyPings = { ...limits, keepalive: { ...limits.keepalive, minTimeMs: 0, permitWithoutStream: true } };
   const limitsOf = ({ secure }: ConnectionFacts) => (secure && plain !== undefined ? anyPings : limits);

@@ -1,7 +1,7 @@
 /**
  * gRPC from the point of view of a service: a call delivers messages, and accepts messages and one status.
  *
- * The transport (`server.ts`) implements `Call`, and the services in `rpc/` implement `Method`. Nothing here blocks: a
+ * `ServerCall` implements `Call`, and the services in `rpc/` implement `Method`. Nothing here blocks: a
  * method may answer in the same turn or in a later one, and checks `writable` before it sends more than one message.
  */
 

@@ -1,0 +1,121 @@
+/**
+ * The memory that one connection holds: incomplete requests, and responses that its client has not read.
+ *
+ * Rule: further calls are delayed or refused because of what their own client holds. The total of all clients only counts against
+ * clients that hold more than a small share.
+ */
+import type { Usage } from '../../base/usage.js';
+import type { MessageReceiver } from './message-receiver.js';
+import type { ServerCall } from './server-call.js';
+import type { Method } from './service.js';
+
+export interface MemoryLimits {
+  /** The most that one connection may hold before further calls are refused. */
+  readonly heldBytesMax: number;
+  /** The most that all connections may hold together. */
+  readonly heldTotalBytesMax: number;
+  /** A connection that holds no more than this is served even when the total is exceeded. */
+  readonly heldShareBytes: number;
+}
+
+/** Told of each call that waits, or is refused, for the memory of its connection. */
+export interface ConnectionVerdicts {
+  record(reason: 'connectionBacklog' | 'connectionMemory', client?: Usage): void;
+}
+
+const delayedCallBytes = 512;
+const resumedMax = 16;
+
+export class Backlog {
+  /** The client of the latest call that got a response. */
+  usage: Usage | undefined;
+  /** Calls whose requests are not read until the client has taken earlier responses. Oldest first. */
+  readonly delayed = new Set<ServerCall>();
+  #bytes = 0;
+
+  constructor(
+    private readonly limits: MemoryLimits,
+    private readonly intake: MessageReceiver<ServerCall>,
+    /** The total of all connections, as each last reported it. */
+    private readonly total: { bytes: number },
+    private readonly verdicts: ConnectionVerdicts | undefined,
+  ) {}
+
+  /** Updates this connection's part of the total. */
+  report(): void {
+    const bytes = this.#requestBytes + this.intake.http2.sender.queuedBytes;
+    this.total.bytes += bytes - this.#bytes;
+    this.#bytes = bytes;
+  }
+
+  get holdsMemory(): boolean {
+    return this.#bytes + this.#requestBytes + this.intake.http2.sender.queuedBytes > 0;
+  }
+
+  get isFull(): boolean {
+    return this.waitsForReader || this.#exceeds(1);
+  }
+
+  /** Whether unread responses fill the socket, or most of the memory, so that there is room once the client reads. */
+  get waitsForReader(): boolean {
+    this.report();
+    const { blocked, queuedBytes } = this.intake.http2.sender;
+    if (blocked && queuedBytes > this.limits.heldShareBytes) return true;
+    return this.#exceeds(1) && queuedBytes > this.#requestBytes;
+  }
+
+  get isBackedUp(): boolean {
+    return this.waitsForReader && this.#exceeds(2);
+  }
+
+  /** Decides on a new call while the backlog is full. An admitted call may be delayed. */
+  admits(call: ServerCall, method: Method | undefined): boolean {
+    // Keep-alives and watches must get through, whatever else their client does.
+    if (method?.isLongLived === true && !this.#exceeds(2)) return true;
+    if (method !== undefined && this.#requestBytes < this.limits.heldBytesMax / 2 && this.waitsForReader) {
+      call.paused = true;
+      this.delayed.add(call);
+      this.verdicts?.record('connectionBacklog', this.usage);
+    } else if (this.#exceeds(1)) {
+      this.countRefusal();
+      return false;
+    }
+    return true;
+  }
+
+  countRefusal(): void {
+    if (this.usage !== undefined) this.usage.refused++;
+    this.verdicts?.record('connectionMemory', this.usage);
+  }
+
+  /** A client may open thousands of calls first, and then send the beginnings of all their requests. */
+  lacksRoomFor({ inbox, messages, method }: ServerCall): boolean {
+    const { heldBytes, pool } = this.intake;
+    const isFull =
+      heldBytes > this.limits.heldShareBytes && (pool?.usedBytes ?? 0) > 0.75 * this.limits.heldTotalBytesMax;
+    return isFull && inbox === undefined && messages === 0 && method?.kind === 'unary';
+  }
+
+  /** A few at a time, because the response to a linearizable read takes its memory only later. */
+  resumeDelayed(): boolean {
+    if (this.delayed.size === 0) return false;
+    let resumed = 0;
+    for (const call of this.delayed) {
+      if (this.waitsForReader || resumed++ === resumedMax) break;
+      this.delayed.delete(call);
+      call.resume();
+    }
+    return resumed > 0;
+  }
+
+  get #requestBytes(): number {
+    return this.intake.heldBytes + this.delayed.size * delayedCallBytes;
+  }
+
+  /** Whether this multiple of the limits is exceeded. */
+  #exceeds(factor: number): boolean {
+    const { heldBytesMax, heldTotalBytesMax, heldShareBytes } = this.limits;
+    if (this.#bytes > factor * heldBytesMax) return true;
+    return this.#bytes > heldShareBytes && this.total.bytes > factor * heldTotalBytesMax;
+  }
+}

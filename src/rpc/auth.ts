@@ -19,7 +19,7 @@ import { type Admission, reasons } from '../member/proposals/admission.js';
 import type { Method } from '../wire/grpc/service.js';
 import type { Answers } from './answers.js';
 import { nameRefusal, permissionGrantRefusal, roleGrantRefusal } from './auth-limits.js';
-import { generatedHeader, type Reply, unguardedMethod, whenApplied, whenConfirmed } from './generated-method.js';
+import { generatedHeader, type Reply, unguardedMethod } from './generated-method.js';
 
 /** Longer passwords cannot be hashed. Source: bcrypt. */
 const passwordBytesMax = 72;
@@ -43,40 +43,26 @@ export function authMethods(parts: AuthParts): [string, Method][] {
   const change = service.changeMethod.bind(service);
   const { grantedBytes } = parts;
   const methods = {
-    AuthEnable: change(requestField.authEnable, pb.AuthEnableRequestSchema, pb.AuthEnableResponseSchema),
-    AuthDisable: change(requestField.authDisable, pb.AuthDisableRequestSchema, pb.AuthDisableResponseSchema),
+    AuthEnable: change(requestField.authEnable, pb.AuthEnableRequestSchema),
+    AuthDisable: change(requestField.authDisable, pb.AuthDisableRequestSchema),
     AuthStatus: service.status(),
     UserAdd: service.userAdd(),
     UserGet: service.userGet(),
     UserList: service.userList(),
-    UserDelete: change(requestField.userDelete, pb.AuthUserDeleteRequestSchema, pb.AuthUserDeleteResponseSchema),
+    UserDelete: change(requestField.userDelete, pb.AuthUserDeleteRequestSchema),
     UserChangePassword: service.userChangePassword(),
-    UserGrantRole: change(
-      requestField.userGrantRole,
-      pb.AuthUserGrantRoleRequestSchema,
-      pb.AuthUserGrantRoleResponseSchema,
-      (request) => roleGrantRefusal(parts.store, request, grantedBytes),
+    UserGrantRole: change(requestField.userGrantRole, pb.AuthUserGrantRoleRequestSchema, (request) =>
+      roleGrantRefusal(parts.store, request, grantedBytes),
     ),
-    UserRevokeRole: change(
-      requestField.userRevokeRole,
-      pb.AuthUserRevokeRoleRequestSchema,
-      pb.AuthUserRevokeRoleResponseSchema,
-    ),
-    RoleAdd: change(requestField.roleAdd, pb.AuthRoleAddRequestSchema, pb.AuthRoleAddResponseSchema, nameRefusal),
+    UserRevokeRole: change(requestField.userRevokeRole, pb.AuthUserRevokeRoleRequestSchema),
+    RoleAdd: change(requestField.roleAdd, pb.AuthRoleAddRequestSchema, nameRefusal),
     RoleGet: service.roleGet(),
     RoleList: service.roleList(),
-    RoleDelete: change(requestField.roleDelete, pb.AuthRoleDeleteRequestSchema, pb.AuthRoleDeleteResponseSchema),
-    RoleGrantPermission: change(
-      requestField.roleGrantPermission,
-      pb.AuthRoleGrantPermissionRequestSchema,
-      pb.AuthRoleGrantPermissionResponseSchema,
-      (request) => permissionGrantRefusal(parts.store, request, grantedBytes),
+    RoleDelete: change(requestField.roleDelete, pb.AuthRoleDeleteRequestSchema),
+    RoleGrantPermission: change(requestField.roleGrantPermission, pb.AuthRoleGrantPermissionRequestSchema, (request) =>
+      permissionGrantRefusal(parts.store, request, grantedBytes),
     ),
-    RoleRevokePermission: change(
-      requestField.roleRevokePermission,
-      pb.AuthRoleRevokePermissionRequestSchema,
-      pb.AuthRoleRevokePermissionResponseSchema,
-    ),
+    RoleRevokePermission: change(requestField.roleRevokePermission, pb.AuthRoleRevokePermissionRequestSchema),
   };
   return Object.entries(methods).map(([name, method]) => [`/etcdserverpb.Auth/${name}`, method]);
 }
@@ -84,25 +70,21 @@ export function authMethods(parts: AuthParts): [string, Method][] {
 class AuthService {
   readonly #answers: Answers;
   readonly #store: AuthStore;
-  readonly #passwords: Passwords;
-  readonly #admission: Admission;
-  readonly #mayHaveEtcd: () => boolean;
+  readonly #parts: AuthParts;
 
-  constructor({ answers, store, passwords, admission, mayHaveEtcd }: AuthParts) {
-    this.#mayHaveEtcd = mayHaveEtcd;
-    this.#admission = admission;
-    this.#answers = answers;
-    this.#store = store;
-    this.#passwords = passwords;
+  constructor(parts: AuthParts) {
+    this.#parts = parts;
+    this.#answers = parts.answers;
+    this.#store = parts.store;
   }
 
-  changeMethod<Request extends DescMessage, Response extends DescMessage>(
+  /** The response to any change is only a header, so one schema serves for all. */
+  changeMethod<Request extends DescMessage>(
     field: RequestField,
     request: Request,
-    response: Response,
     limitRefusal?: (message: MessageShape<Request>) => Refusal,
   ): Method {
-    return unguardedMethod(this.#answers, request, response, (message, reply) =>
+    return unguardedMethod(this.#answers, request, pb.AuthEnableResponseSchema, (message, reply) =>
       this.#whenRoot(reply, () => {
         const refusal = limitRefusal?.(message);
         if (refusal === undefined) this.#propose(field, [request, message], reply);
@@ -222,7 +204,7 @@ class AuthService {
         ? reply.refuse('tooManyRequests')
         : this.#whenRoot(reply, () => then(base64Encode(utf8(hash))));
     const present = () => text(this.#store.user(name)?.password ?? noBytes);
-    this.#whenRoot(reply, () => this.#passwords.hash(reply.call, password, hashed, present()));
+    this.#whenRoot(reply, () => this.#parts.passwords.hash(reply.call, password, hashed, present()));
   }
 
   /**
@@ -230,14 +212,13 @@ class AuthService {
    * from filling the log and from having passwords hashed.
    */
   #whenRoot<Response extends DescMessage>(reply: Reply<Response>, then: (caller: Caller) => void): void {
-    const { guard, member } = this.#answers;
     const authorize = () => {
       const caller = reply.admitted('root');
       if (caller !== undefined) then(caller);
     };
     // The role may have been granted by an entry that this member has yet to apply.
-    if (guard.isOpen) authorize();
-    else member.readIndex(whenConfirmed(reply, authorize));
+    if (this.#answers.guard.isOpen) authorize();
+    else reply.whenCurrent(authorize);
   }
 
   #readMethod<Request extends DescMessage, Response extends DescMessage>(
@@ -247,14 +228,13 @@ class AuthService {
     answer: (message: MessageShape<Request>, reply: Reply<Response>) => void,
   ): Method {
     return unguardedMethod(this.#answers, request, response, (message, reply) => {
-      const read = () => {
+      reply.whenCurrent(() => {
         const caller = reply.admitted('token');
         if (caller === undefined) return;
         const refused = this.#answers.guard.isOpen ? undefined : refusal(message, caller);
         if (refused === undefined) answer(message, reply);
         else reply.refuse(refused);
-      };
-      this.#answers.member.readIndex(whenConfirmed(reply, read));
+      });
     });
   }
 
@@ -267,15 +247,14 @@ class AuthService {
     const names = Object.entries(request).filter(
       ([, name]) => typeof name === 'string' && this.#store.isLookalike(name),
     );
-    if (names.length > 0 && this.#mayHaveEtcd())
+    if (names.length > 0 && this.#parts.mayHaveEtcd())
       return reply.refuse(field >= roleAdd || names[0]?.[0] === 'role' ? 'roleNotFound' : 'userNotFound');
     const bytes = toBinary(schema, request);
     // A client may send a hash of any length.
     const grows = growingFields.has(field) || (field === requestField.userChangePassword && bytes.length > 1024);
-    const reason = this.#admission.admit('auth', grows ? bytes.length : 0, reply.call.usage);
+    const reason = this.#parts.admission.admit('auth', grows ? bytes.length : 0, reply.call.usage);
     if (reason !== undefined) return reply.refuse(reasons[reason]);
-    const answer = whenApplied(reply, ({ revision }) => this.#answers.headerOnly(reply.call, revision));
-    this.#answers.member.propose(field, bytes, 0, bytes.length, answer);
+    reply.propose(field, bytes, ({ revision }) => this.#answers.headerOnly(reply.call, revision));
   }
 
   #header() {

@@ -18,7 +18,7 @@ import {
 import type { ChangeWaiter, Reconfiguration } from '../member/membership/reconfiguration.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import type { Answers } from './answers.js';
-import { generatedHeader, generatedMethod, type Reply, unguardedMethod, whenConfirmed } from './generated-method.js';
+import { generatedHeader, generatedMethod, type Reply, unguardedMethod } from './generated-method.js';
 
 export interface ClusterParts {
   readonly answers: Answers;
@@ -36,7 +36,7 @@ export function clusterMethods({ answers, members, changes }: ClusterParts): [st
   });
   const list = generatedMethod(answers, MemberListRequestSchema, MemberListResponseSchema, (request, reply) => {
     const answer = () => reply.answer({ header: header(), members: members.list().map(listed) });
-    if (request.linearizable) answers.member.readIndex(whenConfirmed(reply, answer));
+    if (request.linearizable) reply.whenCurrent(answer);
     else answer();
   });
   const add = unguardedMethod(answers, MemberAddRequestSchema, MemberAddResponseSchema, (request, reply) => {

@@ -8,7 +8,7 @@ import { create, type DescMessage, type MessageInitShape, type MessageShape, toB
 import type { Outcome } from '../apply/outcome.js';
 import type { Caller } from '../auth/caller.js';
 import { type Demand, methodDemands } from '../auth/demands.js';
-import type { ProposalWaiter, ReadWaiter } from '../member/ports/member-api.js';
+import type { ProposalWaiter, RequestField } from '../member/ports/member-api.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { decodeGenerated } from '../wire/messages/generated.js';
@@ -38,6 +38,22 @@ export class Reply<Response extends DescMessage> extends CallContext {
   /** Applying checks no token, and for a change of members or of the version not even the role. */
   override authorize(): ErrorName | undefined {
     return this.#needsRoot ? this.answers.rootError(this.call) : undefined;
+  }
+
+  /** Runs `then` once this member's state is current, or refuses the call. */
+  whenCurrent(then: () => void): void {
+    const failed = (error: ErrorName) => refuseUnproposed(this.call, error);
+    this.answers.member.readIndex({ context: this, confirmed: then, failed });
+  }
+
+  /** A waiter that passes the outcome to `answer`, or refuses the call if there is none. */
+  whenApplied(answer: (outcome: Outcome) => void): ProposalWaiter {
+    const applied = (outcome: Outcome) => (outcome.kind === 'refused' ? this.refuse(outcome.error) : answer(outcome));
+    return { context: this, applied, failed: (error) => this.refuse(error) };
+  }
+
+  propose(field: RequestField, bytes: Uint8Array, answer: (outcome: Outcome) => void): void {
+    this.answers.member.propose(field, bytes, 0, bytes.length, this.whenApplied(answer));
   }
 
   answer(response: MessageInitShape<Response>): void {
@@ -90,20 +106,4 @@ export function generatedHeader({ member }: Answers, revision = member.revision)
     revision: BigInt(revision),
     raftTerm: BigInt(member.term),
   };
-}
-
-/** A waiter that passes the outcome to `answer`, or refuses the call if there is none. */
-export function whenApplied<Response extends DescMessage>(
-  reply: Reply<Response>,
-  answer: (outcome: Outcome) => void,
-): ProposalWaiter {
-  return {
-    context: reply,
-    applied: (outcome) => (outcome.kind === 'refused' ? reply.refuse(outcome.error) : answer(outcome)),
-    failed: (error) => reply.refuse(error),
-  };
-}
-
-export function whenConfirmed<Response extends DescMessage>(reply: Reply<Response>, answer: () => void): ReadWaiter {
-  return { context: reply, confirmed: answer, failed: (error) => refuseUnproposed(reply.call, error) };
 }

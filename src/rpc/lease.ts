@@ -30,7 +30,7 @@ import { writeLeaseTimeToLive } from '../wire/messages/lease-time-to-live.js';
 import { Writer } from '../wire/proto/writer.js';
 import type { Answers } from './answers.js';
 import type { UserLimits } from './clients/user-limits.js';
-import { generatedHeader, generatedMethod, unguardedMethod, whenApplied } from './generated-method.js';
+import { generatedHeader, generatedMethod, unguardedMethod } from './generated-method.js';
 import { KeepAliveMethod } from './lease-keep-alive.js';
 import { checkLease } from './lease-permission.js';
 
@@ -70,7 +70,7 @@ function grantMethod(parts: LeaseParts): Method {
     if (answers.internalLeases.isReserved(request.ID as LeaseId, request.TTL)) return reply.refuse('leaseExists');
     if (request.ID === noLease) request.ID = parts.nextLeaseId();
     const bytes = toBinary(LeaseGrantRequestSchema, request);
-    const answer = whenApplied(reply, (outcome) => {
+    const answer = reply.whenApplied((outcome) => {
       const header = generatedHeader(answers, outcome.revision);
       if (outcome.kind !== 'leaseGrant') return;
       parts.renewers?.record(outcome.id, reply.call.usage?.name ?? '', reply.call.peer);
@@ -89,10 +89,9 @@ function revokeMethod({ answers }: LeaseParts): Method {
       if (reply.admitted('root') === undefined) return;
     }
     const bytes = toBinary(LeaseRevokeRequestSchema, request);
-    const answer = whenApplied(reply, (outcome) =>
-      reply.answer({ header: generatedHeader(answers, outcome.revision) }),
+    reply.propose(requestField.leaseRevoke, bytes, ({ revision }) =>
+      reply.answer({ header: generatedHeader(answers, revision) }),
     );
-    answers.member.propose(requestField.leaseRevoke, bytes, 0, bytes.length, answer);
   });
 }
 

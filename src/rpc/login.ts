@@ -21,7 +21,7 @@ import { AuthenticateRequestSchema, AuthenticateResponseSchema } from '../gen/et
 import { type ErrorName, errors } from '../wire/errors.js';
 import type { Method } from '../wire/grpc/service.js';
 import type { Answers } from './answers.js';
-import { generatedHeader, type Reply, unguardedMethod, whenApplied, whenConfirmed } from './generated-method.js';
+import { generatedHeader, type Reply, unguardedMethod } from './generated-method.js';
 
 /** Anybody can send a name of a megabyte, which must not fill the log. */
 const shownNameMax = 200;
@@ -43,7 +43,7 @@ export function loginMethods(parts: LoginParts): [string, Method][] {
     unguardedMethod(answers, AuthenticateRequestSchema, AuthenticateResponseSchema, ({ name, password }, reply) => {
       const login = new Login(parts, reply, { name, password, isLocal });
       if (isLocal) login.checkPassword();
-      else answers.member.readIndex(whenConfirmed(reply, () => login.checkPassword()));
+      else reply.whenCurrent(() => login.checkPassword());
     });
   return [
     // Go's client logs in before each stream of renewals, so a wait for an installation could cost its leases.
@@ -104,11 +104,10 @@ class Login {
   }
 
   #propose(checkedHash: string | undefined): void {
-    const { answers, tokens } = this.#parts;
+    const { tokens } = this.#parts;
     const login = create(InternalAuthenticateRequestSchema, { name: this.#name, simpleToken: tokens.secret() });
     const bytes = toBinary(InternalAuthenticateRequestSchema, login);
-    const answer = whenApplied(this.#reply, (outcome) => this.#applied(outcome, checkedHash));
-    answers.member.propose(requestField.authenticate, bytes, 0, bytes.length, answer);
+    this.#reply.propose(requestField.authenticate, bytes, (outcome) => this.#applied(outcome, checkedHash));
   }
 
   #applied(outcome: Outcome, checkedHash: string | undefined): void {

@@ -26,7 +26,7 @@ import { type MemberApi, requestField } from '../member/ports/member-api.js';
 import { errors } from '../wire/errors.js';
 import { grpcCode, type Method } from '../wire/grpc/service.js';
 import type { Answers } from './answers.js';
-import { generatedHeader, generatedMethod, unguardedMethod, whenApplied } from './generated-method.js';
+import { generatedHeader, generatedMethod, unguardedMethod } from './generated-method.js';
 
 /** What this service needs from the member, in addition to `MemberApi`. */
 export interface StoreMaintenance extends KvHashing {
@@ -61,7 +61,6 @@ export function maintenanceMethods(
   maintenance: StoreMaintenance,
   listener: DefragListener,
 ): [string, Method][] {
-  const { member } = answers;
   const path = (name: string) => `/etcdserverpb.Maintenance/${name}`;
   return [
     [
@@ -69,17 +68,10 @@ export function maintenanceMethods(
       unguardedMethod(answers, AlarmRequestSchema, AlarmResponseSchema, (request, reply) => {
         if (reply.admitted(request.action === AlarmAction.GET ? 'user' : undefined) === undefined) return;
         if (AlarmAction[request.action] === undefined) return reply.refuse('unknownAlarmAction');
-        const bytes = toBinary(AlarmRequestSchema, request);
-        member.propose(
-          requestField.alarm,
-          bytes,
-          0,
-          bytes.length,
-          whenApplied(reply, (outcome) => {
-            const alarms = outcome.kind === 'alarm' ? outcome.alarms : [];
-            reply.answer({ header: generatedHeader(answers, outcome.revision), alarms: alarms.map(alarmMember) });
-          }),
-        );
+        reply.propose(requestField.alarm, toBinary(AlarmRequestSchema, request), (outcome) => {
+          const alarms = outcome.kind === 'alarm' ? outcome.alarms : [];
+          reply.answer({ header: generatedHeader(answers, outcome.revision), alarms: alarms.map(alarmMember) });
+        });
       }),
     ],
     [

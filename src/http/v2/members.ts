@@ -36,29 +36,23 @@ export function membersEndpoint(parts: V2Parts, access: Access): Serve {
             messageResponse(401, 'Insufficient credentials: only a root of the v3 API may change members'),
           );
         exchange.addHeaders({ 'X-Etcd-Cluster-Id': idToHex(parts.member.clusterId) });
-        answer({ ...parts, context: exchange }, request, respond);
+        answer(parts, request, exchange);
       };
       access.whenPermitted(exchange, method === 'GET', serve, 'members');
     })(exchange);
 }
 
-function answer(parts: CallParts, request: HttpRequest, respond: Answer): void {
+function answer(parts: V2Parts, request: HttpRequest, exchange: Exchange): void {
   const { method, path } = request;
   const name = path.slice(prefix.length).replace(/^\//, '');
-  if (method === 'GET') return respond(listing(parts, name));
-  if (method === 'POST') return add(parts, request, respond);
-  if (name === '') return respond(errorResponse(405, 'Method Not Allowed'));
+  if (method === 'GET') return exchange.answer(listing(parts, name));
+  if (method === 'POST') return add(parts, request, exchange);
+  if (name === '') return exchange.answer(errorResponse(405, 'Method Not Allowed'));
   const id = idFromHex(name) as MemberId | undefined;
-  if (id === undefined) return respond(messageResponse(404, `No such member: ${name}`));
-  if (method === 'PUT') return update(parts, request, id, respond);
-  parts.changes.remove(
-    id,
-    waiter(parts, id, respond, () => noContent),
-  );
+  if (id === undefined) return exchange.answer(messageResponse(404, `No such member: ${name}`));
+  if (method === 'PUT') return update(parts, request, id, exchange);
+  parts.changes.remove(id, waiter(parts, id, exchange));
 }
-
-type CallParts = V2Parts & { readonly context: Exchange };
-type Answer = (response: HttpResponse) => void;
 
 const noContent: HttpResponse = { status: 204, headers: {}, body: '' };
 
@@ -76,24 +70,17 @@ const shown = ({ id, name, peerUrls, clientUrls }: Member) => ({
   clientURLs: clientUrls,
 });
 
-function add(parts: CallParts, request: HttpRequest, answer: Answer): void {
+function add(parts: V2Parts, request: HttpRequest, exchange: Exchange): void {
   const urls = peerUrlsOf(request);
-  if (!Array.isArray(urls)) return answer(urls as HttpResponse);
+  if (!Array.isArray(urls)) return exchange.answer(urls as HttpResponse);
   const added = parts.changes.newMember(urls, false);
-  parts.changes.add(
-    added,
-    waiter(parts, added.id, answer, () => jsonAnswer(shown(added), 201)),
-  );
+  parts.changes.add(added, waiter(parts, added.id, exchange, jsonAnswer(shown(added), 201)));
 }
 
-function update(parts: CallParts, request: HttpRequest, id: MemberId, answer: Answer): void {
+function update(parts: V2Parts, request: HttpRequest, id: MemberId, exchange: Exchange): void {
   const urls = peerUrlsOf(request);
-  if (!Array.isArray(urls)) return answer(urls as HttpResponse);
-  parts.changes.update(
-    id,
-    urls,
-    waiter(parts, id, answer, () => noContent),
-  );
+  if (!Array.isArray(urls)) return exchange.answer(urls as HttpResponse);
+  parts.changes.update(id, urls, waiter(parts, id, exchange));
 }
 
 /** Reads `{"peerURLs":["http://10.0.0.4:2380"]}`. */
@@ -118,10 +105,11 @@ function peerUrlsIn(json: string): readonly string[] | undefined {
   }
 }
 
-function waiter({ members, context }: CallParts, id: MemberId, answer: Answer, changed: () => HttpResponse) {
+function waiter({ members }: V2Parts, id: MemberId, context: Exchange, changed = noContent) {
+  const answer = (response: HttpResponse) => context.answer(response);
   return {
     context,
-    changed: () => answer(changed()),
+    changed: () => answer(changed),
     failed(error: ErrorName) {
       if (error === 'peerUrlExists') answer(messageResponse(409, 'membership: peerURL exists'));
       else if (error === 'memberExists') answer(messageResponse(409, 'membership: ID exists'));

@@ -3,6 +3,8 @@ import { damageAdvice } from '../wire/wal/open.js';
 
 export class DamagedFile extends Error {
   override readonly name = 'DamagedFile';
+  /** How to recover. The message ends with it too. */
+  readonly advice: string;
 
   constructor(
     readonly path: string,
@@ -11,6 +13,7 @@ export class DamagedFile extends Error {
     options?: ErrorOptions & { readonly advice?: string },
   ) {
     super(`${path}: ${what}; ${options?.advice ?? damageAdvice}`, options);
+    this.advice = options?.advice ?? damageAdvice;
   }
 }
 

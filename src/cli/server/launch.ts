@@ -18,6 +18,7 @@ import { ListenerFault } from '../../host/listener-fault.js';
 import type { LineLogger } from '../../host/logging/logger.js';
 import { type LogSettings, openLogger } from '../../host/logging/open-logger.js';
 import { exitOnUncaughtError, exitWithPanic } from '../../host/process/crash.js';
+import { type Failure, printFailure, printOnTerminal, reportFailure } from '../../host/process/failure.js';
 import { extendStartOnProgress, notifyReady } from '../../host/process/notify-init.js';
 import { stopOnSignals } from '../../host/process/signals.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
@@ -25,12 +26,15 @@ import { killIfExitBlocks } from './blocked-exit.js';
 import type { Origins } from './config-file/config-text.js';
 import type { Config } from './options.js';
 import { defaultLogSettings } from './settings/log-settings.js';
-import type { Note } from './validation/note.js';
-import type { StartDecision } from './validation/server-config.js';
+import { optionsAdvice, startAdvice } from './start-advice.js';
+import { type Note, noteText } from './validation/note.js';
+import { failedToVerify, type StartDecision } from './validation/server-config.js';
 
 /** etcd exits at its next purge of files, which is up to this far away. */
 const vacantExitMs = 30_000;
 const vacantCheckMs = 100;
+/** A member logs a few more lines just after it is ready, and the summary should follow them. */
+const summaryDelayMs = 500;
 
 /** A handle on a started member. */
 export interface RunningMember {
@@ -38,6 +42,8 @@ export interface RunningMember {
   readonly ready: Promise<void>;
   /** Resolves when the member has stopped because it was removed from the cluster. Rejects when it cannot continue. */
   readonly stopped: Promise<void>;
+  /** What a person at a terminal reads once the member is ready. */
+  readonly summary?: () => readonly string[];
   stop(): Promise<void>;
 }
 
@@ -63,18 +69,34 @@ export async function launch(start: StartDecision, startMember: StartMember, sta
     else if (use === 'member') await runMember(start, log, startMember, startProxy);
   } catch (cause) {
     if (isBug(cause)) exitWithPanic(log, cause, 'start');
-    if (cause instanceof Unservable) endUnserved(log, cause);
-    if (cause instanceof DiskFull) endOnFullDisk(log, cause);
-    const error = faultText(cause);
-    if (cause instanceof DamagedFile) log.log('fatal', 'a file in the data directory is damaged', { error });
-    // Compare names instead of using `instanceof`, because the backup code may come from a separate bundle.
-    else if (cause instanceof Error && cause.name === 'BackupError') log.warn('failed to start', { error });
-    else if (cause instanceof DiscoveryFailed) warnAboutToken(config, log, error);
-    else if (error.includes('include') && error.includes('--initial-cluster')) warnAboutCluster(config, log, error);
-    else if (cause instanceof ListenerFault) log.log('fatal', 'listener failed', { error });
-    else log.log('fatal', 'discovery failed', { error, ...fileAdvice(error, config.dataDir) });
-    process.exit(1);
+    reportFailure(log, failureOf(cause, config, log));
+    process.exit(cause instanceof DiskFull ? diskFailedExitCode : 1);
   }
+}
+
+/** Chooses the line that etcd ends with, and logs those that come with it. */
+function failureOf(cause: unknown, config: Config, log: LineLogger): Failure {
+  const error = faultText(cause);
+  const fatal = (msg: string, whatToDo = startAdvice(error, config.dataDir)): Failure => ({
+    level: 'fatal',
+    msg,
+    fields: { error },
+    whatToDo,
+  });
+  // The data is intact, and another server can serve it.
+  if (cause instanceof Unservable) return fatal('this data must not be served', cause.whatToDo);
+  if (cause instanceof DiskFull)
+    return {
+      ...fatal('the disk is full; stopping', startAdvice(error, cause.path)),
+      fields: { path: cause.path, error },
+    };
+  if (cause instanceof DamagedFile) return fatal('a file in the data directory is damaged', cause.advice);
+  // Compare names instead of using `instanceof`, because the backup code may come from a separate bundle.
+  if (cause instanceof Error && cause.name === 'BackupError')
+    return { ...fatal('failed to start', 'check the --backup-* flags; see docs/how-to/backups.md'), level: 'warn' };
+  if (cause instanceof DiscoveryFailed) return tokenFailure(config, log, error);
+  if (error.includes('include') && error.includes('--initial-cluster')) return clusterFailure(config, log, error);
+  return fatal(cause instanceof ListenerFault ? 'listener failed' : 'discovery failed');
 }
 
 /** Runs the member, or falls back to a proxy if the discovered cluster is full and `--discovery-fallback` allows it. */
@@ -119,6 +141,8 @@ async function run({ config, origins }: Running, log: LineLogger, startMember: S
   await member.ready;
   stopExtending();
   notifyReady(log, process.env);
+  const { summary } = member;
+  if (summary !== undefined && isatty(2)) setTimeout(() => printOnTerminal(summary()), summaryDelayMs).unref();
   try {
     await member.stopped;
     // The member was removed from its cluster, which counts as a clean exit.
@@ -126,30 +150,27 @@ async function run({ config, origins }: Running, log: LineLogger, startMember: S
   } catch (cause) {
     if (cause instanceof Unservable || cause instanceof DamagedFile || cause instanceof DiskFull) throw cause;
     if (cause instanceof DiskFailure || isBug(cause)) exitWithPanic(log, cause, 'repair');
-    log.log('fatal', 'listener failed', { error: faultText(cause) });
-    process.exit(1);
+    throw new ListenerFault(faultText(cause), { cause });
   }
-}
-
-/** Exits because this version cannot safely serve the data. The data is intact, and another server can serve it. */
-function endUnserved(log: LineLogger, { message, whatToDo }: Unservable): never {
-  log.log('fatal', 'this data must not be served', { error: message, 'what-to-do': whatToDo });
-  process.exit(1);
-}
-
-function endOnFullDisk(log: LineLogger, { message, path }: DiskFull): never {
-  log.log('fatal', 'the disk is full; stopping', { path, error: message, ...fileAdvice(message, path) });
-  process.exit(diskFailedExitCode);
 }
 
 /** Logs the notes collected while parsing options. Returns undefined if the configured log cannot be opened. */
 function logNotes(start: StartDecision): LineLogger | undefined {
   const early = openLogger(defaultLogSettings);
-  writeNotes(early, start.early);
+  const rejection = start.kind === 'refused' ? [...start.early, ...start.late].find(isRejection) : undefined;
+  const write = (log: LineLogger, notes: readonly Note[]) => {
+    for (const note of notes)
+      log.log(note.level, note.msg, note === rejection ? { ...note.fields, 'what-to-do': optionsAdvice } : note.fields);
+  };
+  write(early, start.early);
   const log = start.logging === undefined ? early : openOr(early, start.logging);
-  if (log !== undefined) writeNotes(log, start.late);
+  if (log === undefined) return undefined;
+  write(log, start.late);
+  if (rejection !== undefined) printFailure(noteText(rejection), optionsAdvice);
   return log;
 }
+
+const isRejection = ({ level, msg }: Note): boolean => level === 'fatal' || msg === failedToVerify;
 
 function openOr(early: LineLogger, settings: LogSettings): LineLogger | undefined {
   try {
@@ -157,14 +178,15 @@ function openOr(early: LineLogger, settings: LogSettings): LineLogger | undefine
   } catch (cause) {
     const why = faultText(cause);
     const path = /^open (.*): [^:]+$/.exec(why)?.[1] ?? '';
-    early.warn('failed to verify flags', { error: `open sink ${quote(path)}: ${why}` });
+    reportFailure(early, {
+      level: 'warn',
+      msg: failedToVerify,
+      fields: { error: `open sink ${quote(path)}: ${why}` },
+      whatToDo: "in --log-outputs, name a file that the server's user can write, in a directory that exists",
+    });
     process.exitCode = 1;
     return undefined;
   }
-}
-
-function writeNotes(log: LineLogger, notes: readonly Note[]): void {
-  for (const { level, msg, fields } of notes) log.log(level, msg, fields);
 }
 
 /**
@@ -173,20 +195,25 @@ function writeNotes(log: LineLogger, notes: readonly Note[]): void {
  */
 function useOf(config: Config, log: LineLogger): 'member' | 'proxy' | undefined {
   const dir = config.dataDir;
-  const refuse = (msg: string, fields?: Fields) => {
-    log.log('fatal', msg, fields);
+  const refuse = (msg: string, whatToDo: string, fields?: Fields) => {
+    reportFailure(log, { level: 'fatal', msg, fields, whatToDo });
     process.exitCode = 1;
     return undefined;
   };
   const listed = listDir(dir);
-  if (listed.error !== undefined) return refuse('failed to list data directory', { dir, error: listed.error });
+  if (listed.error !== undefined)
+    return refuse('failed to list data directory', startAdvice(listed.error, dir), { dir, error: listed.error });
   const { names } = listed;
   for (const filename of names) {
     if (filename === 'member' || filename === 'proxy') continue;
     log.warn('found invalid file under data directory', { filename, 'data-dir': dir });
   }
   const [member, proxy] = [names.includes('member'), names.includes('proxy')];
-  if (member && proxy) return refuse('invalid datadir; both member and proxy directories exist');
+  if (member && proxy)
+    return refuse(
+      'invalid datadir; both member and proxy directories exist',
+      `move the folder proxy out of ${dir} to run a member, or the folder member to run a proxy`,
+    );
   const use = member ? 'member' : proxy ? 'proxy' : undefined;
   if (use !== undefined) {
     log.info('server has already been initialized', { 'data-dir': dir, 'dir-type': use });
@@ -208,25 +235,32 @@ function listDir(path: string): { readonly names: readonly string[]; readonly er
   }
 }
 
-/** Logs a discovery failure. Like etcd, it blames a reused token regardless of the actual error. */
-function warnAboutToken(config: Config, log: LineLogger, error: string): void {
+/** Like etcd, this blames a reused token regardless of the actual error. */
+function tokenFailure(config: Config, log: LineLogger, error: string): Failure {
   const { discovery, discoveryToken, discoveryEndpoints } = config;
   const token = { 'discovery-token': discoveryToken, 'discovery-endpoints': discoveryEndpoints };
   const fields = { ...(discovery === '' ? token : { 'discovery-token': discovery }), error };
   log.warn('failed to bootstrap; discovery token was already used', fields);
-  log.warn('do not reuse discovery token; generate a new one to bootstrap a cluster');
+  return {
+    level: 'warn',
+    msg: 'do not reuse discovery token; generate a new one to bootstrap a cluster',
+    cause: error,
+    whatToDo:
+      'check that the discovery service responds; for a new cluster, create a token with `quorate discovery new`',
+  };
 }
 
-function warnAboutCluster(config: Config, log: LineLogger, error: string): void {
-  log.warn('failed to start', { error });
+function clusterFailure(config: Config, log: LineLogger, error: string): Failure {
   const own = config.advertisePeerUrls.map((url) => `${config.name}=${url}`).join(',');
-  if (config.initialCluster === own) log.warn('forgot to set --initial-cluster?');
-  if (config.advertisePeerUrls.join() === 'http://localhost:2380') {
-    log.warn('forgot to set --initial-advertise-peer-urls?');
-  }
-  if (config.initialCluster === own && config.discoveryEndpoints.length === 0) {
-    log.warn('V3 discovery settings (i.e., --discovery-token, --discovery-endpoints) are not set');
-  }
+  const warnings: Note[] = [{ level: 'warn', msg: 'failed to start', fields: { error } }];
+  const hint = (msg: string) => warnings.push({ level: 'warn', msg });
+  if (config.initialCluster === own) hint('forgot to set --initial-cluster?');
+  if (config.advertisePeerUrls.join() === 'http://localhost:2380') hint('forgot to set --initial-advertise-peer-urls?');
+  if (config.initialCluster === own && config.discoveryEndpoints.length === 0)
+    hint('V3 discovery settings (i.e., --discovery-token, --discovery-endpoints) are not set');
+  const last = warnings.pop() as Note;
+  for (const { msg, fields } of warnings) log.warn(msg, fields);
+  return { ...last, cause: error, whatToDo: startAdvice(error, config.dataDir) };
 }
 
 /** SIGUSR2 toggles debug logging, even while the member cannot serve. SIGHUP reopens the log files, for logrotate. */
@@ -235,19 +269,4 @@ function handleLogSignals(log: LineLogger): void {
   process.on('SIGUSR2', () => changeLevel(log, log.debugEnabled ? usual : 'debug', 'SIGUSR2'));
   // In a terminal, SIGHUP means that the terminal was closed, and still stops the server.
   if (log.writesFile && !isatty(0)) process.on('SIGHUP', () => log.reopen());
-}
-
-/** Suggests a fix for a full disk, a container's image layer or a permission error, as an extra log field. */
-export function fileAdvice(error: string, dataDir: string): { readonly 'what-to-do'?: string } {
-  if (/no space left|quota exceeded/i.test(error))
-    return { 'what-to-do': `free up space on the disk of ${dataDir}, and restart: no acknowledged write is lost` };
-  if (/EXDEV|cross-device/.test(error))
-    return {
-      'what-to-do': `a folder in ${dataDir} cannot be renamed, as in a lower layer of overlayfs: copy the data directory to a volume`,
-    };
-  if (/permission denied|not permitted/i.test(error))
-    return {
-      'what-to-do': `make the server's user the owner of all files in ${dataDir}; see docs/how-to/recovery.md`,
-    };
-  return {};
 }

@@ -6,8 +6,11 @@ import { readFileSync } from 'node:fs';
 import { faultText } from '../../base/fault.js';
 import { withoutCredentials } from '../../base/redact.js';
 import { savedText } from '../../base/saved-text.js';
+import { printFailure } from '../../host/process/failure.js';
 import { defaultHost } from '../../net/default-host.js';
+import { usage } from './help.js';
 import type { ImageDefaults } from './sources/image-defaults.js';
+import { optionsAdvice } from './start-advice.js';
 import { type FileContent, type StartDecision, startOf } from './validation/server-config.js';
 
 /** Returns the parsed options, or undefined if it has already printed its output and set the exit code. */
@@ -24,6 +27,9 @@ export function readOptions(argv: readonly string[], imageDefaults?: ImageDefaul
   if (start.kind !== 'print') return start;
   process.stdout.write(start.stdout);
   process.stderr.write(withoutCredentials(start.stderr));
+  // The usage would otherwise push the cause off the screen.
+  if (start.exitCode !== 0 && start.stderr.endsWith(usage))
+    printFailure(start.stderr.slice(0, -usage.length).trimEnd(), optionsAdvice);
   process.exitCode = start.exitCode;
   return undefined;
 }

@@ -8,11 +8,16 @@ import { isBug } from '../../base/check.js';
 import { diskFailedExitCode } from '../../disk/wal.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
 import type { LineLogger } from '../logging/logger.js';
+import { reportFailure } from './failure.js';
 
 /** Exit code of a Go program that panics. */
 const panicExitCode = 2;
 
-const advice = 'if the next start also crashes, start with --plain-index; see docs/how-to/recovery.md';
+function adviceOn(cause: unknown): string {
+  if (cause instanceof DiskFailure) return 'check the disk, and start again; see docs/how-to/recovery.md';
+  if (isBug(cause)) return 'if the next start also crashes, start with --plain-index; see docs/how-to/recovery.md';
+  return 'start again, and report this error with its stack if it returns';
+}
 
 /** Installs handlers that exit the process on any uncaught error or unhandled rejection. */
 export function exitOnUncaughtError(log: LineLogger): void {
@@ -23,11 +28,11 @@ export function exitWithPanic(log: LineLogger, cause: unknown, origin: string): 
   try {
     const error = cause instanceof Error ? cause.message : String(cause);
     const stack = cause instanceof Error ? cause.stack : undefined;
-    log.log('fatal', 'panic: the server cannot continue', {
-      error,
-      origin,
-      ...(stack !== undefined && { stack }),
-      ...(isBug(cause) && { 'what-to-do': advice }),
+    reportFailure(log, {
+      level: 'fatal',
+      msg: 'panic: the server cannot continue',
+      fields: { error, origin, ...(stack !== undefined && { stack }) },
+      whatToDo: adviceOn(cause),
     });
   } finally {
     process.exit(cause instanceof DiskFailure ? diskFailedExitCode : panicExitCode);

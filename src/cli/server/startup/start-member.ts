@@ -37,6 +37,7 @@ import { tracingOf } from '../settings/tracing.js';
 import { startFaults } from '../validation/start-fault.js';
 import { tuneCollector } from './engine-tuning.js';
 import { startFields } from './start-fields.js';
+import { startSummary } from './start-summary.js';
 
 export async function startConfigured(config: Config, log: Logger, origins: Origins): Promise<RunningMember> {
   const faults = startFaults(config);
@@ -123,6 +124,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
   return {
     ready: host.ready,
     stopped,
+    summary: () => startSummary(config, host.clientUrls),
     async stop() {
       await host.stop();
       audit?.flush();

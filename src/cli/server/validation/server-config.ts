@@ -128,7 +128,7 @@ function refusal(inputs: Inputs, first: Problem, found: Findings): Start {
   }
 }
 
-const failedToVerify = 'failed to verify flags';
+export const failedToVerify = 'failed to verify flags';
 
 const running = ({ argv }: Inputs): Note => ({
   level: 'info',

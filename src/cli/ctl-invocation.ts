@@ -1,0 +1,18 @@
+/** How to run `quoratectl` from another terminal. In a clone, an archive or a project's packages, it is not on the PATH. */
+import { existsSync, realpathSync } from 'node:fs';
+import { delimiter, dirname, join } from 'node:path';
+import { shellWord } from '../base/shell-word.js';
+
+const name = 'quoratectl';
+
+/** Returns the first words of a shell command. */
+export function ctlInvocation(): string {
+  // npm adds these folders only while it runs a script.
+  const folders = (process.env.PATH ?? '').split(delimiter).filter((folder) => !folder.includes('node_modules'));
+  if (folders.some((folder) => existsSync(join(folder, name)))) return name;
+  const [, program = ''] = process.argv;
+  if (!existsSync(program)) return name;
+  const sibling = join(dirname(realpathSync(program)), name);
+  if (existsSync(sibling)) return shellWord(sibling);
+  return existsSync(`${sibling}.js`) ? `node ${shellWord(`${sibling}.js`)}` : name;
+}

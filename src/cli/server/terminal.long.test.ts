@@ -1,0 +1,107 @@
+// Proves: on a terminal, a start ends with plain lines, and their command works. Every kind of failed start logs
+// `what-to-do`. Without a terminal, there are only log lines.
+import { doesNotMatch, equal, match, ok } from 'node:assert/strict';
+import { spawn, spawnSync } from 'node:child_process';
+import { once } from 'node:events';
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { createServer } from 'node:net';
+import { tmpdir } from 'node:os';
+import { dirname, join } from 'node:path';
+import { after, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
+import { shellWord } from '../../base/shell-word.js';
+import { freePorts } from '../../net/fixtures/free-ports.js';
+
+const binary = fileURLToPath(new URL('../../../bin/quorate.js', import.meta.url));
+const dir = mkdtempSync(join(tmpdir(), 'quorate-terminal-'));
+after(() => rmSync(dir, { recursive: true, force: true, maxRetries: 5 }));
+const env = { PATH: `${dirname(process.execPath)}:/usr/bin:/bin`, ETCDCTL_COMMAND_TIMEOUT: '60s' };
+const skip = process.platform !== 'linux' && 'needs the script command of util-linux';
+
+const port = await freePorts(4);
+const urlAt = (offset: number) => `http://127.0.0.1:${port + offset}`;
+const urlFlags = [
+  `--listen-client-urls=${urlAt(0)}`,
+  `--advertise-client-urls=${urlAt(0)}`,
+  `--listen-peer-urls=${urlAt(1)}`,
+];
+
+function start(flags: readonly string[], { onTerminal = false, variables = {} } = {}) {
+  const words = [process.execPath, binary, ...urlFlags, ...flags];
+  const [program = '', ...args] = onTerminal
+    ? ['script', '-qec', `exec ${words.map(shellWord).join(' ')}`, '/dev/null']
+    : words;
+  const child = spawn(program, args, { cwd: mkdtempSync(join(dir, 'run-')), env: { ...env, ...variables } });
+  const run = { child, output: '', closed: once(child, 'close') };
+  for (const stream of [child.stdout, child.stderr])
+    stream.on('data', (chunk: Buffer) => {
+      run.output += String(chunk).replaceAll('\r', '');
+    });
+  return run;
+}
+
+test('a start on a terminal ends with its URLs and a command that works', { skip }, async (context) => {
+  const run = start([], { onTerminal: true });
+  context.after(async () => {
+    run.child.stdin.write('\x03');
+    await run.closed;
+  });
+  while (!run.output.includes('endpoint status\n')) {
+    ok(run.child.exitCode === null, run.output);
+    await Promise.race([once(run.child.stdout, 'data'), run.closed]);
+  }
+  ok(run.output.includes(`  Clients:    ${urlAt(0)}\n  Dashboard:  ${urlAt(0)}/ui/\n`), run.output);
+  const [line = ''] = /^.* endpoint status$/m.exec(run.output) ?? [];
+  const { status, stdout, stderr } = spawnSync('sh', ['-c', line], { env, cwd: dir, encoding: 'utf8' });
+  equal(status, 0, stderr);
+  ok(stdout.startsWith(urlAt(0)), stdout);
+});
+
+const file = join(dir, 'file');
+writeFileSync(file, '');
+const both = join(dir, 'both');
+for (const name of ['member', 'proxy']) mkdirSync(join(both, name), { recursive: true });
+const busy = createServer().listen(port + 2, '127.0.0.1');
+after(() => busy.close());
+
+const failures: readonly (readonly [name: string, flags: string[], whatToDo: RegExp, variables?: object])[] = [
+  ['a busy port', [`--listen-client-urls=${urlAt(2)}`], /stop the program that uses this port/],
+  ['a file as the data directory', [`--data-dir=${file}`], /set --data-dir/],
+  ['a directory of two kinds', [`--data-dir=${both}`], /move the folder proxy/],
+  ['missing data', ['--require-data'], /check --data-dir/],
+  ['an invalid value', ['--heartbeat-interval=0'], /--check-config/],
+  ['a variable and its flag', ['--name=a'], /--check-config/, { ETCD_NAME: 'b' }],
+  ['a log that cannot be opened', [`--log-outputs=${dir}/none/log`], /--log-outputs/],
+  ['no certificate', [`--listen-client-urls=https://127.0.0.1:${port}`], /TLS flags/],
+  ['another name in the cluster', [`--initial-cluster=other=${urlAt(1)}`], /--initial-cluster/],
+  [
+    'a cluster that is down',
+    [
+      '--initial-cluster-state=existing',
+      `--initial-advertise-peer-urls=${urlAt(1)}`,
+      `--initial-cluster=default=${urlAt(1)},b=${urlAt(3)}`,
+    ],
+    /start the other members/,
+  ],
+];
+
+for (const [name, flags, whatToDo, variables = {}] of failures)
+  test(`${name} ends with what to do`, { skip }, async () => {
+    const logged = start(flags, { variables });
+    equal((await logged.closed)[0], 1, logged.output);
+    const lines = logged.output
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line));
+    match(lines.at(-1)['what-to-do'] ?? logged.output, whatToDo);
+    const shown = start(flags, { variables, onTerminal: true });
+    await shown.closed;
+    match(shown.output, /\}\n\nError: .+\nWhat to do: .+\n\n$/);
+  });
+
+test('on a terminal, an unknown flag is named after the usage', { skip }, async () => {
+  const [logged, shown] = [start(['--nmae=a']), start(['--nmae=a'], { onTerminal: true })];
+  await Promise.all([logged.closed, shown.closed]);
+  doesNotMatch(logged.output, /What to do/);
+  match(shown.output, /Usage:.*\nError: .*nmae.*\nWhat to do: [^\n]+\n\n$/s);
+});

@@ -1,0 +1,31 @@
+/** Reports why the process exits: in the log, and in plain words if a person is watching. */
+import { isatty } from 'node:tty';
+import type { Fields, Level } from '../../base/logger.js';
+import { withoutCredentials } from '../../base/redact.js';
+import { visibleText } from '../../base/visible-text.js';
+import type { LineLogger } from '../logging/logger.js';
+
+export interface Failure {
+  readonly level: Level;
+  readonly msg: string;
+  readonly fields?: Fields | undefined;
+  /** For the terminal. The default is the field `error`, or else the message. */
+  readonly cause?: string;
+  readonly whatToDo: string;
+}
+
+/** The caller must exit afterwards. */
+export function reportFailure(log: LineLogger, { level, msg, fields = {}, cause, whatToDo }: Failure): void {
+  log.log(level, msg, { ...fields, 'what-to-do': whatToDo });
+  log.flush();
+  printFailure(cause ?? (typeof fields.error === 'string' ? fields.error : msg), whatToDo);
+}
+
+export function printFailure(cause: string, whatToDo: string): void {
+  printOnTerminal([...`Error: ${cause}`.split('\n'), `What to do: ${whatToDo}`]);
+}
+
+/** Prints nothing unless stderr is a terminal, because a program that collects it expects only log lines. */
+export function printOnTerminal(lines: readonly string[]): void {
+  if (isatty(2)) process.stderr.write(`\n${lines.map((line) => visibleText(withoutCredentials(line))).join('\n')}\n\n`);
+}

@@ -13,6 +13,7 @@ import { type Handler, jsonResponse } from './message.js';
 import type { Family } from './metrics/metrics-text.js';
 import { type Gzip, scrapeHandler } from './metrics/scrape.js';
 import { bodilessRoutes, onlyGet, portRouter, type Routes, wholeRoutes } from './router.js';
+import { pagePath, withRootRedirect } from './ui-api/page.js';
 
 /** What the endpoints need from the member and the process. It is read again for each request. */
 export interface ClientPort {
@@ -37,7 +38,8 @@ export function clientPort(port: ClientPort, rules: AccessRules, gateway?: Serve
   const whole = wholeRoutes([[logLevelPath, logLevelHandler(port)]]);
   const all = new Map([...bodilessRoutes(routes), ...whole, ...debug, ...more]);
   if (gateway !== undefined) all.set('/v3/', gateway);
-  return withAccess(rules, port.log, portRouter('client', all));
+  const serve = portRouter('client', all);
+  return withAccess(rules, port.log, all.has(pagePath) ? withRootRedirect(serve) : serve);
 }
 
 /** Serves only metrics and health, to any client. */

@@ -6,7 +6,7 @@ import { noBytes, text, utf8 } from '../../base/bytes.js';
 import { ask } from '../fixtures/value-exchange.js';
 import type { HttpResponse } from '../message.js';
 import { router } from '../router.js';
-import { pageRoutes } from './page.js';
+import { pageRoutes, withRootRedirect } from './page.js';
 
 const html = { type: 'text/html; charset=utf-8', plain: utf8('plain'), gzip: utf8('zipped') };
 const serve = router(
@@ -58,6 +58,27 @@ test('no other page may frame it, and it may load nothing from elsewhere', () =>
 test('without its slash, the address leads to the page, also below the path of a proxy', () => {
   const { status, headers } = get('/ui');
   deepEqual([status, headers.Location], [308, 'ui/']);
+});
+
+test('a browser is sent from the root to the page, and other clients are not', () => {
+  const browser = 'text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8';
+  const java = 'text/html, image/gif, image/jpeg, *; q=.2, */*; q=.2';
+  const responseOf = (to: typeof serve, method: string, path: string, accept: string) => {
+    const found: HttpResponse[] = [];
+    const request = { method, path, query: '', host: '', headers: { accept }, body: noBytes, secure: false };
+    ask(to, request, (response) => found.push(response));
+    return found[0];
+  };
+  const redirect = responseOf(withRootRedirect(serve), 'GET', '/', browser);
+  deepEqual([redirect?.status, redirect?.headers.Location], [302, 'ui/']);
+  const others = [
+    ['GET', '/', '*/*'],
+    ['GET', '/', java],
+    ['POST', '/', browser],
+    ['GET', '/other', browser],
+  ] as const;
+  for (const [method, path, accept] of others)
+    deepEqual(responseOf(withRootRedirect(serve), method, path, accept), responseOf(serve, method, path, accept));
 });
 
 test('a monitor may ask with HEAD', () => {

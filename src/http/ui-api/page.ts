@@ -55,6 +55,22 @@ export function pageRoutes(page: Page): readonly (readonly [path: string, serve:
   ];
 }
 
+/**
+ * Sends a browser from `/` to the dashboard. This is not a route, because a route for `/` would match every path.
+ * Browsers are recognized by XHTML in `Accept`: Java's default client asks for HTML too.
+ */
+export function withRootRedirect(inner: Serve): Serve {
+  return (exchange) => {
+    const { method, path, headers } = exchange.head;
+    const isBrowser = path === '/' && method === 'GET' && headers.accept?.includes('application/xhtml+xml') === true;
+    return isBrowser ? toPage(exchange) : inner(exchange);
+  };
+}
+
+const toPage = bodiless((_, respond) =>
+  respond({ status: 302, headers: { ...pageHeaders, 'Cache-Control': 'no-store', Location: 'ui/' }, body: '' }),
+);
+
 function pageHandler(page: Page): Handler {
   return ({ method, path, headers }, respond) => {
     if (method !== 'GET' && method !== 'HEAD') return respond(wrongMethod);

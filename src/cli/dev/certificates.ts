@@ -12,7 +12,7 @@ const dayMs = 24 * 60 * 60 * 1000;
 export interface DevCertificates {
   /** Flags for each member. */
   readonly serverFlags: readonly string[];
-  /** Flags for `etcdctl`. */
+  /** Flags for `quoratectl`. */
   readonly clientFlags: ShellFlags;
   /** TLS settings for the requests that `quorate dev` makes itself. */
   readonly client: TlsSettings;

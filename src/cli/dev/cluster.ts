@@ -68,7 +68,7 @@ export class DevCluster {
     if (word === undefined) return `which member? ${this.members.map(({ name }) => name).join(', ')}, leader or all`;
     if (word === 'all') return this.members;
     if (word === 'leader') {
-      const leader = leaderAmong(await this.statuses());
+      const leader = await leaderAmong(await this.statuses());
       return leader === undefined ? 'there is no leader' : [leader];
     }
     const found = this.members.find(({ name }) => name === word || name === `m${word}`);

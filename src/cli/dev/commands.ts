@@ -39,7 +39,7 @@ export const commands: Readonly<Record<string, Command>> = {
     about: 'show the leader, or transfer leadership to member N',
     async run(cluster, word, say) {
       const statuses = await cluster.statuses();
-      const leader = leaderAmong(statuses);
+      const leader = await leaderAmong(statuses);
       if (leader === undefined) return say('there is no leader');
       if (word === undefined) return say(`${leader.name} is the leader`);
       const meant = await cluster.named(word);

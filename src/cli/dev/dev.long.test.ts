@@ -1,19 +1,20 @@
 // Proves: `quorate dev` runs a cluster and carries out typed commands, reports what prevents a start, and leaves no
 // process behind, however it ends.
 import { deepEqual, equal, match, ok, rejects } from 'node:assert/strict';
-import { type ChildProcess, spawn } from 'node:child_process';
+import { type ChildProcess, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type TestContext, test } from 'node:test';
+import { fileURLToPath } from 'node:url';
 import { connect } from '../../client/index.js';
 import { freePorts } from '../../net/fixtures/free-ports.js';
 import { parseDevArguments } from './options.js';
 import { portError } from './ports.js';
 import { isNotable, memberLine } from './view.js';
 
-const program = new URL('./dev.js', import.meta.url).href;
+const program = fileURLToPath(new URL('../../../bin/quorate.js', import.meta.url));
 const quick = ['--', '--heartbeat-interval=50', '--election-timeout=500'];
 const timeoutMs = 120_000;
 
@@ -24,8 +25,7 @@ class Dev {
   #read = 0;
 
   constructor(args: readonly string[]) {
-    const code = `import { runDev } from '${program}'; await runDev(process.argv.slice(1));`;
-    this.child = spawn(process.execPath, ['--input-type=module', '-e', code, '--', ...args]);
+    this.child = spawn(process.execPath, [program, 'dev', ...args]);
     this.closed = once(this.child, 'close');
     for (const stream of [this.child.stdout, this.child.stderr]) {
       stream?.on('data', (chunk: Buffer) => {
@@ -36,6 +36,15 @@ class Dev {
 
   type(line: string): void {
     this.child.stdin?.write(`${line}\n`);
+  }
+
+  /** Runs the command that the introduction suggests, as it is printed. */
+  runSuggestion(): void {
+    const [, line = ''] = /in another terminal:\n(.*)/.exec(this.output) ?? [];
+    const env = { ...process.env, ETCDCTL_COMMAND_TIMEOUT: '60s', ETCDCTL_DIAL_TIMEOUT: '60s' };
+    const { status, stdout, stderr } = spawnSync(line, { shell: true, cwd: tmpdir(), env, encoding: 'utf8' });
+    equal(status, 0, `${line}\n${stderr}`);
+    match(stdout, /IS LEADER/);
   }
 
   /** Waits for a match in the output that follows the previous match. */
@@ -64,8 +73,13 @@ test('three members can be killed, restarted and paused, and all end when their 
   const args = [`--base-port=${port}`, `--data-dir=${scratch(context)}`, ...quick];
   const dev = new Dev(args);
   context.after(() => dev.child.kill('SIGKILL'));
-  await dev.until(/etcdctl --endpoints=http:\/\/127.0.0.1:\d+,/);
+  await dev.until(/quoratectl\S* --endpoints=http:\/\/127.0.0.1:\d+,/);
   await dev.until(/all 3 members serve, m\d leads/);
+  dev.runSuggestion();
+  {
+    await using etcd = connect(`http://127.0.0.1:${port}`);
+    deepEqual((await etcd.list({ prefix: '' }, { timeoutMs })).pairs, []);
+  }
 
   const second = new Dev(args);
   deepEqual((await second.closed)[0], 1);
@@ -109,6 +123,7 @@ test('with --tls, members and clients use certificates', async (context) => {
   context.after(() => dev.child.kill('SIGKILL'));
   await dev.until(/--endpoints=https:\S+ --cacert=\S+ --cert=\S+ --key=\S+ endpoint status/);
   await dev.until(/all 2 members serve, m\d leads/);
+  dev.runSuggestion();
   dev.type('status');
   await dev.until(/m\d +running +leader/);
   dev.type('quit');
@@ -127,6 +142,7 @@ test('with --auth, clients must log in, and the printed command does', async (co
     context.after(() => dev.child.kill('SIGKILL'));
     const url = await dev.until(/--endpoints=(http:[^,\s]+)\S* --user=root:root endpoint status/);
     await dev.until(/all 2 members serve, m\d leads/);
+    dev.runSuggestion();
     await using stranger = connect(url);
     await rejects(stranger.maintenance.status(), /user name is empty/);
     await using root = connect(url, { auth: { user: 'root', password: 'root' } });
@@ -134,6 +150,31 @@ test('with --auth, clients must log in, and the printed command does', async (co
     dev.type('quit');
     equal((await dev.closed)[0], 0);
   }
+});
+
+test('the leader is found after the user has enabled authentication', async (context) => {
+  const port = await freePorts(2);
+  const dev = new Dev([`--base-port=${port}`, '--members=1', `--data-dir=${scratch(context)}`, ...quick]);
+  context.after(() => dev.child.kill('SIGKILL'));
+  await dev.until(/members serve/);
+  await using etcd = connect(`http://127.0.0.1:${port}`, { requestTimeoutMs: timeoutMs });
+  await etcd.auth.addUser('root', 'unknown to dev');
+  await etcd.auth.grantRole('root', 'root');
+  await etcd.auth.enable();
+  dev.type('status');
+  await dev.until(/m1 +requires a login/);
+  dev.type('kill leader');
+  equal(await dev.until(/m1 killed|there is no leader/), 'm1 killed');
+});
+
+test('the demo also runs with TLS and a login, and ends while its members are down', async (context) => {
+  const dev = new Dev([`--base-port=${await freePorts(2)}`, '--members=1', '--demo', '--tls', '--auth', ...quick]);
+  context.after(() => dev.child.kill('SIGKILL'));
+  equal(await dev.until(/the demo did not start|members serve/), 'members serve');
+  dev.type('stop all');
+  await dev.until(/m1 stopped/);
+  dev.type('quit');
+  equal((await dev.closed)[0], 0);
 });
 
 test('after quit or Ctrl-C, no member and no directory is left', async () => {
@@ -165,6 +206,7 @@ test('the arguments are parsed', () => {
     dataDir: undefined,
     tls: true,
     auth: true,
+    demo: false,
     logs: 'warn',
     serverFlags: ['--snapshot-count=10'],
   };

@@ -12,11 +12,13 @@ import { idToHex } from '../../base/ids.js';
 import { shellCommand } from '../../base/shell-word.js';
 import { memberIdOf } from '../../cluster/ids.js';
 import { reopenOutputPipes } from '../../host/process/output-pipes.js';
+import { ctlInvocation } from '../ctl-invocation.js';
 import { makeCertificates } from './certificates.js';
 import { clusterToken, DevCluster, memberConfigsOf, portFaults } from './cluster.js';
 import { runCommand } from './commands.js';
+import { Demo } from './demo.js';
 import type { MemberConfig, MemberProcess } from './member-process.js';
-import { type DevOptions, devHelp, parseDevArguments } from './options.js';
+import { type DevOptions, demoRestartSeconds, devHelp, parseDevArguments } from './options.js';
 import { leaderAmong } from './status.js';
 import { enableAuth, rootLogin } from './users.js';
 import { isNotable, memberIdIn, memberLine, messageOf, statusLine, type ViewOptions, withNames } from './view.js';
@@ -71,6 +73,9 @@ class Session {
   readonly #ready = new Set<string>();
   /** Member names, keyed by hex ID. */
   readonly #names: Map<string, string>;
+  /** The demo's timers for killed members. */
+  readonly #restarts = new Map<MemberProcess, NodeJS.Timeout>();
+  #demo: Demo | undefined;
   #input: Interface | undefined;
   #closing: Promise<void> | undefined;
   #onClosed: () => void = () => {};
@@ -88,6 +93,7 @@ class Session {
     );
     this.#cluster = new DevCluster(this.#configs, options, {
       line: (member, line) => this.#memberLine(member, line),
+      killed: (member) => this.#restartInDemo(member),
       ended: (member, how) => this.#say(`${member.name} exited ${how}; type "restart ${member.name}" to bring it back`),
     });
     const isTerminal = process.stdout.isTTY === true;
@@ -152,10 +158,35 @@ class Session {
     if (wasComplete || this.#ready.size < this.#configs.length) return;
     const [first] = this.#configs;
     if (this.#options.auth && first !== undefined) await enableAuth(first);
-    const leader = leaderAmong(await this.#cluster.statuses());
+    if (this.#options.demo) await this.#startDemo();
+    const leader = await leaderAmong(await this.#cluster.statuses());
     this.#say(
       `all ${this.#configs.length} members serve${leader === undefined ? '' : `, ${leader.name} leads`}; type help`,
     );
+    if (this.#options.demo)
+      this.#say(`open ${first?.clientUrl}/ui/, then type "kill leader" here to watch an election`);
+  }
+
+  async #startDemo(): Promise<void> {
+    if (this.#closing !== undefined) return;
+    this.#demo = new Demo(this.#configs);
+    await this.#demo.start().catch((cause) => this.#say(`the demo did not start: ${faultText(cause)}`));
+  }
+
+  /** Acts as a supervisor would, so that a dashboard that the killed member served also gets to show the new leader. */
+  #restartInDemo(member: MemberProcess): void {
+    if (!this.#options.demo || this.#closing !== undefined) return;
+    const other = this.#cluster.members.find(({ state }) => state === 'running');
+    const meanwhile = other === undefined ? '' : `; meanwhile, ${other.config.clientUrl}/ui/ shows the cluster`;
+    // This follows the response to the command.
+    setImmediate(() => this.#say(`${member.name} restarts in ${demoRestartSeconds} s${meanwhile}`));
+    const restart = () => {
+      if (member.state !== 'killed' || this.#closing !== undefined) return;
+      member.start();
+      this.#say(`${member.name} started`);
+    };
+    clearTimeout(this.#restarts.get(member));
+    this.#restarts.set(member, setTimeout(restart, demoRestartSeconds * 1000).unref());
   }
 
   #say(text: string): void {
@@ -175,6 +206,7 @@ class Session {
 
   async #stop(): Promise<void> {
     this.#say('stopping all members');
+    await this.#demo?.stop();
     // A temporary data directory is deleted anyway, so its members need no clean shutdown.
     if (this.#options.dataDir === undefined) await this.#cluster.kill();
     else await this.#cluster.stop();
@@ -199,7 +231,7 @@ function introduction({ dataDir, auth }: DevOptions, configs: readonly MemberCon
     `  ${configs[0]?.clientUrl}/ui/`,
     '',
     '  Try, in another terminal:',
-    `  ${shellCommand('ETCDCTL_API=3 etcdctl', flags)} endpoint status -w table`,
+    `  ${shellCommand(ctlInvocation(), flags)} endpoint status -w table`,
     '',
   ];
 }

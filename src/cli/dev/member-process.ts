@@ -26,6 +26,8 @@ export type MemberState = 'running' | 'paused' | 'stopped' | 'killed' | 'ended';
 
 export interface MemberListener {
   line(member: MemberProcess, line: string): void;
+  /** Called when the user has killed the process. */
+  killed(member: MemberProcess): void;
   /** Called when the process exits unexpectedly. */
   ended(member: MemberProcess, how: string): void;
 }
@@ -123,6 +125,7 @@ export class MemberProcess {
     if (child !== this.#child) return;
     this.#child = undefined;
     this.#dismissWaker();
+    if (this.state === 'killed') this.#listener.killed(this);
     if (!this.isAlive) return;
     this.state = 'ended';
     this.#listener.ended(this, signal === null ? `with code ${code}` : `on ${signal}`);

@@ -11,6 +11,8 @@ export interface DevOptions {
   readonly tls: boolean;
   /** Clients must log in. The user `root` exists. */
   readonly auth: boolean;
+  /** A sample application runs, and killed members restart by themselves. */
+  readonly demo: boolean;
   /** `brief` shows warnings and changes in the cluster. */
   readonly logs: Logs;
   readonly serverFlags: readonly string[];
@@ -21,6 +23,7 @@ export type DevArguments =
   | { readonly kind: 'help' }
   | { readonly kind: 'wrong'; readonly why: string };
 
+export const demoRestartSeconds = 10;
 const membersMax = 9;
 const portMax = 65_535;
 export const logsShown = ['brief', 'debug', 'info', 'warn', 'error'] as const;
@@ -28,9 +31,12 @@ export type Logs = (typeof logsShown)[number];
 
 export const devHelp = `Usage:
 
-  quorate dev [--members N] [--base-port PORT] [--data-dir DIR] [--tls] [--auth] [--logs LEVEL] [-- FLAGS]
+  quorate dev [--demo] [--members N] [--base-port PORT] [--data-dir DIR] [--tls] [--auth] [--logs LEVEL] [-- FLAGS]
     Run a cluster of N members on this machine, with their logs merged into one view.
 
+  --demo
+    Run a sample application: services with leases, configuration, a lock, an election and light
+    traffic. A member that you kill restarts after ${demoRestartSeconds} seconds.
   --members '3'
     Number of members: 1 to ${membersMax}.
   --base-port '2379'
@@ -39,7 +45,7 @@ export const devHelp = `Usage:
     Directory for the members' data. It is kept and reused by the next run. By default a
     temporary directory is created and removed on exit.
   --tls
-    Use TLS for clients and members, with generated certificates. The flags for etcdctl are printed.
+    Use TLS for clients and members, with generated certificates. The flags for quoratectl are printed.
   --auth
     Create the user root with the password root, and make every client log in. With --tls, the
     printed certificate does that: its common name is root.
@@ -79,7 +85,7 @@ export function parseDevArguments(argv: readonly string[]): DevArguments {
   const dataDir = values['data-dir'] === '' ? undefined : values['data-dir'];
   return {
     kind: 'run',
-    options: { members, basePort, dataDir, tls: values.tls, auth: values.auth, logs, serverFlags },
+    options: { members, basePort, dataDir, tls: values.tls, auth: values.auth, demo: values.demo, logs, serverFlags },
   };
 }
 
@@ -93,6 +99,7 @@ function read(args: readonly string[]) {
       'data-dir': { type: 'string', default: '' },
       tls: { type: 'boolean', default: false },
       auth: { type: 'boolean', default: false },
+      demo: { type: 'boolean', default: false },
       logs: { type: 'string', default: 'brief' },
       help: { type: 'boolean', short: 'h', default: false },
     },

@@ -1,7 +1,10 @@
 /** Status of the members of `quorate dev`, fetched through the client API. */
 import { faultText } from '../../base/fault.js';
 import { idToHex, noMember } from '../../base/ids.js';
+import { silentLogger } from '../../base/logger.js';
 import { maintenanceService, type StatusResponse } from '../../gen/api.js';
+import { get } from '../../net/http-client.js';
+import { SecureDialing } from '../../net/tls/secure-dialing.js';
 import type { MemberProcess } from './member-process.js';
 import { clientOf } from './users.js';
 
@@ -25,13 +28,28 @@ async function statusOf(member: MemberProcess): Promise<MemberStatus> {
     const status = await client.call(maintenanceService.status, {}, { timeoutMs });
     return { ok: true, member, status };
   } catch (cause) {
-    return { ok: false, member, why: `is not responding: ${faultText(cause)}` };
+    const what = /user name is empty|authentication failed/.test(faultText(cause))
+      ? 'requires a login'
+      : 'is not responding';
+    return { ok: false, member, why: `${what}: ${faultText(cause)}` };
   }
 }
 
-/** Returns the member that reports itself as the leader. */
-export function leaderAmong(statuses: readonly MemberStatus[]): MemberProcess | undefined {
-  return statuses.find((each) => each.ok && isLeader(each.status))?.member;
+/**
+ * Returns the member that reports itself as the leader. If no member reports its status, as after the user has enabled
+ * authentication, the metrics are asked, which need no login.
+ */
+export async function leaderAmong(statuses: readonly MemberStatus[]): Promise<MemberProcess | undefined> {
+  if (statuses.some(({ ok }) => ok)) return statuses.find((each) => each.ok && isLeader(each.status))?.member;
+  const leads = await Promise.all(statuses.map(({ member }) => leadsByMetrics(member)));
+  return statuses[leads.indexOf(true)]?.member;
+}
+
+async function leadsByMetrics({ state, config }: MemberProcess): Promise<boolean> {
+  if (state !== 'running') return false;
+  const dialing = new SecureDialing(config.certificates?.client ?? {}, silentLogger);
+  const page = await get(config.clientUrl, '/metrics', { timeoutMs, dialing }).catch(() => undefined);
+  return /^etcd_server_is_leader 1$/m.test(page?.body ?? '');
 }
 
 function isLeader({ header, leader }: StatusResponse): boolean {

@@ -6,15 +6,16 @@ import type { MemberConfig } from './member-process.js';
 
 const name = 'root';
 const password = 'root';
-/** The value of etcdctl's `--user` flag. */
+/** The value of quoratectl's `--user` flag. */
 export const rootLogin = `${name}:${password}`;
+export const rootAccount = { user: name, password };
 
 /** Generous, because a new cluster responds slowly on a busy machine. */
 const longTimeouts = { timeoutMs: 180_000 };
 
 /** Opens a channel to one member, as root if auth is enabled. */
 export function clientOf({ clientUrl, certificates, hasUsers }: MemberConfig): Channel {
-  const user = hasUsers ? { user: name, password } : {};
+  const user = hasUsers ? rootAccount : {};
   return new Channel({ endpoints: clientUrl, tls: certificates?.client, ...user });
 }
 

@@ -54,8 +54,9 @@ export function messageOf(line: string): string | undefined {
 
 const moves =
   /elected leader|lost leader|changed leader|became leader|ready to serve|(added|removed|promoted|updated) member|snapshot|closed etcd|cluster version|lease|alarm|corrupt/;
-/** Warnings to hide, because they matter only in production or duplicate "peer became inactive". */
-const knownWarnings = /^Running http and grpc server on single port|TCP streaming connection|^prober detected/;
+/** Warnings to hide, because they matter only in production or repeat what another line says. */
+const knownWarnings =
+  /^Running http and grpc server on single port|TCP streaming connection|^prober detected|^simple token|^failed to get version|^request stats|read ?index response/i;
 
 /** Returns the id of the member that wrote the line, if the line contains it. */
 export function memberIdIn(line: string): string | undefined {

@@ -1,0 +1,107 @@
+/**
+ * The workload of `quorate dev --demo`: a small shop with registered services, configuration, a lock, an election and
+ * orders. It uses only the public client and the recipes, as an application would.
+ *
+ * The user kills members at will, so every activity starts again after an error.
+ */
+import { setTimeout } from 'node:timers/promises';
+import { connect } from '../../client/index.js';
+import { service, whileLeading } from '../../recipes/index.js';
+import type { MemberConfig } from './member-process.js';
+import { rootAccount } from './users.js';
+
+const services = { api: 3, checkout: 2, search: 2 };
+const configuration = {
+  'config/checkout/limits': { daily: 5000, single: 2500, currencies: ['EUR', 'USD'] },
+  'config/search/index': { shards: 4, replicas: 2 },
+  'config/features': { newCart: true, darkMode: false },
+};
+/** Orders overwrite each other, so that the number of keys stays small. */
+const orderKeys = 50;
+const retryMs = 1000;
+
+export class Demo {
+  readonly #etcd: ReturnType<typeof connect>;
+  readonly #stopping = new AbortController();
+
+  constructor(members: readonly MemberConfig[]) {
+    const [first] = members;
+    this.#etcd = connect(
+      members.map(({ clientUrl }) => clientUrl),
+      { tls: first?.certificates?.client, auth: first?.hasUsers ? rootAccount : undefined },
+    );
+  }
+
+  /** Resolves when the configuration and the services are in place. The traffic continues until `stop`. */
+  async start(): Promise<void> {
+    const etcd = this.#etcd;
+    for (const [key, value] of Object.entries(configuration)) await etcd.put(key, JSON.stringify(value));
+    await Promise.all(Object.entries(services).map(([name, count], at) => this.#register(name, count, at + 1)));
+    for (const worker of [1, 2, 3]) void this.#repeat(() => this.#holdLock(worker));
+    for (const _ of [1, 2]) void this.#repeat(() => this.#lead());
+    for (const _ of [1, 2, 3]) void this.#repeat(() => this.#order());
+    void this.#repeat(() => this.#scale());
+    void this.#repeat(() => this.#watchOrders());
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort();
+    await this.#etcd.close();
+  }
+
+  async #register(name: string, count: number, subnet: number): Promise<void> {
+    const instances = service(this.#etcd, `services/${name}`);
+    for (let at = 1; at <= count; at++)
+      await instances.register(`10.0.${subnet}.${at}:8080`, { metadata: { zone: at % 2 === 0 ? 'b' : 'a' } });
+  }
+
+  async #holdLock(worker: number): Promise<void> {
+    await using _lock = await this.#etcd.lock('locks/billing', { signal: this.#stopping.signal });
+    await this.#etcd.put('jobs/billing', JSON.stringify({ worker, startedAt: new Date() }));
+    await this.#sleep(4000);
+  }
+
+  #lead(): Promise<void> {
+    return whileLeading(this.#etcd, 'elections/scheduler', { signal: this.#stopping.signal }, () =>
+      this.#sleep(30_000),
+    );
+  }
+
+  /** One write and two reads. The rate rises and falls once a minute. */
+  async #order(): Promise<void> {
+    const key = `orders/${1000 + Math.floor(Math.random() * orderKeys)}`;
+    await this.#etcd.get('config/checkout/limits');
+    await this.#etcd.put(key, JSON.stringify({ cents: Math.ceil(Math.random() * 20_000), placedAt: new Date() }));
+    await this.#etcd.get(key);
+    await this.#sleep(Math.random() * (300 + 150 * Math.sin(Date.now() / 10_000)));
+  }
+
+  /** An instance comes and goes, and the configuration changes. */
+  async #scale(): Promise<void> {
+    await this.#sleep(10_000);
+    await using _instance = await service(this.#etcd, 'services/api').register('10.0.1.9:8080');
+    const limits = { ...configuration['config/checkout/limits'], daily: 1000 * Math.ceil(5 + Math.random() * 5) };
+    await this.#etcd.put('config/checkout/limits', JSON.stringify(limits));
+    await this.#sleep(10_000);
+  }
+
+  /** Compacts as it goes, so that a demo that is left running does not grow. */
+  async #watchOrders(): Promise<void> {
+    const keptRevisions = 10_000;
+    let compacted = 0;
+    for await (const { revision } of this.#etcd.watch({ prefix: 'orders/' }, { signal: this.#stopping.signal })) {
+      if (revision - compacted < 2 * keptRevisions) continue;
+      compacted = revision - keptRevisions;
+      await this.#etcd.compact(compacted);
+    }
+  }
+
+  async #repeat(activity: () => Promise<void>): Promise<void> {
+    while (!this.#stopping.signal.aborted) await activity().catch(() => this.#sleep(retryMs));
+  }
+
+  /** Ends early when the demo stops. */
+  #sleep(ms: number): Promise<void> {
+    return setTimeout(ms, undefined, { signal: this.#stopping.signal }).catch(() => {});
+  }
+}

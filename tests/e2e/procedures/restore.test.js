@@ -53,6 +53,8 @@ describe('the page', { concurrency: 2 }, () => {
   test('Restore a cluster from a snapshot file', async (t) => {
     const { cluster, members, reader, revision } = await withSnapshot(t);
     await cluster.stop();
+    // A rejected restore has already moved the old data aside.
+    await rejects(restoreCluster(reader, members, { 'backup.db': 'missing.db' }), /missing\.db/);
     await restoreCluster(reader, members);
     await checkRecovered(members);
     await checkRevisions(members, revision);

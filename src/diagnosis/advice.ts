@@ -333,6 +333,15 @@ export const advice = {
     text: 'A three-member cluster tolerates one failure.',
     steps: [{ command: 'quoratectl member add NAME --peer-urls=URL --learner' }],
   },
+  noOwnClientUrl: {
+    title: 'No client URL leads only to {name}: {urls}.',
+    text: 'Clients and commands that use the member list, such as those with --cluster, reach another member or none.',
+    steps: [
+      {
+        text: 'Restart one member at a time with its own address in --advertise-client-urls and --listen-client-urls.',
+      },
+    ],
+  },
   learnerLimit: {
     title: 'The replicas leave no room for another learner on {name}.',
     text: 'A lost voter cannot be replaced by way of a learner.',

@@ -34,6 +34,21 @@ const disk = (diskAvailableBytes: number, diskSizeBytes: number) => ({ diskAvail
 
 test('members that tell nothing are well', () => equal(kinds([]), ''));
 
+test('a member needs a client URL of its own', () => {
+  const at = (host: number, ...clientUrls: string[]) => ({ peerUrls: [`http://10.0.0.${host}:2380`], clientUrls });
+  const [one, two, shared] = ['http://10.0.0.1:2379', 'http://10.0.0.2:2379', 'http://balancer:2379'];
+  equal(kinds([at(1, one, shared), at(2, two, shared), at(3)]), '');
+  equal(kinds([at(1, one), at(2, 'http://localhost:2379')]), 'noOwnClientUrl');
+  equal(kinds([at(1, shared), at(2, shared)]), 'noOwnClientUrl');
+  equal(kinds([{ peerUrls: ['http://127.0.0.1:2380'], clientUrls: ['http://127.0.0.1:2379'] }]), '');
+  const members = [member(1, at(1, 'http://localhost:2379')), member(2, at(2, two)), member(3)];
+  deepEqual(
+    diagnose({ now, alarms: [], members }).map(({ level }) => level),
+    ['risky'],
+  );
+  deepEqual(diagnose({ now, alarms: [], members: members.slice(0, 1) }), []);
+});
+
 test('a replica may be far away, is no third member, and must leave room for a learner', () => {
   const replica = { isLearner: true, followerAnswerMs: 400, vitals: { isReplica: 1, learnersMax: 2 } };
   equal(kinds([{}, {}, replica]), 'twoMembers');

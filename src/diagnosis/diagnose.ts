@@ -13,6 +13,7 @@ import type { Finding } from './finding.js';
 import { clustersOf, majorityOf } from './groups.js';
 import {
   absence,
+  clientUrlFindings,
   leaderFindings,
   learnerLimitFindings,
   peeringFindings,
@@ -56,6 +57,7 @@ export function diagnose(cluster: ClusterState): readonly Finding[] {
     ...backupFindings(own),
     ...clockFindings(own.members),
     ...accessFindings(own.members),
+    ...clientUrlFindings(own.members),
     ...votingReplicaFindings(own.members),
     ...learnerLimitFindings(own.members),
     ...olderEtcdFindings(own),

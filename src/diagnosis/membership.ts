@@ -67,6 +67,21 @@ export function votingReplicaFindings(members: Members): Finding[] {
     );
 }
 
+const isLocalUrl = (url: string): boolean => /^unix|\/\/(localhost:|127\.|0\.0\.0\.0:|\[::1?\])/.test(url);
+
+/** A URL is not a member's own if another member advertises it too, or if it is local while the peers are remote. */
+export function clientUrlFindings(members: Members): Finding[] {
+  const lacksOwn = (member: MemberState) => {
+    const { clientUrls = [], peerUrls } = member;
+    const isShared = (url: string) => members.some((other) => other !== member && other.clientUrls?.includes(url));
+    const isUnreachable = (url: string) => isLocalUrl(url) && !peerUrls.every(isLocalUrl);
+    return clientUrls.length > 0 && clientUrls.every((url) => isShared(url) || isUnreachable(url));
+  };
+  const found = members.length > 1 ? members.filter(lacksOwn) : [];
+  const urls = [...new Set(found.flatMap(({ clientUrls = [] }) => clientUrls))].join(', ');
+  return found.length === 0 ? [] : [risky('noOwnClientUrl', { name: namesOf(found), urls })];
+}
+
 export function absence(member: MemberState, hasQuorum: boolean): Finding[] {
   // A repair and a wait for disk space are reported as such.
   if (member.answers || member.repair !== undefined || member.vitals?.waitsForSpace === 1) return [];

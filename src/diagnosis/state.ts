@@ -15,6 +15,8 @@ export interface MemberState {
   readonly isLearner: boolean;
   readonly isStarted: boolean;
   readonly endpoint: string;
+  /** As advertised. */
+  readonly clientUrls?: readonly string[] | undefined;
   readonly peerUrls: readonly string[];
   readonly answers: boolean;
   /** Why it does not answer. Empty if it is silent. */

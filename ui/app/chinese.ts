@@ -997,4 +997,20 @@ export const chinese = {
   Source: '源',
   Scope: '范围',
   Destination: '目标',
+  'Reconnecting to {name}': '正在重新连接 {name}',
+  'Open the dashboard of another member:': '打开其他成员的管理界面：',
+  'The state of the cluster is unknown.': '集群状态未知。',
+  'The other members may still be serving. This page resumes when its member responds.':
+    '其他成员可能仍在提供服务。本页所属的成员恢复响应后，页面会自动恢复。',
+  'Read-only. To edit keys, start the member with --ui=on.': '只读。如需编辑键，请使用 --ui=on 启动该成员。',
+  'Client URL': '客户端地址',
+  'Add the TLS flags of the other members, with its own certificate.':
+    '请加上其他成员所用的 TLS 参数，并使用它自己的证书。',
+  'The console does not offer "{name}". Use quoratectl in a shell, or type "help".':
+    '控制台不提供“{name}”。请在 shell 中使用 quoratectl，或输入“help”。',
+  'No client URL leads only to {name}: {urls}.': '{name} 没有专属的客户端地址：{urls}。',
+  'Clients and commands that use the member list, such as those with --cluster, reach another member or none.':
+    '使用成员列表的客户端和命令（例如带 --cluster 的命令）会连到其他成员，或者无法连接。',
+  'Restart one member at a time with its own address in --advertise-client-urls and --listen-client-urls.':
+    '逐个重启成员，并在 --advertise-client-urls 和 --listen-client-urls 中填写它自己的地址。',
 } as const;

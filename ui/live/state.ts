@@ -51,6 +51,7 @@ function memberState(member: Member, leader: Member | undefined, isBeside: boole
     isLearner,
     isStarted: name !== '',
     endpoint: isBeside || !isLocal(url) ? url : 'URL',
+    clientUrls,
     peerUrls,
   };
   if (state === 'silent')

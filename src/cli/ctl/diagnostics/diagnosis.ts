@@ -81,7 +81,7 @@ function memberState(member: MemberInfo, members: readonly MemberInfo[], earlier
   const { id, name, isLearner, isStarted, endpoint, peerUrls, fault, clusterId, status, tookMs, counters, vitals } =
     member;
   const known = { name, isLearner, isStarted, endpoint, peerUrls, fault, vitals, repair: member.repair };
-  const about = { ...known, id: idToHex(id), clusterId: clusterId?.toString() };
+  const about = { ...known, clientUrls: member.clientUrls, id: idToHex(id), clusterId: clusterId?.toString() };
   if (status === undefined) return { ...about, answers: false, isLoginSlow: member.isLoginSlow === true };
   const before = memberIn(earlier.at(-1), id)?.counters;
   return {

@@ -41,6 +41,7 @@ export interface MemberInfo {
   /** Whether the member has ever started. */
   readonly isStarted: boolean;
   readonly endpoint: string;
+  readonly clientUrls?: readonly string[];
   readonly peerUrls: readonly string[];
   /** Undefined if the member did not respond. */
   readonly status: StatusResponse | undefined;
@@ -208,6 +209,7 @@ async function askMember(session: Session, member: Member, timeoutMs: number): P
     isLearner,
     isStarted: name !== '',
     endpoint,
+    clientUrls: clientURLs,
     peerUrls: peerURLs,
   };
   const silent = { ...known, status: undefined, clusterId: undefined };

@@ -1045,6 +1045,12 @@ export const suites = [
     proves: 'the dashboard names a read replica, and does not offer to promote it',
   },
   {
+    name: 'dashboard-commands',
+    args: nodeTest('tests/browser/printed-commands.test.js'),
+    needs: ['chromium', 'jq'],
+    proves: 'the commands that the dashboard shows work in a shell, as they are shown',
+  },
+  {
     name: 'site',
     args: nodeTest('tests/browser/site.test.js'),
     needs: ['npm', 'chromium'],

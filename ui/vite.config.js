@@ -16,7 +16,9 @@ const inBrowser = {
   name: 'commands-in-browser',
   enforce: 'pre',
   resolveId(source, importer = '') {
-    const file = importer.includes('/src/cli/') ? /\/(connect|learner-limit)\.js$/.exec(source)?.[1] : undefined;
+    const file = importer.includes('/src/cli/')
+      ? /\/(connect|learner-limit|view-api)\.js$/.exec(source)?.[1]
+      : undefined;
     const own = source.startsWith('node:') ? 'node-shims' : file;
     return own && join(import.meta.dirname, 'console', `${own}.ts`);
   },

@@ -49,7 +49,16 @@ async function fetchCluster(): Promise<Cluster> {
   return isAll ? found : fetchJson<Cluster>('quorate/cluster');
 }
 
+/** A frozen member or a lost network fails no request, so silence for this long counts as a loss too. */
+const silenceMs = 5000;
+
+function noteLoss(sinceMs: number, reason: string): void {
+  connectionLoss.value = { sinceMs: connectionLoss.value?.sinceMs ?? sinceMs, reason };
+}
+
 async function poll(): Promise<void> {
+  const beganMs = Date.now();
+  const silence = setTimeout(() => noteLoss(beganMs, ''), silenceMs);
   try {
     const found = await fetchCluster();
     for (const { id, view } of found.members) if (view !== null) record(id, view);
@@ -62,8 +71,9 @@ async function poll(): Promise<void> {
     connectionLoss.value = undefined;
   } catch (cause) {
     if (mustLogIn.value) return;
-    const reason = cause instanceof ApiError ? cause.message : '';
-    connectionLoss.value = { sinceMs: connectionLoss.value?.sinceMs ?? Date.now(), reason };
+    noteLoss(beganMs, cause instanceof ApiError ? cause.message : '');
+  } finally {
+    clearTimeout(silence);
   }
 }
 

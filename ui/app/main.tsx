@@ -6,7 +6,8 @@ import { visibleText } from '../../src/base/visible-text';
 import { cluster, connectionLoss, startPolling } from '../api/cluster';
 import { ConfirmationDialog } from '../components/confirmation';
 import { clock } from '../components/format';
-import { verdict } from '../live/facts';
+import { dashboardUrlOf, MemberLink } from '../components/member-link';
+import { status, verdict } from '../live/facts';
 import { Overlay } from './command-palette';
 import { keepFocus } from './focus';
 import { onKeyDown } from './keyboard';
@@ -20,7 +21,7 @@ import { IfAvailable } from './unavailable';
 
 function App() {
   useEffect(() => {
-    document.title = `${visibleText(verdict.value?.short ?? '…')} · Quorate`;
+    document.title = `${visibleText(status.value?.short ?? '…')} · Quorate`;
   });
   // Keep the page mounted behind the login form, so that an expired login does not discard unsaved text.
   const isAsked = mustLogIn.value || wantsLogin.value;
@@ -57,6 +58,7 @@ function Notice({ isLive }: { isLive: boolean }) {
       <div class="notice" data-severity="bad" role="alert">
         <b>{t('This member has not responded since {time}.', { time: clock(sinceMs / 1000) })}</b>
         <span>{reason === '' ? t('The data shown is out of date. Retrying.') : reason}</span>
+        <OtherDashboards />
       </div>
     );
   }
@@ -67,6 +69,21 @@ function Notice({ isLive }: { isLive: boolean }) {
       <b>{found.title}</b>
       <a href={linkTo('live')}>{t('What to do')}</a>
     </div>
+  );
+}
+
+/** Links only: the user decides to go there, and logs in again, because a login stays with its origin. */
+function OtherDashboards() {
+  const { members = [], seenFrom } = cluster.value ?? {};
+  const others = members.filter((member) => member.id !== seenFrom && dashboardUrlOf(member) !== undefined);
+  if (others.length === 0) return null;
+  return (
+    <span class="others">
+      {t('Open the dashboard of another member:')}
+      {others.map((member) => (
+        <MemberLink key={member.id} member={member} hash={linkTo(route.value.page)} />
+      ))}
+    </span>
   );
 }
 

@@ -1,7 +1,7 @@
 /** The sidebar: cluster status, navigation and the current user. */
-import { cluster, ownMember } from '../api/cluster';
+import { cluster, connectionLoss, ownMember } from '../api/cluster';
 import { nameOf } from '../api/membership';
-import { verdict } from '../live/facts';
+import { status } from '../live/facts';
 import { overlay } from './command-palette';
 import { Logo } from './logo';
 import { pages } from './pages';
@@ -17,7 +17,7 @@ export function Sidebar() {
         <Logo size={24} />
         <span>
           Quorate
-          <small data-severity={verdict.value?.severity}>{verdict.value?.short ?? t('waiting')}</small>
+          <small data-severity={status.value?.severity}>{status.value?.short ?? t('waiting')}</small>
         </span>
       </a>
       <button
@@ -38,7 +38,9 @@ export function Sidebar() {
       </nav>
       <div class="foot">
         <span title={ownMember.value?.name}>
-          {t('Connected to {name}', { name: ownMember.value ? nameOf(ownMember.value) : '–' })}
+          {t(connectionLoss.value === undefined ? 'Connected to {name}' : 'Reconnecting to {name}', {
+            name: ownMember.value ? nameOf(ownMember.value) : '–',
+          })}
           {user !== '' && `, ${user}`}
         </span>
         <div>

@@ -1,11 +1,17 @@
 import type { Member } from '../../src/http/ui-api/views';
 import { fullNameOf, nameOf } from '../api/membership';
 
+/** Client URLs are stored text, so any other scheme, such as `javascript:`, must not become a link. */
+export function dashboardUrlOf({ clientUrls }: Member): string | undefined {
+  const url = clientUrls.find((each) => /^https?:\/\//.test(each));
+  return url && `${url}/ui/`;
+}
+
 /** A link to another member's dashboard. */
 export function MemberLink({ member, hash = '' }: { member: Member; hash?: string }) {
-  const url = member.clientUrls.find((each) => /^https?:/.test(each));
+  const url = dashboardUrlOf(member);
   return url === undefined ? null : (
-    <a href={`${url}/ui/${hash}`}>
+    <a href={url + hash}>
       <MemberName member={member} />
     </a>
   );

@@ -1,11 +1,12 @@
 /** The commands of `quoratectl` that need no files and no other connections. They run in the browser. */
 import './node-shims';
-import { type Command, runCommand } from '../../src/cli/command-tree';
+import { type Command, findCommand, runCommand } from '../../src/cli/command-tree';
 import { roleCommand } from '../../src/cli/ctl/access/role';
 import { userCommand } from '../../src/cli/ctl/access/user';
 import { alarmCommand } from '../../src/cli/ctl/cluster/alarm';
 import { endpointCommand } from '../../src/cli/ctl/cluster/endpoint';
 import { memberCommand } from '../../src/cli/ctl/cluster/member';
+import { locksCommand } from '../../src/cli/ctl/concurrency/locks';
 import { lsCommand } from '../../src/cli/ctl/data/ls';
 import { globalFlags } from '../../src/cli/ctl/global-flags';
 import { groups } from '../../src/cli/ctl/groups';
@@ -15,6 +16,7 @@ import { getCommand } from '../../src/cli/ctl/kv/get';
 import { putCommand } from '../../src/cli/ctl/kv/put';
 import { leaseCommand } from '../../src/cli/ctl/lease/lease';
 import { helpCommand } from '../../src/cli/help-command';
+import { t } from '../app/texts';
 import { ownEndpoint } from './connect';
 import { running } from './node-shims';
 
@@ -30,6 +32,7 @@ const commands: Command = {
     delCommand,
     compactionCommand,
     leaseCommand,
+    locksCommand,
     memberCommand,
     endpointCommand,
     alarmCommand,
@@ -42,6 +45,11 @@ const commands: Command = {
 export { readScript } from './shell';
 
 export const run = (words: readonly string[], print: (text: string) => void, stopped: AbortSignal): Promise<number> => {
+  const { path, stray } = findCommand(commands, words);
+  if (path.length === 1 && stray !== undefined)
+    throw new Error(
+      t('The console does not offer "{name}". Use quoratectl in a shell, or type "help".', { name: stray }),
+    );
   running.stopped = stopped;
   const decoder = new TextDecoder();
   const out = (text: string | Uint8Array) => print(typeof text === 'string' ? text : decoder.decode(text));

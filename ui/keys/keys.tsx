@@ -1,7 +1,7 @@
 /** The keys page: the tree, the open key and its history. */
 import { useEffect, useState } from 'preact/hooks';
 import { shownKey, typedKey } from '../api/bytes';
-import { canChange } from '../api/can-change';
+import { canChange, isReadOnly } from '../api/can-change';
 import { navigate, route } from '../app/route';
 import { t } from '../app/texts';
 import { showConfirmation } from '../components/confirmation';
@@ -47,6 +47,7 @@ export function Keys() {
       <header>
         <h1>{t('Keys')}</h1>
         <Search />
+        {isReadOnly.value && <span class="quiet">{t('Read-only. To edit keys, start the member with --ui=on.')}</span>}
         {!hasQuorum.value && <span class="old">▲ {t('No quorum: data may be stale')}</span>}
         <button type="button" class="plain" onClick={() => showConfirmation(exportDialog(folder, revision))}>
           {t('Export…')}

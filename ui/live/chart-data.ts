@@ -1,10 +1,10 @@
 /** The data of the charts, per member or aggregated. */
 
-import { signal } from '@preact/signals';
+import { computed, signal } from '@preact/signals';
 import type { MetricName, Row } from '../../src/http/ui-api/views';
 import { cluster } from '../api/cluster';
 import { nameOf } from '../api/membership';
-import { drawnRowOf } from './time-range';
+import { drawnRowOf, period } from './time-range';
 import { recordedIds, secondsShown } from './time-series';
 
 /** A member that is down keeps its past samples, because they may explain its failure. */
@@ -45,6 +45,15 @@ export function median(times: MetricName, rates: MetricName): Row {
     return null;
   });
 }
+
+const secondsShownMin = 60;
+
+/** The first index on the time axis. While a cluster is young, its samples fill the chart instead of its right edge. */
+export const firstDrawn = computed(() => {
+  if (period.value !== 1) return 0;
+  const first = highest('leads').findIndex((value) => value !== null);
+  return Math.min(Math.max(0, first), secondsShown - secondsShownMin);
+});
 
 export interface Annotation {
   /** The index into the chart's rows. */

@@ -4,7 +4,7 @@ import uPlot from 'uplot';
 import type { Row } from '../../src/http/ui-api/views';
 import { isLight } from '../app/session';
 import { t } from '../app/texts';
-import { type Annotation, annotations, cursorIndex, niceTop } from './chart-data';
+import { type Annotation, annotations, cursorIndex, firstDrawn, niceTop } from './chart-data';
 import { type Label, placeLabels } from './chart-labels';
 import { secondsShown } from './time-series';
 
@@ -82,7 +82,10 @@ function optionsOf(element: HTMLElement, latest: () => ChartProps & { readonly t
     padding: [0, 0, 0, 0],
     legend: { show: false },
     axes: [{ show: false }, { show: false }],
-    scales: { x: { time: false, range: [0, secondsShown - 1] }, y: { range: () => [0, latest().top * 1.04] } },
+    scales: {
+      x: { time: false, range: () => [firstDrawn.value, secondsShown - 1] },
+      y: { range: () => [0, latest().top * 1.04] },
+    },
     cursor: { sync: { key: 'recorder' }, y: false, points: { show: false }, drag: { x: false, y: false } },
     series: [
       {},

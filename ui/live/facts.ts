@@ -1,14 +1,16 @@
 /** The current health verdict, shared by all pages. */
 import { computed } from '@preact/signals';
-import { cluster, leader } from '../api/cluster';
+import { cluster, connectionLoss, leader } from '../api/cluster';
+import { t } from '../app/texts';
 import { lacksQuorum } from './findings/quorum';
 import { lastOf, newestSecond } from './time-series';
 import { type Assessment, verdictOf } from './verdict';
 
 let ledAtMs = Date.now();
 
+/** Undefined until the first metrics arrive, and while this member does not respond. */
 export const verdict = computed<Assessment | undefined>(() => {
-  if (cluster.value === undefined || newestSecond.value === 0) return undefined;
+  if (cluster.value === undefined || newestSecond.value === 0 || connectionLoss.value !== undefined) return undefined;
   if (leader.value !== undefined) ledAtMs = Date.now();
   return verdictOf({
     cluster: cluster.value,
@@ -17,6 +19,11 @@ export const verdict = computed<Assessment | undefined>(() => {
     leaderlessSeconds: (Date.now() - ledAtMs) / 1000,
   });
 });
+
+/** The state in a word or two, for the sidebar and the title of the tab. */
+export const status = computed(() =>
+  connectionLoss.value === undefined ? verdict.value : { short: t('not responding'), severity: 'bad' },
+);
 
 export const hasQuorum = computed(
   () => cluster.value === undefined || !lacksQuorum({ cluster: cluster.value, leader: leader.value }),

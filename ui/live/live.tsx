@@ -1,7 +1,7 @@
 /** The overview page: the verdict, the remedy, the timeline of a write and the charts. */
 import { useState } from 'preact/hooks';
 import { canManage } from '../api/access';
-import { cluster, leader } from '../api/cluster';
+import { cluster, connectionLoss, leader } from '../api/cluster';
 import { Logo } from '../app/logo';
 import { linkTo } from '../app/route';
 import { t } from '../app/texts';
@@ -16,6 +16,7 @@ import { WriteDiagram } from './write-diagram';
 
 export function Live() {
   const found = verdict.value;
+  if (connectionLoss.value !== undefined && cluster.value !== undefined) return <Disconnected />;
   if (found === undefined || cluster.value === undefined) return <Waiting />;
   return (
     <>
@@ -56,6 +57,26 @@ function Headline({ severity, title, text, keyMetric: [name, amount, unit, about
         <small>{about}</small>
       </div>
     </header>
+  );
+}
+
+/** Only the charts remain, because they are history. The rest would claim to be the present. */
+function Disconnected() {
+  return (
+    <>
+      <header class="verdict" data-severity="waiting">
+        <Logo size={64} isPlain />
+        <div>
+          <h1>{t('The state of the cluster is unknown.')}</h1>
+          <p>{t('The other members may still be serving. This page resumes when its member responds.')}</p>
+        </div>
+      </header>
+      <div class="live">
+        <div>
+          <MetricCharts />
+        </div>
+      </div>
+    </>
   );
 }
 

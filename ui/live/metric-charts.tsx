@@ -7,7 +7,7 @@ import { nameOf } from '../api/membership';
 import { t } from '../app/texts';
 import { clock, rate, withMs } from '../components/format';
 import { Chart, type Line, type Tone } from './chart';
-import { cursorIndex, highest, median, total } from './chart-data';
+import { cursorIndex, firstDrawn, highest, median, total } from './chart-data';
 import { drawnEnd, drawnRowOf, loadTimeRange, type Period, period, setPeriod } from './time-range';
 import { recordedIds, secondsShown } from './time-series';
 
@@ -180,17 +180,14 @@ function Clock() {
   const end = drawnEnd();
   const each = period.value;
   const at = cursorIndex.value;
+  const spanSeconds = (secondsShown - 1 - firstDrawn.value) * each;
   return (
     <div class="clock">
       <span />
       <div>
-        <span>{clock(end - (secondsShown - 1) * each)}</span>
+        <span>{clock(end - spanSeconds)}</span>
         <span>
-          {at === undefined ? (
-            clock(end - (secondsShown / 2) * each)
-          ) : (
-            <b>{clock(end - (secondsShown - 1 - at) * each)}</b>
-          )}
+          {at === undefined ? clock(end - spanSeconds / 2) : <b>{clock(end - (secondsShown - 1 - at) * each)}</b>}
         </span>
         <span>{t('now')}</span>
       </div>

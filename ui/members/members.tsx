@@ -8,7 +8,7 @@ import { type ThreadUse, threadUseOf } from '../../src/diagnosis/vitals';
 import type { Member } from '../../src/http/ui-api/views';
 import { canManage } from '../api/access';
 import { fetchJson } from '../api/api';
-import { cluster, leader } from '../api/cluster';
+import { cluster, leader, ownMember } from '../api/cluster';
 import { decimalOf } from '../api/ids';
 import { followingRoleOf, fullNameOf, nameOf, quorumOf, votersAmong } from '../api/membership';
 import { t } from '../app/texts';
@@ -21,6 +21,7 @@ import { Events } from '../events/events';
 import { isSilent } from '../live/findings/presentation';
 import { lagText } from '../live/findings/speed';
 import { lastOf } from '../live/time-series';
+import { clientUrlBeside, listenUrlOf } from './new-member-urls';
 
 type Fact = readonly [name: string, value: (member: Member) => string, isCode?: boolean];
 
@@ -191,6 +192,9 @@ function afterRemoval({ id, isLearner }: Member): string {
 function Adding() {
   const [name, setName] = useState('');
   const [url, setUrl] = useState('http://');
+  const [typedClientUrl, setClientUrl] = useState('');
+  const usualClientUrl = clientUrlBeside(url, ownMember.value?.clientUrls[0] ?? location.origin);
+  const clientUrl = typedClientUrl || usualClientUrl;
   const [added, setAdded] = useState('');
   const [unchecked, setUnchecked] = useState('');
   const { refusal, submit } = useSubmission(async () => {
@@ -210,7 +214,9 @@ function Adding() {
       shellCommand('quorate', {
         name,
         'initial-advertise-peer-urls': url,
-        'listen-peer-urls': url,
+        'listen-peer-urls': listenUrlOf(url),
+        'advertise-client-urls': clientUrl,
+        'listen-client-urls': listenUrlOf(clientUrl),
         'initial-cluster-state': 'existing',
         'initial-cluster': [...others, `${name}=${url}`].join(','),
         ...(learnersMax > 1 && { 'max-learners': learnersMax }),
@@ -239,6 +245,16 @@ function Adding() {
           value={url}
           onInput={(event) => setUrl(event.currentTarget.value)}
         />
+        <input
+          type="url"
+          required={usualClientUrl === ''}
+          class="mono"
+          size={30}
+          aria-label={t('Client URL')}
+          placeholder={usualClientUrl || t('Client URL')}
+          value={typedClientUrl}
+          onInput={(event) => setClientUrl(event.currentTarget.value)}
+        />
         <button type="submit">{t('Add as learner')}</button>
       </form>
       {name !== '' && (
@@ -253,6 +269,7 @@ function Adding() {
         <>
           <p role="status">{t('Member added. Start it on its host:')}</p>
           <Command text={added} />
+          {added.includes('https:') && <p>{t('Add the TLS flags of the other members, with its own certificate.')}</p>}
           {unchecked !== '' && (
             <p role="alert">
               {t('The --max-learners of {names} is unknown. All members need the same limit.', { names: unchecked })}

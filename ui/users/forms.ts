@@ -148,7 +148,7 @@ export const roleForms = {
   }),
 };
 
-export const switchForm = ({ isEnabled }: Accounts): Form =>
+export const switchForm = (isEnabled: boolean): Form =>
   isEnabled
     ? {
         button: '',

@@ -14,7 +14,6 @@ export interface Permission {
 }
 
 export interface Accounts {
-  readonly isEnabled: boolean;
   readonly users: readonly { readonly name: string; readonly roles: readonly string[] }[];
   readonly roles: readonly { readonly name: string; readonly permissions: readonly Permission[] }[];
 }
@@ -30,7 +29,6 @@ interface Perm {
 
 export async function readAccounts(): Promise<void> {
   try {
-    const { enabled = false } = await fetchJson<{ enabled?: boolean }>('v3/auth/status', {});
     const { users = [] } = await fetchJson<{ users?: string[] }>('v3/auth/user/list', {});
     const { roles = [] } = await fetchJson<{ roles?: string[] }>('v3/auth/role/list', {});
     const rolesOf = async (name: string) => ({
@@ -44,7 +42,6 @@ export async function readAccounts(): Promise<void> {
       ),
     });
     store.value = {
-      isEnabled: enabled,
       users: await Promise.all(users.map(rolesOf)),
       roles: await Promise.all(roles.map(permissionsOf)),
     };

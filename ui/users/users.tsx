@@ -4,6 +4,7 @@ import { useEffect, useState } from 'preact/hooks';
 import { shellCommand } from '../../src/base/shell-word';
 import { canManage } from '../api/access';
 import { cluster } from '../api/cluster';
+import { token } from '../app/session';
 import { t } from '../app/texts';
 import { Command } from '../components/command';
 import { showConfirmation } from '../components/confirmation';
@@ -11,7 +12,9 @@ import { type Form, roleForms, switchForm, userForms } from './forms';
 import { type Accounts, readAccounts, refusal, roleThatAllows, shownRange, store } from './store';
 
 export function Users() {
-  useEffect(() => void readAccounts(), []);
+  const isEnabled = cluster.value?.hasUsers === true;
+  // What the user may see changes with each login.
+  useEffect(() => void readAccounts(), [isEnabled, token.value]);
   const found = store.value;
   return (
     <div class="page">
@@ -19,14 +22,14 @@ export function Users() {
         <h1>{t('Users and roles')}</h1>
         {found !== undefined && (
           <span class="quiet grow">
-            {found.isEnabled
+            {isEnabled
               ? t('Authentication is enabled.')
               : t('Authentication is disabled: anyone who can reach a member has full access.')}
           </span>
         )}
         {found !== undefined && canManage.value && (
-          <button type="button" onClick={() => open(switchForm(found))}>
-            {found.isEnabled ? t('Disable authentication…') : t('Enable authentication…')}
+          <button type="button" onClick={() => open(switchForm(isEnabled))}>
+            {isEnabled ? t('Disable authentication…') : t('Enable authentication…')}
           </button>
         )}
       </header>

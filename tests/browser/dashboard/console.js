@@ -2,7 +2,7 @@
 
 import { deepEqual, equal } from 'node:assert/strict';
 import { closePage, openPage } from '../../harness/browser.js';
-import { end, picture, visit } from './visitor.js';
+import { base64, end, picture, visit } from './visitor.js';
 
 async function type(page, line, answer) {
   await page.getByRole('textbox', { name: 'quoratectl' }).fill(line);
@@ -22,6 +22,11 @@ export const commands = {
     await type(opened.page, 'endpoint health', 'is healthy');
     await type(opened.page, 'endpoint hashkv --endpoints 127.0.0.1:1', 'the console can only connect to');
     await type(opened.page, 'alarm list', '$ quoratectl alarm list');
+    const { ID } = await given.root.ask('lease/grant', { TTL: '600' });
+    await given.root.ask('kv/put', { key: base64(`typed-lock/${BigInt(ID).toString(16)}`), lease: ID });
+    await type(opened.page, 'locks typed-lock', /STATE.*typed-lock/s);
+    await given.root.ask('lease/revoke', { ID });
+    await type(opened.page, 'history typed', 'The console does not offer "history". Use quoratectl in a shell');
     await type(opened.page, 'role add typist', 'Role typist created');
     await type(opened.page, 'role grant-permission typist read typed', 'Role typist updated');
     await type(opened.page, 'user add tim:tim', 'User tim created');

@@ -35,6 +35,7 @@ export const pages = {
       // Exports and snapshots change nothing.
       equal(await page.getByRole('button', { name: /(?<!Export|snapshot)…/ }).count(), 0);
     }
+    await page.getByText('Read-only. To edit keys, start the member with --ui=on.').waitFor();
     await closePage(page);
   },
 

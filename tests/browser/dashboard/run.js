@@ -10,6 +10,7 @@ import { attacks } from './attacks.js';
 import { audits } from './audits.js';
 import { clientOf, startCluster } from './cluster.js';
 import { commands } from './console.js';
+import { demos } from './demo.js';
 import { edits } from './edits.js';
 import { keys } from './keys.js';
 import { pages } from './pages.js';
@@ -67,6 +68,11 @@ const browser = await openBrowser([strange]);
 const visited = chosen({ ...attacks, ...audits, ...visits });
 if (visited.length > 0) await visit(visited, browser);
 for (const checks of [rounds, troubles].map(chosen)) if (checks.length > 0) await trouble(checks, browser);
+if (chosen(demos).length > 0) {
+  const demo = await startCluster(3, ['--demo']);
+  await run(chosen(demos), { demo, browser, shots: values.shots });
+  await demo.stop();
+}
 await browser.close();
 console.log(`dashboard: ${passed} passed, ${failed} failed`);
 process.exit(failed === 0 ? 0 : 1);

@@ -11,7 +11,7 @@ import { stopOnSignals } from '../../host/process/signals.js';
 import { resolveAddress } from '../../net/address.js';
 import { resolver } from '../../net/dns/resolver.js';
 import { SecureDialing } from '../../net/tls/secure-dialing.js';
-import { loopText, withHost } from '../../proxy/tcp/dialer.js';
+import { loopText } from '../../proxy/tcp/dialer.js';
 import { OwnAddress } from '../../proxy/tcp/own-address.js';
 import type { Endpoint } from '../../proxy/tcp/remotes.js';
 import { SrvEndpoints } from '../../proxy/tcp/srv-endpoints.js';
@@ -71,7 +71,7 @@ async function run(settings: GatewaySettings, log: Logger): Promise<void> {
 
 /** Fails at startup if an endpoint is the gateway's own address. Each connection is checked again later. */
 async function refuseLoop(endpoint: Endpoint, own: OwnAddress, { listenAddr }: GatewaySettings): Promise<void> {
-  const found = endpoint.host === '' ? [''] : await addressesOf(endpoint);
+  const found = endpoint.host === '' ? [''] : await addressesOf(endpoint.host);
   const loop = found.find((address) => own.isAt(address, endpoint.port));
   if (loop !== undefined) throw new Refusal(loopText(endpoint, loop, listenAddr));
 }
@@ -79,12 +79,12 @@ async function refuseLoop(endpoint: Endpoint, own: OwnAddress, { listenAddr }: G
 /** Limits DNS lookups, so that one hanging name does not block startup. */
 const lookupMsMax = 1000;
 
-async function addressesOf(endpoint: Endpoint): Promise<readonly string[]> {
+async function addressesOf(host: string): Promise<readonly string[]> {
   const signal = AbortSignal.timeout(lookupMsMax);
   try {
-    return await withHost(endpoint, (host) => resolver().addressesOf(host, signal));
+    return await resolver().addressesOf(host, signal);
   } catch {
     if (signal.aborted) return [];
-    throw new Refusal(`failed to resolve endpoint host: ${endpoint.host}`);
+    throw new Refusal(`failed to resolve endpoint host: ${host}`);
   }
 }

@@ -2,7 +2,6 @@
 import type { Socket } from 'node:net';
 import { joinHostPort, parseIp } from '../../base/ip.js';
 import { type DialOptions, dial } from '../../net/dial.js';
-import { LookupError, noSuchHost } from '../../net/dns/queries.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { dialErrorText } from '../../net/tls/tls-errors.js';
 import type { OwnAddress } from './own-address.js';
@@ -47,7 +46,7 @@ export class Dialer {
     const late = setTimeout(() => dialing.abort(new Error(`connection timed out after ${timeoutMs} ms`)), timeoutMs);
     client?.once('close', leave);
     try {
-      return await withHost(endpoint, (name) => dial({ ...how, host: name, port, filter, signal: dialing.signal }));
+      return await dial({ ...how, host, port, filter, signal: dialing.signal });
     } catch (cause) {
       throw new Error(cause instanceof Error ? dialErrorText(cause) : String(cause), { cause });
     } finally {
@@ -65,19 +64,6 @@ export class Dialer {
 
   #loop(endpoint: Endpoint, address: string): Error {
     return new Error(loopText(endpoint, address, addressOf(this.#options.own)));
-  }
-}
-
-/** Calls `use` with the endpoint's host, and again with its relative name if that host does not exist. */
-export async function withHost<T>({ host, relativeHost }: Endpoint, use: (host: string) => Promise<T>): Promise<T> {
-  try {
-    return await use(host);
-  } catch (error) {
-    const lookup = error instanceof Error && error.cause instanceof LookupError ? error.cause : error;
-    if (relativeHost === undefined || !(lookup instanceof LookupError)) throw error;
-    // Some name servers reject a name of one label instead of reporting that it does not exist.
-    if (lookup.reason !== noSuchHost && relativeHost.includes('.')) throw error;
-    return use(relativeHost);
   }
 }
 

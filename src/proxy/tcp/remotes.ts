@@ -8,8 +8,6 @@
  */
 export interface Endpoint {
   readonly host: string;
-  /** The name for the search domains to complete if `host` does not exist. */
-  readonly relativeHost?: string;
   readonly port: number;
   /** Endpoints with a lower number are used first. */
   readonly priority: number;

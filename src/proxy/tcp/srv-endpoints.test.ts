@@ -20,29 +20,22 @@ test('records are followed', async () => {
   const log = new RecordingLogger();
   const options = { domain: 'shop.test', srvName: '', log, dns };
   const places = new SrvEndpoints({ ...options, isInsecure: false });
-  const at = (host: string, priority = 0) => ({
-    host,
-    relativeHost: host.slice(0, -1),
-    port: 2379,
-    priority,
-    weight: 3,
-    needsProof: true,
-  });
-  deepEqual(await places.look(), [at('a.'), at('b.')]);
+  const at = (host: string, priority = 0) => ({ host, port: 2379, priority, weight: 3, needsProof: true });
+  deepEqual(await places.look(), [at('a'), at('b')]);
   equal(log.find('failed to validate discovered endpoints')?.error, '"http://plain:2379" is insecure');
 
   records['_etcd-client-ssl._tcp.shop.test'] = [record('b'), record('a')];
   equal(await places.look(), undefined, 'the order means nothing');
   records['_etcd-client-ssl._tcp.shop.test'] = [record('b', 1), record('c')];
-  deepEqual(await places.look(), [at('c.'), at('b.', 1)]);
+  deepEqual(await places.look(), [at('c'), at('b', 1)]);
 
   const insecure = await new SrvEndpoints({ ...options, isInsecure: true }).look();
   deepEqual(
     insecure?.map(({ host, needsProof }) => [host, needsProof]),
     [
-      ['c.', false],
-      ['b.', false],
-      ['plain.', false],
+      ['c', false],
+      ['b', false],
+      ['plain', false],
     ],
   );
   await rejects(

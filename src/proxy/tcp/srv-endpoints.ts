@@ -1,7 +1,6 @@
 /** Resolves a cluster's endpoints from DNS SRV records, and refreshes them periodically. */
 
 import { faultText } from '../../base/fault.js';
-import { parseIp } from '../../base/ip.js';
 import type { Logger } from '../../base/logger.js';
 import { timerDelayMs } from '../../base/timer-limit.js';
 import { srvEndpoints } from '../../client/srv-endpoints.js';
@@ -48,7 +47,7 @@ export class SrvEndpoints {
     }
     return usable.map(({ url, priority, weight }) => {
       const { host, port } = addressOfUrl(url);
-      return { ...namesOf(host), port, priority, weight, needsProof: !isInsecure };
+      return { host, port, priority, weight, needsProof: !isInsecure };
     });
   }
 
@@ -66,9 +65,3 @@ export class SrvEndpoints {
     return setInterval(() => void look(), timerDelayMs(everyMs));
   }
 }
-
-/** A record's target is a complete name. Node omits its final dot, without which the search domains would apply first. */
-const namesOf = (host: string): Pick<Endpoint, 'host' | 'relativeHost'> =>
-  host === '' || host.endsWith('.') || parseIp(host) !== undefined
-    ? { host }
-    : { host: `${host}.`, relativeHost: host };

@@ -5,18 +5,15 @@ import { serveNames } from '../../e2e/network/machine.js';
 import { testScenarios } from '../../harness/scenarios.js';
 import { tokensByUrl } from './discovery-url.js';
 import { oldProxies } from './http-proxy.js';
-import { commandLines, forgedRecords, movingCluster, ownEndpoint, searchDomains, shortTargets } from './tcp-gateway.js';
+import { commandLines, forgedRecords, movingCluster, ownEndpoint } from './tcp-gateway.js';
 
-const systemRecords = {};
-await serveNames({ after }, systemRecords);
+await serveNames({ after }, {});
 
 testScenarios({
   'gateway: command lines': commandLines,
   'gateway: a client outlives its members': movingCluster,
   'gateway: itself as an endpoint': ownEndpoint,
   'gateway: forged records': forgedRecords,
-  'gateway: search domains': (t) => searchDomains(t, systemRecords),
-  'gateway: short targets': (t) => shortTargets(t, systemRecords),
   'proxy for the v2 API': oldProxies,
   'tokens in the v2 API': tokensByUrl,
 });

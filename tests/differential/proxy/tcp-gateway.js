@@ -2,7 +2,6 @@
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { once } from 'node:events';
 import { connect } from 'node:tls';
-import { writeNameFiles } from '../../e2e/network/machine.js';
 import { Certificates } from '../../harness/certificates.js';
 import { freePort } from '../../harness/member.js';
 import { outputOf, startProcess } from '../../harness/processes.js';
@@ -77,41 +76,6 @@ export async function movingCluster(t) {
   equal(await etcdctl(gateway.port, 'put', 'where', 'second'), 'OK\n');
   equal(await etcdctl(gateway.port, 'get', 'where', '--print-value-only'), 'second\n');
   equal(await gateway.stop(), 'SIGTERM');
-}
-
-/** A wildcard record in a search domain would lead to another address, where nothing listens. */
-export async function searchDomains(t, systemRecords) {
-  const member = await launch(t, 'etcd');
-  await member.ready();
-  writeNameFiles({ 'resolv.conf': 'nameserver 127.0.0.1\nsearch wild.test\noptions ndots:5' });
-  t.after(() => writeNameFiles());
-  Object.assign(systemRecords, {
-    '_etcd-client._tcp.shop.test': [{ ...at(member.port), name: 'a.shop.test' }],
-    'a.shop.test': ['127.0.0.1'],
-    'a.shop.test.wild.test': ['127.0.0.2'],
-  });
-  for (const kind of kinds) {
-    const gateway = await start(t, kind, { flags: ['--discovery-srv=shop.test', '--insecure-discovery'] });
-    await gateway.logged(ready);
-    equal(await etcdctl(gateway.port, 'put', 'through', kind), 'OK\n');
-    await gateway.stop();
-  }
-}
-
-/** Unlike etcd, the gateway completes a target that does not exist with the search domains. */
-export async function shortTargets(t, systemRecords) {
-  const member = await launch(t, 'etcd');
-  await member.ready();
-  writeNameFiles({ 'resolv.conf': 'nameserver 127.0.0.1\nsearch short.test' });
-  t.after(() => writeNameFiles());
-  for (const name of ['a', 'b.peers']) {
-    systemRecords['_etcd-client._tcp.short.test'] = [{ ...at(member.port), name }];
-    systemRecords[`${name}.short.test`] = ['127.0.0.1'];
-    const gateway = await start(t, 'quorate', { flags: ['--discovery-srv=short.test', '--insecure-discovery'] });
-    await gateway.logged(ready);
-    equal(await etcdctl(gateway.port, 'put', 'through', name), 'OK\n');
-    await gateway.stop();
-  }
 }
 
 /** etcd compares only the addresses in its flags, so a gateway on all addresses accepts itself. */

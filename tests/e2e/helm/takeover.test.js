@@ -433,6 +433,10 @@ test("a StatefulSet in the layout of etcd's manual moves, goes back, and moves a
   await runs('quorate', 'move');
   await guide.follow('Go back');
   await runs('etcd', 'back');
+  await rejects(
+    guide.shell(`sed '/--wal-dir/d' values.yaml | helm upgrade $NEW $CHART -f - --set takeover.revert=true`),
+    /must keep --wal-dir/,
+  );
   await guide.shell('helm upgrade $NEW $CHART -f values.yaml --set takeover.enabled=false,skipQuorumCheck=true');
   await guide.shell('kubectl rollout status statefulset/$NAME');
   await runs('quorate', 'again');
@@ -444,9 +448,14 @@ test("a StatefulSet in the layout of etcd's manual moves, goes back, and moves a
     guide.shell('helm upgrade $NEW $CHART --reuse-values --set backup.to=s3://b,backup.restoreTo=latest'),
     /remove --wal-dir/,
   );
+  const editLive = (/** @type {string} */ script) =>
+    guide.shell(`kubectl get statefulset $NAME -o json | sed '/resourceVersion/d; ${script}' | kubectl replace -f -`);
+  // A wrong persistence.path can be corrected.
+  await editLive('s#quorate/wal"#quorate/wrong/wal"#');
+  await guide.shell('helm upgrade $NEW $CHART -f values.yaml --set skipQuorumCheck=true --dry-run=server');
   // A restored release lacks the flag, but the saved values still have it.
-  await guide.shell(
-    `kubectl get statefulset $NAME -o json | sed 's/--wal-dir=[^"]*/--log-level=warn/' | kubectl replace -f -`,
-  );
+  await editLive('s/--wal-dir=[^"]*/--log-level=warn/');
+  await rejects(guide.follow('Go back'), /logs in the default place/);
+  await editLive('s/"name": "quorate",/"name": "etcd",/');
   await rejects(guide.follow('Go back'), /logs in the default place/);
 });

@@ -125,24 +125,23 @@
 {{- fail "backup.restoreTo puts the log in its default place: remove --wal-dir from extraArgs and takeover.podTemplate" -}}
 {{- end -}}
 
-{{- /* etcd begins a new log over its old database if it looks in the wrong place. way-back.ts has the same pattern. */ -}}
-{{- $oldPod := dig "spec" "containers" list ($v.takeover.podTemplate | default dict) | toJson -}}
-{{- $oldWalDir := regexFind `(-wal-dir|ETCD_WAL_DIR(","value":)?)[=", \\]+[^" ]*/wal\b` $oldPod -}}
-{{- $hadWalDir := and (ne $oldWalDir "") (not (hasSuffix "/member/wal" $oldWalDir)) -}}
-{{- if and (or $v.takeover.enabled $v.takeover.revert) (ne $hadWalDir (has $walDir $v.extraArgs)) -}}
+{{- /* etcd begins a new log over its old database if it looks in the wrong place. */ -}}
+{{- $isMoving := or $v.takeover.enabled $v.takeover.revert -}}
+{{- $hadWalDir := eq "true" (include "quorate.hasSeparateLog" ($v.takeover.podTemplate | default dict)) -}}
+{{- if and $isMoving (ne $hadWalDir (has $walDir $v.extraArgs)) -}}
 {{- fail "extraArgs and takeover.podTemplate must both have --wal-dir, or neither, because etcd would not find its log. After a restore, remove it from both" -}}
 {{- end -}}
 
 {{- /* With another path, the members would start empty or replace themselves. Only a takeover is safe from that. */ -}}
 {{- $live := lookup "apps/v1" "StatefulSet" .Release.Namespace $name -}}
-{{- range dig "spec" "template" "spec" "containers" list $live -}}
-{{- if eq .name "quorate" -}}
-{{- if and (has $walDir .args) (not (or (has $walDir $v.extraArgs) $v.backup.restoreTo)) -}}
-{{- fail (printf "extraArgs must keep %s, because the members would not find their logs" $walDir) -}}
-{{- end -}}
-{{- if and $hadWalDir (has $walDir $v.extraArgs) (not (has $walDir .args)) -}}
+{{- $livePod := dig "spec" "template" dict $live -}}
+{{- $hasWalDir := eq "true" (include "quorate.hasSeparateLog" $livePod) -}}
+{{- if and $live $hadWalDir (has $walDir $v.extraArgs) (not $hasWalDir) -}}
 {{- fail "the members keep their logs in the default place, as after a restore: remove --wal-dir from extraArgs and takeover.podTemplate" -}}
 {{- end -}}
+{{- range dig "spec" "containers" list $livePod -}}
+{{- if and (or (has $walDir (.args | default list)) (and $isMoving $hasWalDir)) (not (or (has $walDir $v.extraArgs) $v.backup.restoreTo)) -}}
+{{- fail (printf "extraArgs must keep %s, because the members would not find their logs" $walDir) -}}
 {{- end -}}
 {{- if and (eq .name "quorate") (not $v.takeover.enabled) -}}
 {{- if not (has (print "--data-dir=" (include "quorate.dataDir" $)) .args) -}}
@@ -201,3 +200,9 @@
 {{- $unit := regexFind "[A-Za-z]+$" (toString .) -}}
 {{- mulf (trimSuffix $unit (toString .)) (get $units $unit | default 1) -}}
 {{- end }}
+
+{{/* Whether a pod template keeps the log in a folder wal outside member. way-back.ts has the same pattern. */}}
+{{- define "quorate.hasSeparateLog" -}}
+{{- $found := regexFind `(-wal-dir|ETCD_WAL_DIR(","value":)?)[=", \\]+[^" ]*/wal\b` (dig "spec" "containers" list . | toJson) -}}
+{{- and (ne $found "") (not (hasSuffix "/member/wal" $found)) -}}
+{{- end -}}

@@ -123,7 +123,7 @@ export class MemberValues {
     if ((inner === 'wal' || inner === 'member/wal') && showsSeparateLog(this.workload) !== (inner === 'wal'))
       this.#block(
         'The chart cannot read --wal-dir from the pod template, which going back depends on.',
-        `Write --wal-dir=${walDir} in the arguments of etcd's container.`,
+        `Write --wal-dir=${walDir} in the arguments of etcd's container, and remove ETCD_WAL_DIR, because etcd rejects both.`,
       );
     if (inner === 'member/wal') return [];
     if (inner === 'wal') return [`--wal-dir=${posix.join('/var/lib/quorate', path, inner)}`];

@@ -285,6 +285,12 @@ const refusals: [RegExp, (found: Namespace) => unknown][] = [
     },
   ],
 ];
+test('the advice on an unreadable --wal-dir does not leave the flag beside its variable', () => {
+  const found = namespace();
+  found.setEnv({ LOG: '/data/etcd/wal', ETCD_WAL_DIR: '$(LOG)' });
+  match(JSON.stringify(found.plan().findings), /Write --wal-dir=.*and remove ETCD_WAL_DIR/);
+});
+
 for (const [text, breakIt] of refusals)
   test(`it refuses with ${text}`, () => {
     const found = namespace();

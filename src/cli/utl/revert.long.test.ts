@@ -152,6 +152,16 @@ test('a folder "wal" that is a link is refused before anything changes', async (
   await refuses(dir, /is a link or a mount point.*"quorateutl export" with --wal-dir/);
 });
 
+test('an old log in member/wal beside the one in use is named as a cause', async () => {
+  const dir = await filled();
+  const inMember = join(dir, 'member', 'wal');
+  cpSync(inMember, `${dir}.old`, { recursive: true });
+  await addKeys(dir, 10, 100);
+  renameSync(inMember, join(dir, 'wal'));
+  renameSync(`${dir}.old`, inMember);
+  await refuses(dir, /both hold a log.*move .*member.wal aside/);
+});
+
 const ownMounts = ['--map-root-user', '--mount'];
 const skip = spawnSync('unshare', [...ownMounts, 'true']).status !== 0 && 'needs a mount namespace';
 

@@ -13,6 +13,7 @@
  */
 import { existsSync, lstatSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { faultText } from '../../base/fault.js';
 import { compareVersions, parseVersion, shortVersion, type Version, versionText } from '../../cluster/version.js';
 import { hasGoDatabase } from '../go-data-dir.js';
 import { logFolderOf, valuesFolderOf } from '../member-folders.js';
@@ -98,7 +99,12 @@ export async function exportAside(
   const to = revertFolderOf(dataDir);
   for (const name of ['member', logName, 'unfinished']) rmSync(join(to, name), { recursive: true, force: true });
   const walDir = log === 'besideMember' ? beside : '';
-  const { clusterVersion = '', hasV2Store } = await exportDirectory({ from: dataDir, walDir, to, progress });
+  const exporting = exportDirectory({ from: dataDir, walDir, to, progress });
+  const { clusterVersion = '', hasV2Store } = await exporting.catch((cause: unknown) => {
+    if (log !== 'inMember' || !logExists(beside)) throw cause;
+    const advice = `both hold a log; if the member runs with --wal-dir, move ${logFolder} aside`;
+    throw new Error(`${faultText(cause)}. ${logFolder} and ${beside} ${advice}`, { cause });
+  });
   const needed = parseVersion(clusterVersion);
   if (needed !== undefined && compareVersions(needed, etcd) > 0) {
     rmSync(to, { recursive: true });

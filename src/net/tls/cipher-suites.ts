@@ -46,7 +46,7 @@ const openSslNames: Readonly<Record<string, string>> = {
 
 /** Returns etcd's error if a name is unknown. */
 export function cipherFault(names: readonly string[]): string | undefined {
-  const unknown = names.find((name) => openSslNames[name] === undefined);
+  const unknown = names.find((name) => !Object.hasOwn(openSslNames, name));
   return unknown === undefined ? undefined : `unexpected TLS cipher suite ${quote(unknown)}`;
 }
 

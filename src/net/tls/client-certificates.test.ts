@@ -241,6 +241,7 @@ test('versions and cipher suites are limited by their names in Go', async () => 
   await rejects(dial(modern, { ...trusting, maxVersion: 'TLSv1.2' }));
   equal(await rejection(), 'tls: client offered only unsupported versions');
   await rejects(served({ cipherSuites: [suite, 'TLS_WHAT'] }), { message: 'unexpected TLS cipher suite "TLS_WHAT"' });
+  await rejects(served({ cipherSuites: ['constructor'] }), { message: 'unexpected TLS cipher suite "constructor"' });
 });
 
 test('HTTP/2 needs one of two cipher suites, unless TLS 1.2 is off', () => {

@@ -93,7 +93,7 @@ for (const [name, flags, whatToDo, variables = {}] of failures)
       .trim()
       .split('\n')
       .map((line) => JSON.parse(line));
-    match(lines.at(-1)['what-to-do'] ?? logged.output, whatToDo);
+    match(lines.at(-1)['what-to-do'] ?? '', whatToDo, logged.output);
     const shown = start(flags, { variables, onTerminal: true });
     await shown.closed;
     match(shown.output, /\}\n\nError: .+\nWhat to do: .+\n\n$/);

@@ -16,15 +16,21 @@ export function workQueues(
   { shares, watch }: Pick<MemberServices, 'shares' | 'watch'>,
   longTasks: TaskQueue,
 ): WorkQueue[] {
+  const { rounds } = hub;
   const catchUp = () => {
     const beganMs = thread.enteredMs;
     hub.catchUp();
-    if (hub.servedClient !== undefined) hub.servedClient.workMs += thread.busyMs() - beganMs;
-    if (hub.isBetweenRounds) watch.caughtUp();
+    if (rounds.servedClient !== undefined) rounds.servedClient.workMs += thread.busyMs() - beganMs;
+    if (rounds.isBetweenRounds) watch.caughtUp();
   };
   return [
     { name: 'apply', hasWork: () => member.isApplying, step: () => member.applyMore() },
-    { name: 'watch', hasWork: () => hub.isBehind, step: catchUp, weight: () => (hub.isReplaying ? 1 : behindWeight) },
+    {
+      name: 'watch',
+      hasWork: () => rounds.isBehind,
+      step: catchUp,
+      weight: () => (rounds.isReplaying ? 1 : behindWeight),
+    },
     { name: 'queued', hasWork: () => shares.hasWork, step: () => shares.step() },
     { name: 'long', hasWork: () => longTasks.isClientTaskDue, step: () => longTasks.stepClientTask() },
     backgroundQueue(longTasks, store),

@@ -196,7 +196,7 @@ class World {
       if (stream !== undefined) this.hub.drained(stream);
     });
     for (let rounds = 0; this.hub.catchUp(); rounds++) ok(rounds < 10_000, 'catching up ends');
-    equal(this.hub.isBehind, false);
+    equal(this.hub.rounds.isBehind, false);
   }
 
   verify(watcher: Watcher, asked: Asked): void {
@@ -396,7 +396,7 @@ test('a slice of history stays within its limits, for unwatched values, for look
   const stream = hub.open(sink);
   const wanted = { id: 0, key: utf8('k'), end: utf8('l'), startRevision: 2, progressNotify: false, fragment: false };
   for (const variant of [0, variantBit.prevKv]) hub.watch(stream, { ...wanted, variant });
-  while (hub.isBehind) {
+  while (hub.rounds.isBehind) {
     Object.assign(done, { values: 0, bytes: 0, lookUps: 0 });
     hub.catchUp();
     ok(done.values + done.lookUps <= limits.valuesMax + 1, JSON.stringify(done));

@@ -5,7 +5,7 @@
  * A watcher is always in one place only. Moving it takes constant time, however many watchers there are.
  *
  *     synced     has been sent everything; is in its group and is sent each change as it happens
- *     behind     has history to catch up with; waits in the hub's queue
+ *     behind     has history to catch up with; waits in the queue for a round
  *     catching   catches up in the current round; is in its group
  *     parked     its stream is full; is on the stream and holds no events
  *     compacted  the next revision that it needs is gone; its id stays in use until the client cancels it

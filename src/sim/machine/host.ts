@@ -234,7 +234,7 @@ export class SimHost implements PeerProcess {
     return (
       mode.current !== 'restoring' &&
       this.#world.disk.idle &&
-      !hub.isBehind &&
+      !hub.rounds.isBehind &&
       store.compactor.idle &&
       !member.isApplying
     );

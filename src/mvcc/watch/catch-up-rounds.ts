@@ -1,0 +1,238 @@
+/**
+ * Brings lagging watchers up to date. They wait in a queue, and catch up in rounds: a round reads the history once for
+ * all watchers that need about the same revisions, in slices, and sends each of them many revisions in one response.
+ */
+import type { Usage } from '../../base/usage.js';
+import type { History } from '../changes.js';
+import type { EventBatch } from './event-batch.js';
+import type { EventSender } from './event-sender.js';
+import { HistoryScan, type Subscribers } from './history-scan.js';
+import type { HubLimits } from './hub-limits.js';
+import { laggingStreams } from './lagging-stream.js';
+import type { Ranges } from './ranges.js';
+import { RoundChoice } from './round-choice.js';
+import { type Watcher, type WatcherList, wantsPrevKvs } from './watcher.js';
+
+const tooLargeReason = "the events of one revision do not fit in the member's memory limit";
+
+export interface CatchUpParts {
+  readonly history: History;
+  readonly limits: HubLimits;
+  readonly ranges: Ranges;
+  readonly sender: EventSender;
+  /** The watcher has been sent everything. */
+  readonly synced: (watcher: Watcher) => void;
+  /** The watcher must end, because it cannot be sent the revisions before `revision`. */
+  readonly compacted: (watcher: Watcher, revision: number, reason?: string) => void;
+}
+
+export class CatchUpRounds {
+  /** All watchers that are behind, catching or parked. */
+  readonly lagging = new Set<Watcher>();
+  /** Watchers that wait for a round, longest waiting first. */
+  readonly #behind = new Set<Watcher>();
+  /** Watchers of the current round. One that has left the round since is no longer in state `catching`. */
+  #round: Watcher[] = [];
+  #roundSlices = 0;
+  readonly #choice = new RoundChoice();
+  /** The client for whom the current or last round began. */
+  servedClient: Usage | undefined;
+  /** Whether that round's watchers asked for history. Otherwise they were synced, and have fallen behind. */
+  isReplaying = false;
+  /** The history that the round reads. */
+  readonly #scan: HistoryScan;
+  readonly #history: History;
+  readonly #limits: HubLimits;
+  readonly #sender: EventSender;
+  readonly #listener: Pick<CatchUpParts, 'synced' | 'compacted'>;
+
+  constructor({ history, limits, ranges, sender, ...listener }: CatchUpParts) {
+    this.#history = history;
+    this.#limits = limits;
+    this.#sender = sender;
+    this.#listener = listener;
+    this.#scan = new HistoryScan(history, ranges, limits);
+    history.pins.watchersBelow = (revision) => laggingStreams(this.lagging, revision, history.pins.nowMs);
+  }
+
+  /** True when `step` has work to do. */
+  get isBehind(): boolean {
+    return this.#behind.size > 0 || this.#round.length > 0;
+  }
+
+  /** Watchers become synced only when a round begins or ends. */
+  get isBetweenRounds(): boolean {
+    return this.#round.length === 0;
+  }
+
+  /** Queues a watcher that is in no list. */
+  add(watcher: Watcher): void {
+    this.lagging.add(watcher);
+    this.#queue(watcher);
+  }
+
+  remove(watcher: Watcher): void {
+    this.lagging.delete(watcher);
+    this.#behind.delete(watcher);
+  }
+
+  /** Removes the watcher from the list, so that it reads the events later. */
+  postpone(watcher: Watcher, row: WatcherList, live: number): void {
+    row.remove(watcher);
+    if (live > 0) {
+      watcher.next = Math.max(watcher.next, live);
+      this.lagging.add(watcher);
+    }
+    if (watcher.stream.sink.writable) this.#queue(watcher);
+    else this.#park(watcher);
+  }
+
+  /** Reads one slice of history. Returns true while there is more to do. */
+  step(): boolean {
+    if (this.#round.length === 0) this.#beginRound();
+    if (this.#round.length === 0) return this.isBehind;
+    const scan = this.#scan;
+    if (!scan.isWhole) {
+      if (!this.#isKept(scan.cursor)) return this.#abandonRound();
+      // A round that collects few events goes on for long, so others on its way join it.
+      if (++this.#roundSlices % this.#limits.slicesMax === 0) this.#recruit(scan.cursor + 1);
+      scan.events.batch.oldest = this.#round.reduce((least, { oldest }) => Math.min(least, oldest), Infinity);
+      scan.step(this.#subscribers());
+      if (scan.isInRevision && this.#isTooLarge(scan.events.batch)) return this.#dropLargest();
+    }
+    if (!scan.isWhole || !this.#sender.sendSome(scan.events, scan.cursor - 1)) return true;
+    scan.sent();
+    this.#sender.endBatch();
+    this.#settleRound();
+    return this.isBehind;
+  }
+
+  /** Whether the changes of this revision can still be read, from the store or from a view. */
+  #isKept(revision: number): boolean {
+    return revision >= this.#history.keptRevision || this.#history.pins.viewAt(revision) !== undefined;
+  }
+
+  #isCompacted({ next, oldest }: Watcher): boolean {
+    return next < oldest || !this.#isKept(next);
+  }
+
+  /** Returns the round's watchers to the queue, and drops what it has collected. */
+  #abandonRound(): boolean {
+    this.#scan.begin(this.#scan.cursor);
+    for (const watcher of this.#round.splice(0)) {
+      if (watcher.state !== 'catching') continue;
+      watcher.group.catching.remove(watcher);
+      this.#queue(watcher);
+    }
+    return this.isBehind;
+  }
+
+  /** Clients that do not read can keep others only from revisions that are unusually large. */
+  #isTooLarge({ heldBytes }: EventBatch): boolean {
+    const { responseBytes } = this.#limits;
+    return heldBytes > responseBytes / 4 && heldBytes + this.#sender.unread.bytes / 2 > responseBytes;
+  }
+
+  /**
+   * The revision at the cursor does not fit in memory, and must not be split. The watchers of the range with the most
+   * events lose it, which clients handle by reading the keys again. The other watchers get another round.
+   */
+  #dropLargest(): boolean {
+    const { cursor, events } = this.#scan;
+    const sizes = events.places.slice(0, events.count).map((places) => events.batch.heldBytesOf(places));
+    const largest = events.groups[sizes.indexOf(Math.max(...sizes))];
+    // Those that begin after this revision go first, or a round would collect it for them again.
+    this.#choice.skipPast(cursor);
+    for (const watcher of this.#round) {
+      if (watcher.state === 'catching' && watcher.group === largest && watcher.next <= cursor)
+        this.#listener.compacted(watcher, cursor + 1, tooLargeReason);
+    }
+    return this.#abandonRound();
+  }
+
+  #subscribers(): Subscribers {
+    const { bytesMax, collectedBytesMax, collectingSlicesMax } = this.#limits;
+    const keepsOthersWaiting = this.#roundSlices >= collectingSlicesMax && this.#behind.size > 0;
+    // The events are in memory twice: as they were collected, and encoded.
+    const wholeBytes = Math.min(collectedBytesMax, this.#sender.roomBytes / 2);
+    // etcd sends an up-to-date watcher each revision alone, so its client may not accept a large response.
+    const eventBytesMax = this.#round[0]?.isResuming === true ? Math.max(bytesMax, wholeBytes) : bytesMax;
+    return { eventBytesMax: keepsOthersWaiting ? 0 : eventBytesMax, wantsPrevKvs: this.#round.some(wantsPrevKvs) };
+  }
+
+  #beginRound(): void {
+    const first = this.#choice.first(this.#behind, this.#history.revision);
+    if (first === undefined) return;
+    this.servedClient = first.stream.sink.usage;
+    this.isReplaying = first.isResuming;
+    this.#roundSlices = 0;
+    this.#join(first);
+    this.#recruit(first.next, first);
+    if (this.#round.length > 0) this.#scan.begin(Math.min(...this.#round.map((watcher) => watcher.next)));
+  }
+
+  /** Adds the waiting watchers that begin at `from` or a little later, and settles those with nothing to read. */
+  #recruit(from: number, first = this.#round[0] as Watcher): void {
+    const { watchersMax, spreadMax } = this.#limits;
+    let left = watchersMax - Math.max(1, this.#round.length);
+    for (const watcher of this.#behind) {
+      if (left <= 0) break;
+      // A round looks up previous values, and builds large responses, either for all of its watchers or for none.
+      const isAlike = wantsPrevKvs(watcher) === wantsPrevKvs(first) && watcher.isResuming === first.isResuming;
+      const fits = isAlike && watcher.next >= from && watcher.next <= from + spreadMax;
+      if (!fits && watcher.next <= this.#history.revision && !this.#isCompacted(watcher)) continue;
+      this.#join(watcher);
+      left--;
+    }
+  }
+
+  /** Takes a watcher out of the queue, and into the round if it has something to read and can be sent it. */
+  #join(watcher: Watcher): void {
+    const { revision, compactedRevision } = this.#history;
+    if (this.#isCompacted(watcher)) return this.#listener.compacted(watcher, compactedRevision);
+    this.#behind.delete(watcher);
+    if (watcher.next > revision) return this.#synced(watcher);
+    if (!watcher.stream.sink.writable) return this.#park(watcher);
+    watcher.state = 'catching';
+    watcher.group.catching.add(watcher);
+    this.#round.push(watcher);
+  }
+
+  #settleRound(): void {
+    const isRead = this.#scan.cursor > this.#history.revision;
+    const isOver = isRead || this.#roundSlices >= this.#limits.slicesMax;
+    this.#choice.advanced(this.#scan.cursor);
+    const staying: Watcher[] = [];
+    for (const watcher of this.#round) {
+      if (watcher.state !== 'catching') continue;
+      watcher.next = Math.max(watcher.next, this.#scan.cursor);
+      if (!isOver) {
+        staying.push(watcher);
+        continue;
+      }
+      watcher.group.catching.remove(watcher);
+      if (isRead) this.#synced(watcher);
+      else this.#queue(watcher);
+    }
+    this.#round = staying;
+  }
+
+  #queue(watcher: Watcher): void {
+    if (!this.isBehind) this.isReplaying = watcher.isResuming;
+    watcher.state = 'behind';
+    this.#behind.add(watcher);
+  }
+
+  #park(watcher: Watcher): void {
+    watcher.state = 'parked';
+    watcher.parkedAt = watcher.group.revisions;
+    if (watcher.stream.parked.first === undefined) watcher.stream.fullSinceMs = this.#history.pins.nowMs;
+    watcher.stream.parked.add(watcher);
+  }
+
+  #synced(watcher: Watcher): void {
+    watcher.isResuming = false;
+    this.lagging.delete(watcher);
+    this.#listener.synced(watcher);
+  }
+}

@@ -4,7 +4,7 @@
  *     append -> block of 4 KiB in memory -> [commit] -> value file, synced -> transaction of the catalog -> done
  *
  * Reads are served from blocks in memory, from a cache of fixed size, or by one read of the file. Files are not
- * memory-mapped, so memory use stays constant. `Committer` makes changes durable, and `Collector` reclaims space.
+ * memory-mapped, so memory use stays constant. `content.ts` connects the components that commit and reclaim.
  *
  * Rule: revisions are appended in order, and each keeps its position until it is dropped.
  */
@@ -21,43 +21,28 @@ import type { Io } from '../io.js';
 import { makeFolders } from '../make-folders.js';
 import { nodeIo } from '../node-io.js';
 import { canMoveOpenFiles } from '../platform.js';
-import type { DiskReserve } from '../space/room.js';
 import { Block, BlockWriter, blockHeaderBytes, rowHeaderBytes } from './block.js';
-import { BlockCache } from './block-cache.js';
-import { Catalog } from './catalog.js';
-import { Changes } from './changes.js';
-import { type CollectCallback, Collector, type Compression } from './collector.js';
-import { Committer } from './committer.js';
+import type { CollectCallback } from './collector.js';
+import { type Content, type ContentOptions, openContent, stopContent } from './content.js';
 import { freeBytesOf, HeldFiles } from './held-files.js';
 import type { Manifest } from './manifest.js';
-import { ReadAhead } from './read-ahead.js';
 import { ScanReader } from './scan-reader.js';
 import { StoredView } from './stored-view.js';
 import { ValueChecksums } from './value-checksums.js';
 import { type ValueFile, valueFileOf } from './value-file.js';
-import { ValueFiles } from './value-files.js';
+import type { ValueFiles } from './value-files.js';
 import { unwrittenAt } from './write-blocks.js';
 
-export interface StoredValuesOptions {
+export interface StoredValuesOptions extends ContentOptions {
   /** Default: the operating system. */
   readonly io?: Io;
-  /** Called when a write or sync failed. Nothing more is committed. */
-  readonly onFatal: (error: unknown) => void;
-  /** Called when reclaiming space fails. The store keeps running and retries later. */
-  readonly onCollectFailed?: (why: string) => void;
   /** A new value file is started when the current one reaches this size. */
   readonly fileBytes?: number;
   /** Space is reclaimed more eagerly as the store approaches this size. */
   readonly quotaBytes?: number | undefined;
   /** Above this many buffered bytes, blocks are written without waiting for a commit. */
   readonly unwrittenBytesMax?: number;
-  /** The compression mode. Default: `copies`. */
-  readonly compression?: Compression;
   readonly cacheBytes?: number | undefined;
-  /** The memory that is left for the page cache. Without it, nothing is read ahead. */
-  readonly pageCacheBytes?: (() => number) | undefined;
-  /** The disk reserve. Without one, a full disk is fatal. */
-  readonly room?: DiskReserve;
   readonly space?: DiskSpace;
   /** Records how long the parts of each commit take. */
   readonly counters?: DiskCounters;
@@ -68,17 +53,6 @@ const crowdedShare = 0.75;
 const slabBytes = 1 << 20;
 export const defaultFileBytes = 64 << 20;
 const fileBytesMin = 256 << 10;
-
-/** The store's open files and the components that use them. `replace` creates a new set. */
-interface Content {
-  readonly catalog: Catalog;
-  readonly valueFiles: ValueFiles;
-  readonly changes: Changes;
-  readonly committer: Committer;
-  readonly collector: Collector;
-  readonly readAhead: ReadAhead;
-  readonly cache: BlockCache;
-}
 
 export function openStoredValues(folder: string, options: StoredValuesOptions): StoredValues {
   makeFolders(folder, options.io);
@@ -97,19 +71,12 @@ export class StoredValues implements ValueStore {
   /** The total size of the blocks finished since startup. Unlike `sizeBytes`, it never decreases. */
   appendedBytes = 0;
   appendedRows = 0;
-  readonly #room: DiskReserve | undefined;
-  readonly #compression: Compression;
-  readonly #folder: string;
-  readonly #onFatal: (error: unknown) => void;
-  readonly #onCollectFailed: (why: string) => void;
-  readonly #freeBytes: () => number;
   readonly #fileBytes: number;
   quotaBytes: number;
   readonly #unwrittenBytesMax: number;
-  readonly #cacheBytes: number;
-  readonly #pageCacheBytes: () => number;
   readonly #counters: DiskCounters;
   readonly #held: HeldFiles;
+  readonly #open: () => Content;
   #content: Content;
   /** The files that a failed `replace` has left in `#content`. They belong to `#held`, which closes them. */
   #replaced: ValueFiles | undefined;
@@ -127,10 +94,6 @@ export class StoredValues implements ValueStore {
     this.io = io;
     this.#writer = this.#newWriter();
     this.space = options.space;
-    this.#room = options.room;
-    this.#compression = options.compression ?? 'copies';
-    this.#folder = folder;
-    this.#onFatal = options.onFatal;
     this.#counters = options.counters ?? new DiskCounters();
     this.quotaBytes = options.quotaBytes ?? Number.POSITIVE_INFINITY;
     // Space in the last file cannot be reclaimed, so keep that file small relative to the quota.
@@ -139,12 +102,22 @@ export class StoredValues implements ValueStore {
       Math.max(fileBytesMin, this.quotaBytes / 16),
     );
     this.#unwrittenBytesMax = options.unwrittenBytesMax ?? Number.POSITIVE_INFINITY;
-    this.#cacheBytes = options.cacheBytes ?? fullCaches.valueBytes;
-    this.#pageCacheBytes = options.pageCacheBytes ?? (() => 0);
-    this.#checksums = new ValueChecksums(() => this.#content.valueFiles.all, this.#cacheBytes / 4);
-    this.#onCollectFailed = options.onCollectFailed ?? (() => {});
-    this.#freeBytes = () => options.room?.spareBytes() ?? freeBytesOf(folder, io);
-    this.#held = new HeldFiles(this.#freeBytes, () => io.nowMs(), this.#counters);
+    const { cacheBytes = fullCaches.valueBytes } = options;
+    this.#checksums = new ValueChecksums(() => this.#content.valueFiles.all, cacheBytes / 4);
+    const freeBytes = () => options.room?.spareBytes() ?? freeBytesOf(folder, io);
+    this.#held = new HeldFiles(freeBytes, () => io.nowMs(), this.#counters);
+    this.#open = () =>
+      openContent(options, cacheBytes, {
+        io,
+        folder,
+        fileBytes: this.#fileBytes,
+        held: this.#held,
+        counters: this.#counters,
+        freeBytes,
+        appendedBytes: () => this.appendedBytes,
+        holdableBytes: () => crowdedShare * this.quotaBytes - this.sizeBytes(),
+        isCrowded: () => this.#isCrowded(),
+      });
     this.#content = this.#open();
     try {
       this.#resume();
@@ -158,57 +131,6 @@ export class StoredValues implements ValueStore {
 
   #newWriter(): BlockWriter {
     return new BlockWriter(this.io.scaled(slabBytes), false, this.io);
-  }
-
-  #open(): Content {
-    const { io } = this;
-    const folder = this.#folder;
-    const counters = this.#counters;
-    const room = this.#room;
-    const catalog: Catalog = new Catalog(folder, {
-      io,
-      room,
-      valueFile: (number) => valueFiles.all.find((file) => file.number === number),
-      committedDrops: (file) => (committer.isAsked ? undefined : file.droppedBits(changes.droppedIn(file))),
-      damaged: (cause) => committer.fail(cause),
-      wake: () => committer.wake(),
-      failed: this.#onCollectFailed,
-    });
-    const valueFiles = valueFilesOf(io, folder, catalog, room);
-    const changes = new Changes();
-    const held = this.#held;
-    const between = async () => {
-      await collector.place();
-      if (!collector.isStopped) await catalog.maintain();
-      held.review();
-      // A commit requested meanwhile has sealed its changes without writing them. The collector would mistake them for
-      // committed.
-      if (!committer.isAsked) collector.begin();
-    };
-    const committer = new Committer({ io, folder, catalog, changes, counters, room, onFatal: this.#onFatal, between });
-    const collector = new Collector({
-      io,
-      folder,
-      fileBytes: this.#fileBytes,
-      catalog,
-      valueFiles,
-      changes,
-      held,
-      counters,
-      room,
-      compression: this.#compression,
-      // The cache size scales with the memory limit, and reaches this value at 1 GiB.
-      mayUseThread: this.#cacheBytes >= fullCaches.valueBytes / 2,
-      appendedBytes: () => this.appendedBytes,
-      holdableBytes: () => crowdedShare * this.quotaBytes - this.sizeBytes(),
-      isCrowded: () => this.#isCrowded(),
-      copied: () => committer.wake(),
-      failed: this.#onCollectFailed,
-      freeBytes: this.#freeBytes,
-    });
-    const readAhead = new ReadAhead(io, valueFiles, this.#pageCacheBytes);
-    const cache = new BlockCache(io, this.#cacheBytes, readAhead);
-    return { catalog, valueFiles, changes, committer, collector, readAhead, cache };
   }
 
   /**
@@ -403,7 +325,7 @@ export class StoredValues implements ValueStore {
 
   /** Closes the files once no commit is running. Changes that were not committed are lost. */
   async close(): Promise<void> {
-    await this.#untilIdle();
+    await stopContent(this.#content);
     const { catalog, valueFiles } = this.#content;
     this.#held.closeViews();
     catalog.close();
@@ -415,7 +337,7 @@ export class StoredValues implements ValueStore {
    * settles. Open views keep showing the old contents, except on Windows, where they are lost.
    */
   async replace(swap: () => void): Promise<void> {
-    await this.#untilIdle();
+    await stopContent(this.#content);
     const { catalog, valueFiles, collector } = this.#content;
     if (!canMoveOpenFiles()) this.#held.giveUpAll();
     this.#held.unnamed();
@@ -430,13 +352,6 @@ export class StoredValues implements ValueStore {
     this.#resume();
     // Complete pending defragmentations, because the old contents have been discarded.
     collector.finish();
-  }
-
-  async #untilIdle(): Promise<void> {
-    const { committer, collector, catalog, readAhead } = this.#content;
-    collector.stop();
-    while (!committer.failed && (committer.isRunning || collector.isCopying)) await committer.runEnded();
-    await Promise.all([collector.close(), catalog.stop(), readAhead.stop()]);
   }
 
   /** Prepares for appends at startup. They go to the last value file, and must follow its last revision. */
@@ -503,18 +418,5 @@ export class StoredValues implements ValueStore {
     const bytes = rowHeaderBytes + length + blockHeaderBytes / rows;
     changes.drop(valueFile, index.rowsBefore(block) + position, bytes);
     return true;
-  }
-}
-
-/**
- * Opens the value files. If one is damaged, it closes the catalog, because Windows cannot quarantine a folder with open
- * files.
- */
-function valueFilesOf(io: Io, folder: string, catalog: Catalog, room: StoredValuesOptions['room']): ValueFiles {
-  try {
-    return new ValueFiles(io, folder, catalog, room);
-  } catch (cause) {
-    catalog.close();
-    throw cause;
   }
 }

@@ -1,0 +1,95 @@
+/**
+ * Opens the files of a value store, and connects the components that work on them in the background. `Committer` makes
+ * changes durable. Between two commits, `Collector` reclaims space and the catalog maintains its files.
+ */
+import { fullCaches } from '../../member/config/memory-plan.js';
+import type { DiskReserve } from '../space/room.js';
+import { BlockCache } from './block-cache.js';
+import { Catalog } from './catalog.js';
+import { Changes } from './changes.js';
+import { Collector, type CollectorParts, type Compression } from './collector.js';
+import { Committer } from './committer.js';
+import { ReadAhead } from './read-ahead.js';
+import { ValueFiles } from './value-files.js';
+
+export interface ContentOptions {
+  /** Called when a write or sync failed. Nothing more is committed. */
+  readonly onFatal: (error: unknown) => void;
+  /** Called when reclaiming space fails. The store keeps running and retries later. */
+  readonly onCollectFailed?: (why: string) => void;
+  /** The compression mode. Default: `copies`. */
+  readonly compression?: Compression;
+  /** The memory that is left for the page cache. Without it, nothing is read ahead. */
+  readonly pageCacheBytes?: (() => number) | undefined;
+  /** The disk reserve. Without one, a full disk is fatal. */
+  readonly room?: DiskReserve;
+}
+
+/** What the store keeps when its content is replaced, and how its size is measured. */
+type StoreParts = Pick<CollectorParts, 'io' | 'folder' | 'fileBytes' | 'held' | 'counters'> &
+  Pick<CollectorParts, 'freeBytes' | 'appendedBytes' | 'holdableBytes' | 'isCrowded'>;
+
+/** The store's open files and the components that use them. `StoredValues.replace` creates a new set. */
+export interface Content {
+  readonly catalog: Catalog;
+  readonly valueFiles: ValueFiles;
+  readonly changes: Changes;
+  readonly committer: Committer;
+  readonly collector: Collector;
+  readonly readAhead: ReadAhead;
+  readonly cache: BlockCache;
+}
+
+export function openContent(options: ContentOptions, cacheBytes: number, store: StoreParts): Content {
+  const { io, folder, held, counters } = store;
+  const { room, onFatal, onCollectFailed: failed = () => {}, compression = 'copies' } = options;
+  const catalog: Catalog = new Catalog(folder, {
+    io,
+    room,
+    valueFile: (number) => valueFiles.all.find((file) => file.number === number),
+    committedDrops: (file) => (committer.isAsked ? undefined : file.droppedBits(changes.droppedIn(file))),
+    damaged: (cause) => committer.fail(cause),
+    wake: () => committer.wake(),
+    failed,
+  });
+  let valueFiles: ValueFiles;
+  try {
+    valueFiles = new ValueFiles(io, folder, catalog, room);
+  } catch (cause) {
+    // A value file is damaged, and Windows cannot quarantine a folder with open files.
+    catalog.close();
+    throw cause;
+  }
+  const changes = new Changes();
+  const between = async () => {
+    await collector.place();
+    if (!collector.isStopped) await catalog.maintain();
+    held.review();
+    // A commit requested meanwhile has sealed its changes without writing them. The collector would mistake them for
+    // committed.
+    if (!committer.isAsked) collector.begin();
+  };
+  const committer = new Committer({ io, folder, catalog, changes, counters, room, onFatal, between });
+  const collector = new Collector({
+    ...store,
+    catalog,
+    valueFiles,
+    changes,
+    room,
+    compression,
+    // The cache size scales with the memory limit, and reaches this value at 1 GiB.
+    mayUseThread: cacheBytes >= fullCaches.valueBytes / 2,
+    copied: () => committer.wake(),
+    failed,
+  });
+  const readAhead = new ReadAhead(io, valueFiles, options.pageCacheBytes ?? (() => 0));
+  const cache = new BlockCache(io, cacheBytes, readAhead);
+  return { catalog, valueFiles, changes, committer, collector, readAhead, cache };
+}
+
+/** Stops the background work, and resolves once no commit or copy is running. The files stay open. */
+export async function stopContent({ committer, collector, catalog, readAhead }: Content): Promise<void> {
+  collector.stop();
+  while (!committer.failed && (committer.isRunning || collector.isCopying)) await committer.runEnded();
+  await Promise.all([collector.close(), catalog.stop(), readAhead.stop()]);
+}

@@ -7,6 +7,8 @@
  * Each member reads these keys, registers itself and waits until there are enough. The cluster consists of those that
  * registered first, so all members come to the same result. The keys and the errors are etcd's.
  */
+
+import { exponentialMs } from '../base/backoff.js';
 import { cleanPath, type Parsed, parsed, quote, refused } from '../base/go-text.js';
 import { idToHex } from '../base/ids.js';
 import { memberIdOf } from './ids.js';
@@ -93,7 +95,7 @@ function repeatedName(registrants: readonly Registrant[]): string | undefined {
   return names.find((name, i) => names.indexOf(name) < i);
 }
 
-const doublingsMax = 8;
+const retryMsMax = 256_000;
 
 /** How long to wait after a failure before the next attempt. `failures` counts those since the last success. */
-export const retryMsOf = (failures: number): number => 1000 * 2 ** Math.min(failures, doublingsMax);
+export const retryMsOf = (failures: number): number => exponentialMs(1000, failures, retryMsMax);

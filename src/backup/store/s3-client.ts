@@ -2,6 +2,7 @@
 import type { ClientRequest, IncomingHttpHeaders, IncomingMessage } from 'node:http';
 import { setTimeout as sleep } from 'node:timers/promises';
 import aws4 from 'aws4';
+import { exponentialMs } from '../../base/backoff.js';
 import { silentLogger } from '../../base/logger.js';
 import { visibleText } from '../../base/visible-text.js';
 import { HttpRoute } from '../../net/http-route.js';
@@ -179,7 +180,7 @@ export class S3Client {
         ? cause
         : new S3Error(`${describe(to, request)}: ${dialErrorText(cause as Error)}`, '', true);
     if (!(error instanceof S3Error && error.isTransient) || attempt >= attempts || this.#isClosed) throw error;
-    await sleep(backoffMs * 2 ** (attempt - 1) * (0.5 + Math.random() / 2));
+    await sleep(exponentialMs(backoffMs, attempt - 1) * (0.5 + Math.random() / 2));
   }
 
   /** Resolves when a successful response begins. */

@@ -6,6 +6,7 @@
  * each stream. etcd uses the IDs that we request, and its gRPC proxy assigns the same ones itself.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { exponentialMs } from '../../base/backoff.js';
 import type { Caller } from '../caller.js';
 import type { Monitor } from '../channel/monitor.js';
 import { clientClosed, type EtcdError, isClientClosed } from '../errors.js';
@@ -19,8 +20,7 @@ import type { Watcher, WatcherHost } from './watcher.js';
  * The backoff between progress requests. A server ignores them while a watch is behind, so they must be repeated. A
  * proxy never responds, and logs each one.
  */
-const progressMsMin = 50;
-const progressMsMax = 5_000;
+const progressPauseMs = (repeats: number): number => exponentialMs(50, repeats, 5_000);
 
 export class WatchHub implements WatcherHost {
   readonly #caller: Caller;
@@ -110,11 +110,10 @@ export class WatchHub implements WatcherHost {
   async #move(watcher: Watcher): Promise<void> {
     this.#moving.add(watcher);
     try {
-      let pauseMs = progressMsMin;
+      let repeats = 0;
       while (watcher.waitsForRoom !== false && (await this.#stream?.askIfCompacted(watcher))) {
-        await sleep(pauseMs, undefined, { ref: false });
+        await sleep(progressPauseMs(repeats++), undefined, { ref: false });
         if (!watcher.needsProgress) return;
-        pauseMs = Math.min(pauseMs * 2, progressMsMax);
       }
     } finally {
       this.#moving.delete(watcher);
@@ -126,11 +125,11 @@ export class WatchHub implements WatcherHost {
     hub.add(watcher);
   }
 
-  #repeatQuestion(pauseMs = progressMsMin): void {
+  #repeatQuestion(repeats = 0): void {
     clearTimeout(this.#progress);
     if (![...this.#watchers].some(({ needsProgress }) => needsProgress)) return;
     this.#stream?.askProgress();
-    this.#progress = setTimeout(() => this.#repeatQuestion(Math.min(pauseMs * 2, progressMsMax)), pauseMs);
+    this.#progress = setTimeout(() => this.#repeatQuestion(repeats + 1), progressPauseMs(repeats));
   }
 
   attach(watcher: Watcher): void {

@@ -1,5 +1,6 @@
 /** Polls the peers indefinitely, until their responses determine how a member without data should start. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { exponentialMs } from '../../base/backoff.js';
 import type { Logger } from '../../base/logger.js';
 import {
   checkFirstStart,
@@ -37,7 +38,7 @@ export async function pollPeers(start: FirstStart, options: PollOptions): Promis
   const poll = new PeerPoll(start);
   const beganMs = performance.now();
   let reportAtMs = firstReportMs;
-  for (let pauseMs = pauseMsFirst; ; pauseMs = Math.min(2 * pauseMs, pauseMsMax)) {
+  for (let round = 0; ; round++) {
     const timeoutMs = Math.round(Math.min(roundMs + 2 * (performance.now() - beganMs), timeoutMsMax));
     const verdict = await poll.round({ timeoutMs, dialing: options.dialing });
     if (verdict.kind !== 'wait') return verdict;
@@ -48,7 +49,7 @@ export async function pollPeers(start: FirstStart, options: PollOptions): Promis
         'what-to-do': 'start the other members; if most of them are lost for good, see docs/how-to/recovery.md',
       });
     }
-    await sleep(pauseMs);
+    await sleep(exponentialMs(pauseMsFirst, round, pauseMsMax));
   }
 }
 

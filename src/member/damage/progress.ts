@@ -1,4 +1,6 @@
 /** The repairs of one process, for its log, its metrics and whoever asks. It also slows down repairs on a bad disk. */
+
+import { exponentialMs } from '../../base/backoff.js';
 import { printDuration } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
 import {
@@ -53,7 +55,7 @@ export class RepairProgress {
     this.status = { ...waitingStatus({ cause, path, error }, votes), beganAtMs };
     this.#log.warn('repairing this member', { cause, path, error });
     if (this.#repeats < undelayedRepeats) return;
-    const delayMs = Math.min(1000 * 2 ** (this.#repeats - undelayedRepeats), delayMsMax);
+    const delayMs = exponentialMs(1000, this.#repeats - undelayedRepeats, delayMsMax);
     this.notBeforeMs = nowMs + delayMs;
     this.#log.warn('this member is damaged again and again; delaying its repair', {
       'repairs-in-a-row': this.#repeats + 1,

@@ -22,6 +22,8 @@
  * Invariant: files are changed only in `rebuilding`, which is reached through `halted`, and in `replacing`, which is
  * reached only before the process has served.
  */
+
+import { exponentialMs } from '../../base/backoff.js';
 import type { Conflict } from '../damage/history.js';
 import type { Damage } from '../damage/status.js';
 
@@ -321,7 +323,7 @@ function foundDamaged(now: Halted, found: Damage, facts: Facts): Transition {
   // With repairs off, a restarted member would serve whatever does not need the damaged part.
   if (now.retries > 0 && now.mayOpen && damage.cause === 'values') {
     const { deferrals = 0 } = now;
-    const notBeforeMs = nowMs + Math.min(deferralMs * 2 ** deferrals, deferralMsMax);
+    const notBeforeMs = nowMs + exponentialMs(deferralMs, deferrals, deferralMsMax);
     return [{ state: 'starting', latent: { damage, deferrals: deferrals + 1, notBeforeMs } }, close, open];
   }
   return rebuilding({ ...now, damage }, facts);

@@ -7,6 +7,7 @@
 import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { anyOf } from '../../base/any-of.js';
+import { exponentialMs } from '../../base/backoff.js';
 import {
   abortable,
   isClientClosed,
@@ -198,7 +199,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   /** Registers again, retrying until it succeeds. Resolves to undefined if the process leaves first. */
   async #return(): Promise<Incarnation | undefined> {
     const { signal } = this.#left;
-    for (let pauseMs = pauseMsMin; !signal.aborted; pauseMs = Math.min(pauseMs * 2, pauseMsMax)) {
+    for (let failures = 0; !signal.aborted; failures++) {
       try {
         return await this.#enter();
       } catch (cause) {
@@ -206,7 +207,8 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
         void this.#tell(() => this.emit('failed', cause));
       }
       // Add jitter, so that processes that were disconnected together do not retry together.
-      await sleep(pauseMs * (0.5 + Math.random()), undefined, { signal }).catch(() => {});
+      const pauseMs = exponentialMs(pauseMsMin, failures, pauseMsMax) * (0.5 + Math.random());
+      await sleep(pauseMs, undefined, { signal }).catch(() => {});
     }
     return undefined;
   }

@@ -1,4 +1,5 @@
 /** Computes the delays and due times of items, by the local clock. */
+import { exponentialMs } from '../../base/backoff.js';
 
 /** Keys have room for 15 digits. */
 const dueMsMax = 1e15 - 1;
@@ -17,4 +18,4 @@ const restMsMin = 1_000;
 const restMsMax = 60_000;
 
 /** The redelivery delay for an unfinished item, which lets other items proceed. */
-export const restMs = (attempt: number): number => Math.min(restMsMin * 2 ** (attempt - 1), restMsMax);
+export const restMs = (attempt: number): number => exponentialMs(restMsMin, attempt - 1, restMsMax);

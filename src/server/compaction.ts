@@ -2,12 +2,10 @@
 
 import type { MvccCounters } from '../base/counters.js';
 import { type Slices, untilWoken } from '../base/task-queue.js';
+import type { World } from '../member/ports/world.js';
 import type { Store } from '../mvcc/store.js';
 
-export interface Clock {
-  nowMs(): number;
-  wallMs(): number;
-}
+type Clock = Pick<World, 'nowMs' | 'wallMs'>;
 
 /** Must be woken when a compaction is scheduled, and when it falls behind. */
 export function* compactions({ compactor }: Store, counters: MvccCounters, clock: Clock): Slices {

@@ -113,7 +113,6 @@ export class Server {
       slowRequests: this.#slowRequests,
       gateway,
       taskQueue,
-      passwords,
     });
     const { httpApart, bodyBytesMax } = options;
     const plain = httpApart ? {} : { plain: plainHandler(this.http.client, { bodyBytesMax }) };

@@ -57,31 +57,7 @@ export interface QuotaOptions {
   readonly sizes?: { readonly childrenMax: number; readonly stepsPerSlice: number };
 }
 
-export interface MemberServices {
-  readonly passwords: Passwords;
-  readonly methods: Services;
-  readonly watch: WatchMethod;
-  readonly health: Health;
-  /** Renews and describes leases, for clients and for other members. */
-  readonly lessor: Lessor;
-  readonly hashing: KvHashing;
-  readonly peerLessor: PeerLessor;
-  readonly leaders: LeaderWatch;
-  readonly corruption: CorruptionChecker;
-  readonly corruptionChecks: ReturnType<typeof corruptionChecks>;
-  readonly localLogins: LocalLogins;
-  readonly hashCheck: HashCheck;
-  readonly meter: Meter;
-  readonly renewers: Renewers;
-  readonly shares: FairShares;
-  readonly admission: Admission;
-  /** These three are undefined without `--quotas-file`. */
-  readonly quotas: Quotas | undefined;
-  readonly userLimits: UserLimits | undefined;
-  readonly quotaGate: QuotaGate | undefined;
-  /** The memory of the messages that wait for a restore or for a login. */
-  readonly waiting: { readonly bytes: number };
-}
+export type MemberServices = Readonly<ReturnType<typeof memberServices>>;
 
 /** `taskQueue` runs the long tasks of the services in slices. */
 export function memberServices(
@@ -89,7 +65,7 @@ export function memberServices(
   taskQueue: TaskQueue,
   maintenance: StoreMaintenance,
   options: ServiceOptions,
-): MemberServices {
+) {
   const { guard, auth, tokens, member, store, kv, hub, members, resources, alarms, leases, deadlines, ids, counters } =
     assembled;
   const { maxRequestBytes } = assembled.options;
@@ -201,13 +177,15 @@ export function memberServices(
       new ServedMethod(method, { ...whole, guard: demand === 'nothing' ? allowAllGuard : guard }, lanes[path]),
     ] as const;
   });
+  const methods: Services = new Map(served);
+  const hashing: KvHashing = maintenance;
   return {
     passwords,
-    methods: new Map(served),
+    methods,
     watch,
     health,
     lessor,
-    hashing: maintenance,
+    hashing,
     peerLessor,
     leaders,
     corruption,
@@ -218,9 +196,11 @@ export function memberServices(
     renewers,
     shares,
     admission,
+    /** These three are undefined without `--quotas-file`. */
     quotas,
     userLimits,
     quotaGate,
+    /** The memory of the messages that wait for a restore or for a login. */
     waiting: whole.waiting,
   };
 }

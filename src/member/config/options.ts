@@ -38,8 +38,9 @@ export interface MemberOptions {
   /** `Infinity` for no quota. */
   readonly quotaBytes: number;
   readonly snapshotCount: number;
+  /** Entries before a snapshot that are retained for followers that lag. A member without followers keeps none. */
   readonly catchUpEntries: number;
-  /** Limit on the bytes of log entries in memory. A snapshot is taken early when they exceed it. */
+  /** Bytes of log entries in memory that trigger an early snapshot. After it, up to half of them may stay. */
   readonly logBytesMax: number;
   /** The limits for requests in memory are multiplied by this. It is below 1 where memory is short. */
   readonly bufferScale: number;

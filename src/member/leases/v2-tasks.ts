@@ -7,34 +7,28 @@
 import { create, toBinary } from '@bufbuild/protobuf';
 import type { AlarmStore } from '../../apply/alarm-store.js';
 import { type RequestField, requestField } from '../../apply/request-field.js';
-import type { Guard } from '../../auth/guard.js';
 import type { Bytes } from '../../base/bytes.js';
 import { type LeaseId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
-import type { MembershipStore } from '../../cluster/store.js';
 import { LeaseGrantRequestSchema, LeaseRevokeRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
-import { type LeaseStore, ttlSecondsMax } from '../../lease/store.js';
+import { ttlSecondsMax } from '../../lease/store.js';
 import { memberMarker, storeLease, withoutStore } from '../../v2/marker-leases.js';
-import type { V2Store } from '../../v2/store.js';
 import { isAuthEnabled } from '../../v2/users.js';
 import { plainV2Request, writeV2Request } from '../../wire/messages/v2-request.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { backgroundContext } from '../ports/member-api.js';
 import type { World } from '../ports/world.js';
 import type { Replica } from '../replica/replica.js';
+import type { ReplicatedState } from '../state/replicated-state.js';
 import { PeerMarkers } from './peer-markers.js';
 
 const expireEveryMs = 500;
 
-export interface V2TaskParts {
-  readonly guard: Guard;
+export interface V2TaskParts extends Pick<ReplicatedState, 'guard' | 'leases' | 'members' | 'v2'> {
   readonly member: Pick<Replica, 'memberId' | 'leader' | 'isLeader' | 'propose' | 'readIndex' | 'nowMs'>;
   readonly world: Pick<World, 'wallMs' | 'peers'>;
   readonly alarms: Pick<AlarmStore, 'noSpace' | 'corrupt'>;
   readonly log: Logger;
-  readonly leases: LeaseStore;
-  readonly members: MembershipStore;
-  readonly v2: V2Store;
 }
 
 export class V2Tasks {

@@ -3,11 +3,10 @@
  * members tell nothing.
  */
 
-import { text } from '../../base/bytes.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
-import { fieldOf, jsonText, parseJson } from '../../base/json.js';
+import { fieldOf, jsonText } from '../../base/json.js';
 import type { RawNode } from '../../raft/raw-node.js';
-import { getRequest, type PeerAnswer, type Peers } from '../ports/peers.js';
+import { getRequest, jsonOf, type Peers } from '../ports/peers.js';
 import type { Replica } from '../replica/replica.js';
 
 export const progressPath = '/members/progress';
@@ -35,8 +34,5 @@ export function askLearnerIndex(
     peers.ask(learner, requestTo(learner), (ofLearner) => done(numberOf(fieldOf(jsonOf(ofLearner), 'committed'))));
   });
 }
-
-const jsonOf = (answer: PeerAnswer | undefined): unknown =>
-  answer?.status === 200 ? parseJson(text(answer.body)) : undefined;
 
 const numberOf = (value: unknown): number | undefined => (typeof value === 'number' ? value : undefined);

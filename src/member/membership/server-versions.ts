@@ -1,14 +1,13 @@
 /** Asks all members of the cluster which version of etcd's API they serve. */
 
-import { text } from '../../base/bytes.js';
 import { idToHex } from '../../base/ids.js';
-import { parseJson } from '../../base/json.js';
+import { fieldOf } from '../../base/json.js';
 import type { Logger } from '../../base/logger.js';
 import { apiVersion } from '../../base/version.js';
 import type { Member } from '../../cluster/member.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import { compareVersions, parseVersion } from '../../cluster/version.js';
-import { askEach, getRequest, type PeerAnswer } from '../ports/peers.js';
+import { askEach, getRequest, jsonOf, type PeerAnswer } from '../ports/peers.js';
 import type { World } from '../ports/world.js';
 import type { Replica } from '../replica/replica.js';
 
@@ -47,8 +46,6 @@ function isHigher(server: string): boolean {
 }
 
 function serverVersion(answer: PeerAnswer | undefined): string | undefined {
-  if (answer === undefined || answer.status !== 200) return undefined;
-  const value = parseJson(text(answer.body));
-  const version = typeof value === 'object' && value !== null && 'etcdserver' in value ? value.etcdserver : undefined;
+  const version = fieldOf(jsonOf(answer), 'etcdserver');
   return typeof version === 'string' ? version : undefined;
 }

@@ -6,10 +6,11 @@
  */
 import { utf8 } from '../../base/bytes.js';
 import type { ServerCounters } from '../../base/counters.js';
-import { idToHex, type MemberId, noMember } from '../../base/ids.js';
+import { idToHex, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
+import type { MemberOptions } from '../config/options.js';
 import type { World } from '../ports/world.js';
 import type { SnapshotSends } from '../snapshot/snapshot-sends.js';
 import { AppendTimes } from './append-times.js';
@@ -21,11 +22,10 @@ import { Outbox } from './outbox.js';
 /** The context of a `MsgTimeoutNow` that `move-leader` has caused. */
 const chosenContext = utf8('MoveLeader');
 
+export type PeerOptions = Pick<MemberOptions, 'memberId' | 'heartbeatMs' | 'electionMs'>;
+
 export interface PeerMessagesParts {
   readonly world: World;
-  readonly memberId: MemberId;
-  readonly heartbeatMs: number;
-  readonly electionMs: number;
   readonly members: MembershipStore;
   readonly snapshotSends: SnapshotSends;
   readonly log: Logger;
@@ -36,6 +36,7 @@ export class PeerMessages {
   readonly appendTimes: AppendTimes;
   /** The target of the last transfer of leadership, if an operator asked for that. */
   chosen = noMember;
+  readonly #options: PeerOptions;
   readonly #parts: PeerMessagesParts;
   /** Whether this member answers no appends for now, because of a snapshot. */
   readonly #isSilent: () => boolean;
@@ -48,16 +49,22 @@ export class PeerMessages {
   #ended = false;
   #respondAtMs = 0;
 
-  constructor(parts: PeerMessagesParts, isSilent: () => boolean) {
+  constructor(options: PeerOptions, parts: PeerMessagesParts, isSilent: () => boolean) {
+    this.#options = options;
     this.#isSilent = isSilent;
     this.#parts = parts;
-    this.#heartbeats = new HeartbeatTimes(parts);
+    this.#heartbeats = new HeartbeatTimes({
+      heartbeatMs: options.heartbeatMs,
+      log: parts.log,
+      counters: parts.counters,
+    });
     this.appendTimes = new AppendTimes(() => parts.world.nowMs());
   }
 
   /** Whether raft may see a message that was received. If not, the reason is logged. */
   accepts(message: Message): boolean {
-    const { memberId, members, log, counters } = this.#parts;
+    const { memberId } = this.#options;
+    const { members, log, counters } = this.#parts;
     const fault = faultOf(message, memberId, members);
     if (fault !== undefined) {
       log.warn(fault, { 'local-member-id': idToHex(memberId), from: idToHex(message.from), to: idToHex(message.to) });
@@ -116,7 +123,7 @@ export class PeerMessages {
     if (message.type === messageType.heartbeatResp && this.#isSilent()) {
       // A Go leader answers each with the same megabyte of entries, which would clog a slow link. Reads cause many.
       if (world.nowMs() < this.#respondAtMs) return;
-      this.#respondAtMs = world.nowMs() + this.#parts.electionMs / 3;
+      this.#respondAtMs = world.nowMs() + this.#options.electionMs / 3;
     }
     if (message.type === messageType.timeoutNow && message.to === this.chosen)
       if (world.peers.supports(message.to, 'chosen-leader')) message.context = chosenContext;

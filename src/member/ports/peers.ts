@@ -5,8 +5,9 @@
  * The peers follow the membership store, without this member itself. No call blocks: each answer arrives in a later
  * turn.
  */
-import { type Bytes, noBytes } from '../../base/bytes.js';
+import { type Bytes, noBytes, text } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
+import { parseJson } from '../../base/json.js';
 
 /** A request to another member's peer port, such as `/leases`, `/members/promote/1` or `/version`. */
 export interface PeerRequest {
@@ -94,3 +95,7 @@ export function askEach<Peer, Answer>(
   if (peers.length === 0) done(answers);
   for (const peer of peers) ask(peer, (answer) => answers.set(peer, answer).size === peers.length && done(answers));
 }
+
+/** The JSON of a successful response. */
+export const jsonOf = (answer: PeerAnswer | undefined): unknown =>
+  answer?.status === 200 ? parseJson(text(answer.body)) : undefined;

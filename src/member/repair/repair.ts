@@ -6,12 +6,9 @@
  * every committed entry that the member acknowledged before lies before it.
  */
 
-import type { AlarmStore } from '../../apply/alarm-store.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import type { Member } from '../../cluster/member.js';
-import type { MembershipStore } from '../../cluster/store.js';
-import type { Store } from '../../mvcc/store.js';
 import { newMessage } from '../../raft/message.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import { messageType } from '../../wire/raftpb/types.js';
@@ -29,6 +26,7 @@ import type { RaftLoop } from '../replica/raft-loop.js';
 import type { Replica } from '../replica/replica.js';
 import type { ResourceMonitor } from '../resources/resource-monitor.js';
 import type { SnapshotSends } from '../snapshot/snapshot-sends.js';
+import type { ReplicatedState } from '../state/replicated-state.js';
 import type { StateCommitter } from '../state/state-committer.js';
 import type { StateSummary } from '../state/state-summary.js';
 import { HistoryGuard, type HistoryGuardParts, ownHistory } from './history-guard.js';
@@ -40,7 +38,7 @@ const surveyTimeoutMs = 2000;
 /** A single stray heartbeat proves nothing. After many more, the leader may have lost its quorum. */
 const lostTicks = 3;
 
-export interface RepairParts {
+export interface RepairParts extends Pick<ReplicatedState, 'store' | 'alarms' | 'members'> {
   readonly link: LifecycleLink | undefined;
   readonly boundary: Boundary;
   readonly world: Pick<World, 'send'> & HistoryGuardParts['world'];
@@ -50,10 +48,7 @@ export interface RepairParts {
   readonly node: Pick<RawNode, 'raft' | 'status' | 'abstains' | 'missesAcknowledged' | 'silentTicks'>;
   readonly loop: Pick<RaftLoop, 'needsSnapshot' | 'transferLeader'>;
   readonly logWriter: Pick<LogWriter, 'isReceiving'>;
-  readonly store: Store;
   readonly summary: StateSummary;
-  readonly alarms: AlarmStore;
-  readonly members: MembershipStore;
   readonly committer: StateCommitter;
   readonly mode: Mode;
   readonly snapshotSends: SnapshotSends;
@@ -62,7 +57,6 @@ export interface RepairParts {
 export class Repair {
   /** Set once it exists, for the member's report. */
   resources: Pick<ResourceMonitor, 'isFull' | 'reportedBy'> | undefined;
-  readonly #boundary: Boundary;
   readonly directory: RepairDirectory | undefined;
   readonly #parts: RepairParts;
   readonly #options: MemberOptions;
@@ -79,7 +73,6 @@ export class Repair {
     this.#parts = parts;
     this.#options = options;
     this.directory = directory;
-    this.#boundary = boundary;
     boundary.listeners.add(() => this.#abandon());
     const hasDiffered = () => this.hasDiffered;
     const guarded = { member, inbox, node, store, mode, world, boundary, directory, hasDiffered };
@@ -136,11 +129,11 @@ export class Repair {
     const isReplaced = this.#parts.node.raft.log.unstable.snapshot !== undefined;
     // The member may have halted while it waited for the hashes of its peers.
     if (isConfirmed && !isReplaced && this.#parts.mode.current !== 'halted') this.directory?.recordCopy(false);
-    this.#boundary.report({ kind: 'hashMatched' });
+    this.#parts.boundary.report({ kind: 'hashMatched' });
   }
 
   hashDiffers(error: string): void {
-    this.#boundary.report({ kind: 'damaged', damage: { cause: 'hash', path: '', error } });
+    this.#parts.boundary.report({ kind: 'damaged', damage: { cause: 'hash', path: '', error } });
   }
 
   /** Asks the other members for their state. A member in memory has nothing to repair, and asks nobody. */
@@ -182,7 +175,7 @@ export class Repair {
     this.survey((survey) => {
       this.#nextSurveyMs = member.nowMs() + this.#options.electionMs;
       if (isSpared({ own: member.memberId, members: members.list(), survey }))
-        this.#boundary.report({ kind: 'spared' });
+        this.#parts.boundary.report({ kind: 'spared' });
     });
   }
 
@@ -243,7 +236,7 @@ export class Repair {
     else if (node.silentTicks <= 1) this.#missingTicks++;
     if (!directory.abstains && this.#missingTicks >= lostTicks) {
       const error = 'the leader counts on entries that this member has acknowledged, but the log does not have them';
-      this.#boundary.report({
+      this.#parts.boundary.report({
         kind: 'entriesLost',
         damage: { cause: 'log', path: directory.options.logFolder, error },
       });

@@ -1,8 +1,7 @@
 /** How members tell each other about their state, at `/quorate/repair` on the peer port. */
 
-import { text } from '../../base/bytes.js';
 import { type ClusterId, idToHex, type MemberId, noMember } from '../../base/ids.js';
-import { fieldOf, type JsonOut, jsonText, parseJson } from '../../base/json.js';
+import { fieldOf, type JsonOut, jsonText } from '../../base/json.js';
 import { type Member, memberJson, membersOfJson } from '../../cluster/member.js';
 import { isHealthy } from '../../diagnosis/membership.js';
 import { repairIn } from '../../diagnosis/repair.js';
@@ -10,7 +9,7 @@ import type { WalMetadata } from '../../wire/wal/records.js';
 import { type HistoryMark, type HistoryVerdict, historyVerdicts } from '../damage/history.js';
 import type { StoredIdentity } from '../damage/identity-file.js';
 import { countOf, type RepairStatus, repairOf } from '../damage/status.js';
-import { askEach, getRequest, type PeerAnswer, type Peers } from '../ports/peers.js';
+import { askEach, getRequest, jsonOf, type Peers } from '../ports/peers.js';
 import { isFull, type SpaceStatus } from '../resources/pressure.js';
 
 export const repairPath = '/quorate/repair';
@@ -143,9 +142,6 @@ export function askPeer(parts: SurveyParts, id: MemberId, done: (found: Surveyed
     });
   });
 }
-
-const jsonOf = (answer: PeerAnswer | undefined): unknown =>
-  answer?.status === 200 ? parseJson(text(answer.body)) : undefined;
 
 export function surveyedOf(json: unknown, { memberId, clusterId }: WalMetadata): Surveyed {
   if (fieldOf(json, 'memberId') !== idToHex(memberId) || fieldOf(json, 'clusterId') !== idToHex(clusterId))

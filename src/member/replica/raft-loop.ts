@@ -16,7 +16,7 @@ import type { ReadState } from '../../raft/read-only.js';
 import { entryType, type Message, messageType, type Snapshot } from '../../wire/raftpb/types.js';
 import type { Applier } from '../applying/applier.js';
 import { afterOwnVote, type InstallListener, LogWriter } from '../log/log-writer.js';
-import { PeerMessages, type PeerMessagesParts } from '../peers/peer-messages.js';
+import { PeerMessages, type PeerMessagesParts, type PeerOptions } from '../peers/peer-messages.js';
 import type { LogReaders } from '../state/state-committer.js';
 import { KnownLeader } from './known-leader.js';
 
@@ -56,6 +56,7 @@ export class RaftLoop {
   term: number;
   committed: number;
   isStopped = false;
+  readonly #memberId: MemberId;
   readonly #parts: RaftLoopParts;
   readonly #absentReplicas = new Map<MemberId, { readonly match: number; readonly sinceMs: number }>();
   /** Committed entries that wait until the log has stored `commit`, oldest first. */
@@ -63,8 +64,10 @@ export class RaftLoop {
   #isDriving = false;
   #hasCampaigned = false;
 
-  constructor(parts: RaftLoopParts) {
-    const { node, memberId, applier } = parts;
+  constructor(options: PeerOptions, parts: RaftLoopParts) {
+    const { memberId } = options;
+    const { node, applier } = parts;
+    this.#memberId = memberId;
     this.#parts = parts;
     this.node = node;
     this.leader = new KnownLeader(memberId);
@@ -78,7 +81,7 @@ export class RaftLoop {
     });
     const { logWriter } = this;
     const isSilent = () => logWriter.isHolding || (logWriter.isReceiving && this.listener?.dropsAppends() === true);
-    this.peerMessages = new PeerMessages(parts, isSilent);
+    this.peerMessages = new PeerMessages(options, parts, isSilent);
     const { term, commit } = node.basicStatus().hardState;
     this.term = term;
     this.committed = Math.max(commit, applier.applied);
@@ -173,9 +176,9 @@ export class RaftLoop {
 
   #follow(leader: MemberId): void {
     if (leader === this.leader.id) return;
-    const { log, memberId, world, snapshotSends } = this.#parts;
+    const { log, world, snapshotSends } = this.#parts;
     const change = this.leader.describeChange(leader);
-    log.named('raft').info(`raft.node: ${idToHex(memberId)} ${change} at term ${this.term}`);
+    log.named('raft').info(`raft.node: ${idToHex(this.#memberId)} ${change} at term ${this.term}`);
     this.leader.become(leader, world.nowMs());
     this.peerMessages.leaderChanged();
     this.listener?.leaderChanged();
@@ -184,8 +187,8 @@ export class RaftLoop {
 
   /** Waits until everything known to be committed is applied, because that may include a membership change. */
   #campaignAlone(): void {
-    const { applier, memberId } = this.#parts;
-    if (this.#hasCampaigned || this.committed > applier.applied || !applier.isSoleVoter(memberId)) return;
+    const { applier } = this.#parts;
+    if (this.#hasCampaigned || this.committed > applier.applied || !applier.isSoleVoter(this.#memberId)) return;
     this.#hasCampaigned = true;
     this.node.campaign();
   }
@@ -216,9 +219,9 @@ export class RaftLoop {
    * also for a while after they have become unreachable.
    */
   neededAfter(readers: LogReaders): number {
-    const { memberId, snapshotSends, members, world } = this.#parts;
+    const { snapshotSends, members, world } = this.#parts;
     const isReplica = (id: MemberId) => members.member(id)?.isLearner === true && world.peers.supports(id, 'replica');
-    const counts = (id: MemberId) => id !== memberId && isReplica(id) === (readers === 'replicas');
+    const counts = (id: MemberId) => id !== this.#memberId && isReplica(id) === (readers === 'replicas');
     let lowest = snapshotSends.neededAfter(counts);
     for (const { id, match, state, recentActive } of this.leader.isOwn ? this.node.status().progress : []) {
       if (!counts(id) || match === 0) continue;
@@ -279,8 +282,7 @@ export class RaftLoop {
 
   /** Transfers leadership to the voter `to`. `isChosen`: an operator asks for it, so priorities do not undo it at once. */
   transferLeader(to: MemberId, isChosen = false): void {
-    const { memberId, world } = this.#parts;
-    if (isChosen && to === memberId) this.leader.chosen = { term: this.term, atMs: world.nowMs() };
+    if (isChosen && to === this.#memberId) this.leader.chosen = { term: this.term, atMs: this.#parts.world.nowMs() };
     this.peerMessages.chosen = isChosen ? to : noMember;
     if (this.isStopped) return;
     this.node.transferLeader(to);
@@ -294,7 +296,7 @@ export class RaftLoop {
   #repeatTimeoutNow(): void {
     const { leadTransferee, tracker, log, term } = this.node.raft;
     if (tracker.get(leadTransferee)?.match !== log.lastIndex()) return;
-    this.peerMessages.add({ ...newMessage(messageType.timeoutNow, leadTransferee), from: this.#parts.memberId, term });
+    this.peerMessages.add({ ...newMessage(messageType.timeoutNow, leadTransferee), from: this.#memberId, term });
   }
 
   /** Sends and applies nothing from now on. */

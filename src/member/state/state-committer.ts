@@ -15,19 +15,15 @@ import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import type { MemoryStorage } from '../../raft/memory-storage.js';
 import type { ConfState, Snapshot } from '../../wire/raftpb/types.js';
+import type { MemberOptions } from '../config/options.js';
+import type { AppliedPosition } from '../log/recovered-log.js';
 import type { RetainedLog } from '../log/retained-log.js';
 import type { World } from '../ports/world.js';
 
-export interface CommitLimits {
-  readonly snapshotCount: number;
-  /** Entries before a snapshot that are retained for followers that lag. A member without followers keeps none. */
-  readonly catchUpEntries: number;
-  /** Bytes of entries in memory that trigger an early snapshot. After it, up to half of them may stay. */
-  readonly logBytesMax: number;
-  readonly commitIntervalMs: number;
-  readonly commitEntries: number;
-  readonly commitShareMax: number;
-}
+type CommitLimits = Pick<
+  MemberOptions,
+  'snapshotCount' | 'catchUpEntries' | 'logBytesMax' | 'commitIntervalMs' | 'commitEntries' | 'commitShareMax'
+>;
 
 /** The memory for a reachable follower that is still catching up, as a multiple of `logBytesMax`. */
 const awaitedFactor = { withFiles: 2, withoutFiles: 16 };
@@ -64,25 +60,35 @@ export interface CommittedState {
 /** Followers are waited for. Read replicas are served only from as much of the log as is kept on disk anyway. */
 export type LogReaders = 'followers' | 'replicas';
 
-interface Position {
-  readonly index: number;
-  readonly term: number;
-  readonly confState: ConfState;
+export interface StateCommitterParts {
+  readonly world: World;
+  readonly state: CommittedState;
+  readonly storage: MemoryStorage;
+  readonly retained: RetainedLog;
+  readonly snapshotIndex: number;
+  /** The log begins at the first entry, but applying it would not give the state. A repair would assume so. */
+  readonly isLogIncomplete?: boolean;
+  readonly persistSnapshot: (snapshot: Snapshot, durable: () => void) => void;
+  readonly commitSeconds: Histogram;
+  readonly marshalSeconds: Histogram;
+  readonly log: Logger;
+  readonly memberId: MemberId;
+  /**
+   * Returns the last index that all known and reachable followers have. They will need the entries after it.
+   * `Infinity` if there are no such followers.
+   */
+  readonly neededAfter: (readers: LogReaders) => number;
+  /** Returns the applied index that raft knows. It may lag, and raft still reads the entries after it. */
+  readonly raftApplied: () => number;
 }
 
 export class StateCommitter {
   readonly #limits: CommitLimits;
+  readonly #parts: StateCommitterParts;
   readonly #world: World;
   readonly #state: CommittedState;
   readonly #storage: MemoryStorage;
   readonly #retained: RetainedLog;
-  readonly #persistSnapshot: (snapshot: Snapshot, durable: () => void) => void;
-  readonly #commitSeconds: Histogram;
-  readonly #marshalSeconds: Histogram;
-  readonly #log: Logger;
-  readonly #memberId: MemberId;
-  readonly #neededAfter: (readers: LogReaders) => number;
-  readonly #raftApplied: () => number;
   /** When the commit in progress began, or `Infinity`. */
   committingSinceMs = Number.POSITIVE_INFINITY;
   /**
@@ -116,49 +122,20 @@ export class StateCommitter {
   #recordedChanges: number;
   #durable: number;
   /** The position of the last commit of the current state. */
-  #committed: Position | undefined;
+  #committed: AppliedPosition | undefined;
   #snapshotIndex: number;
   #isLogIncomplete: boolean;
 
-  constructor(
-    limits: CommitLimits,
-    parts: {
-      readonly world: World;
-      readonly state: CommittedState;
-      readonly storage: MemoryStorage;
-      readonly retained: RetainedLog;
-      readonly snapshotIndex: number;
-      /** The log begins at the first entry, but applying it would not give the state. A repair would assume so. */
-      readonly isLogIncomplete?: boolean;
-      readonly persistSnapshot: (snapshot: Snapshot, durable: () => void) => void;
-      readonly commitSeconds: Histogram;
-      readonly marshalSeconds: Histogram;
-      readonly log: Logger;
-      readonly memberId: MemberId;
-      /**
-       * Returns the last index that all known and reachable followers have. They will need the entries after it.
-       * `Infinity` if there are no such followers.
-       */
-      readonly neededAfter: (readers: LogReaders) => number;
-      /** Returns the applied index that raft knows. It may lag, and raft still reads the entries after it. */
-      readonly raftApplied: () => number;
-    },
-  ) {
+  constructor(limits: CommitLimits, parts: StateCommitterParts) {
     this.#limits = limits;
     this.#bytesMax = limits.logBytesMax;
+    this.#parts = parts;
     this.#world = parts.world;
     this.#state = parts.state;
     this.#storage = parts.storage;
     this.#retained = parts.retained;
-    this.#persistSnapshot = parts.persistSnapshot;
     this.#snapshotIndex = parts.snapshotIndex;
     this.#isLogIncomplete = parts.isLogIncomplete === true;
-    this.#commitSeconds = parts.commitSeconds;
-    this.#marshalSeconds = parts.marshalSeconds;
-    this.#log = parts.log;
-    this.#memberId = parts.memberId;
-    this.#neededAfter = parts.neededAfter;
-    this.#raftApplied = parts.raftApplied;
     this.#recorded = this.#durable = parts.state.applied;
     this.#recordedChanges = parts.state.changes;
   }
@@ -247,7 +224,7 @@ export class StateCommitter {
     this.#state.record();
     this.#world.values.commit(() => {
       const tookMs = this.#world.nowMs() - beganMs;
-      this.#commitSeconds.observe(tookMs / 1000);
+      this.#parts.commitSeconds.observe(tookMs / 1000);
       this.#commitAtMs = Math.max(
         this.#commitAtMs,
         beganMs + Math.min(intervalMsMax, tookMs / this.#limits.commitShareMax),
@@ -313,7 +290,7 @@ export class StateCommitter {
     for (const next of waiting) next();
   }
 
-  #snapshot(position: Position): void {
+  #snapshot(position: AppliedPosition): void {
     const { snapshotCount } = this.#limits;
     if (this.#taking || position.index === this.#snapshotIndex) return;
     // An older etcd applies the log again from the last snapshot, and panics at an entry that sets a later version.
@@ -327,8 +304,8 @@ export class StateCommitter {
       this.#world.values.space?.wantsSnapshot === true;
     if (position.index - this.#snapshotIndex < snapshotCount && !isForced) return;
     const before = this.#snapshotIndex;
-    this.#log.info('triggering snapshot', {
-      'local-member-id': idToHex(this.#memberId),
+    this.#parts.log.info('triggering snapshot', {
+      'local-member-id': idToHex(this.#parts.memberId),
       'local-member-applied-index': position.index,
       'local-member-snapshot-index': before,
       'local-member-snapshot-count': snapshotCount,
@@ -340,13 +317,13 @@ export class StateCommitter {
     this.#isLogIncomplete = false;
     const beganMs = this.#world.nowMs();
     const snapshot: Snapshot = { data: this.#state.image(), metadata: position };
-    this.#marshalSeconds.observe((this.#world.nowMs() - beganMs) / 1000);
+    this.#parts.marshalSeconds.observe((this.#world.nowMs() - beganMs) / 1000);
     const storage = this.#storage;
     storage.createSnapshot(position.index, position.confState, snapshot.data);
     this.#saving = true;
     const saved = () => {
       this.#saving = false;
-      this.#persistSnapshot(snapshot, () => {
+      this.#parts.persistSnapshot(snapshot, () => {
         this.#taking = false;
         // The log is released one snapshot late, so that a start has two snapshots to choose from.
         const first = this.#retained.firstIndex();
@@ -372,16 +349,21 @@ export class StateCommitter {
     const newestBytes = (inMemoryShare * this.#limits.logBytesMax) / 2;
     if (this.#retained.hasFiles && this.#snapshotIndex > 0 && dataBytes > 2 * newestBytes)
       this.#retained.moveToDisk(
-        Math.min(index, this.#raftApplied(), this.#neededAfter('followers'), storage.indexBefore(newestBytes)),
+        Math.min(
+          index,
+          this.#parts.raftApplied(),
+          this.#parts.neededAfter('followers'),
+          storage.indexBefore(newestBytes),
+        ),
       );
     this.#movedBytes += dataBytes - storage.dataBytes;
   }
 
   /** Drops the entries that no follower is expected to need, or that exceed the limits. */
-  #compactLog({ index, confState }: Position): void {
+  #compactLog({ index, confState }: AppliedPosition): void {
     const { catchUpEntries, logBytesMax } = this.#limits;
     const storage = this.#storage;
-    const needed = Math.min(index, this.#neededAfter('followers'));
+    const needed = Math.min(index, this.#parts.neededAfter('followers'));
     const wanted = hasFollowers(confState) ? Math.min(needed, index - catchUpEntries) : index;
     // More is kept for a known follower that is catching up than for an unknown one, because a snapshot costs more than
     // memory.
@@ -390,12 +372,16 @@ export class StateCommitter {
     const factor = this.#retained.hasFiles ? awaitedFactor.withFiles : awaitedFactor.withoutFiles;
     const bytesMax = logBytesMax * (isAwaited ? factor : 1 / 2);
     const tooOld = isAwaited ? index - awaitedEntriesMax : 0;
-    const keepFrom = Math.min(index, this.#raftApplied(), Math.max(wanted, tooOld, storage.indexBefore(bytesMax)));
+    const keepFrom = Math.min(
+      index,
+      this.#parts.raftApplied(),
+      Math.max(wanted, tooOld, storage.indexBefore(bytesMax)),
+    );
     this.#retained.moveToDisk(keepFrom);
     // A follower that can catch up at all misses less than the size of the database while it receives a snapshot.
     const diskBytesMax = Math.max(onDiskBytesMax, isAwaited ? 2 * values.sizeBytes() : 0);
     // A voter is nearly always awaited for its last few entries, which must not extend what is kept for replicas.
-    const forReplicas = Math.max(this.#neededAfter('replicas'), this.#retained.indexBefore(onDiskBytesMax));
+    const forReplicas = Math.max(this.#parts.neededAfter('replicas'), this.#retained.indexBefore(onDiskBytesMax));
     this.#retained.compact(values.space?.wantsSnapshot === true ? index : Math.min(wanted, forReplicas), diskBytesMax);
     this.#movedBytes = 0;
     this.#bytesMax = Math.max(logBytesMax, storage.dataBytes + logBytesMax / 2);

@@ -1,10 +1,5 @@
-/** The figures of the replicated state that a member shows at any time. While a snapshot replaces it, they stand still. */
-import type { AuthStore } from '../../auth/store.js';
-import type { MembershipStore } from '../../cluster/store.js';
-import type { LeaseStore } from '../../lease/store.js';
-import type { Store } from '../../mvcc/store.js';
 import { memberMarker, storeLease } from '../../v2/marker-leases.js';
-import type { V2Store } from '../../v2/store.js';
+import type { ReplicatedState } from './replicated-state.js';
 
 export interface StateFigures {
   readonly revision: number;
@@ -20,13 +15,7 @@ export interface StateFigures {
   readonly sizeInUseBytes: number;
 }
 
-interface SummarizedState {
-  readonly store: Store;
-  readonly auth: AuthStore;
-  readonly leases: LeaseStore;
-  readonly members: MembershipStore;
-  readonly v2: Pick<V2Store, 'state'>;
-}
+type SummarizedState = Pick<ReplicatedState, 'store' | 'auth' | 'leases' | 'members' | 'v2'>;
 
 export class StateSummary {
   readonly #state: SummarizedState;

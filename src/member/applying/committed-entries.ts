@@ -1,12 +1,14 @@
 /**
- * Applies committed entries in slices, measures how long they take, and delivers their outcomes to the waiters.
+ * Applies committed entries in slices, measures how long they take, and delivers their outcomes to the waiters. There
+ * may be many entries, and a single one may take long.
  *
- *     raft's apply message -> `ApplyQueue`, in slices -> `Applier` -> outcome -> waiter
+ *     raft's apply message -> queue, in slices -> `Applier` -> outcome -> waiter
  *
  * Rule: a waiter gets its outcome as soon as its entry is applied on this member, before the next entry is applied.
  */
 import type { Outcome } from '../../apply/outcome.js';
 import { requestField } from '../../apply/request-field.js';
+import { check } from '../../base/check.js';
 import type { ThreadTime } from '../../base/thread-time.js';
 import { Unservable } from '../../base/unservable.js';
 import type { RawNode } from '../../raft/raw-node.js';
@@ -16,7 +18,6 @@ import type { ConfChangeProposals } from '../proposals/conf-change-proposals.js'
 import type { Proposals } from '../proposals/proposals.js';
 import type { RequestIds } from '../proposals/request-ids.js';
 import type { Applier } from './applier.js';
-import { ApplyQueue } from './apply-queue.js';
 import type { ApplyTimes } from './apply-times.js';
 
 export interface CommittedEntriesParts {
@@ -46,7 +47,12 @@ export interface CommittedEntriesParts {
 
 export class CommittedEntries {
   readonly #parts: CommittedEntriesParts;
-  readonly #queue: ApplyQueue;
+  /** The entries that wait to be applied, in the messages in which raft delivered them. */
+  readonly #messages: Message[] = [];
+  /** The next entry of the first message, and whether it is partly applied. */
+  #next = 0;
+  #isBegun = false;
+  #waiting: (() => void)[] = [];
   #isDelivering = false;
 
   readonly #awaited = (idHi: number, idLo: number) => {
@@ -56,25 +62,11 @@ export class CommittedEntries {
 
   constructor(parts: CommittedEntriesParts) {
     this.#parts = parts;
-    const { applier, node, applied, longEntryApplied } = parts;
-    this.#queue = new ApplyQueue({
-      apply: (entry) => this.#apply(entry),
-      resume: (entry) => {
-        const isComplete = this.#settle(entry, applier.resume());
-        if (isComplete) longEntryApplied();
-        return isComplete;
-      },
-      applied: (message) => {
-        for (const response of message.responses) node.step(response);
-        applied();
-      },
-      isSpent: () => applier.budget.left <= 0,
-    });
   }
 
   /** True if all entries that were added are applied. */
   get isIdle(): boolean {
-    return this.#queue.isIdle;
+    return this.#messages.length === 0;
   }
 
   /** The request whose outcome is being delivered to its waiter right now. */
@@ -89,8 +81,8 @@ export class CommittedEntries {
 
   /** The first slice is applied at once, unless writes could then outrun their watchers. The scheduler runs the rest. */
   add(message: Message): void {
-    const isNext = this.#queue.isIdle;
-    this.#queue.add(message);
+    const isNext = this.isIdle;
+    this.#messages.push(message);
     if (isNext && !this.#parts.hub.isLiveBehind) this.applySome();
   }
 
@@ -101,7 +93,7 @@ export class CommittedEntries {
     if (!applier.isPartlyApplied) times.begin();
     applier.budget.renew();
     try {
-      this.#queue.run();
+      this.#run();
     } catch (cause) {
       if (!(cause instanceof Unservable)) throw cause;
       refused(cause);
@@ -111,13 +103,45 @@ export class CommittedEntries {
 
   /** Runs `then` once all committed entries are applied: now, or in a later turn. */
   whenIdle(then: () => void): void {
-    this.#queue.whenIdle(then);
+    if (this.isIdle) then();
+    else this.#waiting.push(then);
   }
 
   /** Finishes an entry that is partly applied. All others are applied after the next start. */
   end(): void {
     this.#parts.applier.budget.left = Number.POSITIVE_INFINITY;
-    this.#queue.end();
+    const entry = this.#messages[0]?.entries[this.#next];
+    while (this.#isBegun) {
+      check(entry !== undefined, 'a partly applied entry is still in the queue');
+      this.#isBegun = !this.#resume(entry);
+    }
+    this.#messages.length = 0;
+  }
+
+  #run(): void {
+    const { applier, node, applied } = this.#parts;
+    for (let message = this.#messages[0]; message !== undefined; message = this.#messages[0]) {
+      for (; this.#next < message.entries.length; this.#next++) {
+        if (!this.#isBegun && applier.budget.left <= 0) return;
+        const entry = message.entries[this.#next] as Entry;
+        this.#isBegun = !(this.#isBegun ? this.#resume(entry) : this.#apply(entry));
+        if (this.#isBegun) return;
+      }
+      this.#messages.shift();
+      this.#next = 0;
+      for (const response of message.responses) node.step(response);
+      applied();
+    }
+    const waiting = this.#waiting;
+    this.#waiting = [];
+    for (const then of waiting) then();
+  }
+
+  /** Applies the next slice of a partly applied entry. Returns true if that was its last. */
+  #resume(entry: Entry): boolean {
+    const isComplete = this.#settle(entry, this.#parts.applier.resume());
+    if (isComplete) this.#parts.longEntryApplied();
+    return isComplete;
   }
 
   /** Returns false if the entry needs more slices. */

@@ -1,4 +1,4 @@
-// Proves: in both READMEs, the command for a cluster of three and every command in the table of uses work as they are
+// Proves: in both READMEs, the command for the demo cluster and every command in the table of uses work as they are
 // printed, on the usual ports.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
@@ -9,15 +9,15 @@ import { root } from '../../harness/programs.js';
 import { pasted } from '../../harness/shells.js';
 import { waitFor } from '../../harness/wait.js';
 
-const headings = { 'README.md': 'What to use it for', 'README.zh-CN.md': '用途' };
+const headings = { 'README.md': ['Try it', 'What to use it for'], 'README.zh-CN.md': ['试用', '用途'] };
 const options = { cwd: root, env: { ETCDCTL_COMMAND_TIMEOUT: '1m' }, group: true };
 
 function commandsOf(page) {
   const sections = readFileSync(join(root, page), 'utf8').split(/^## /m);
-  const section = sections.find((text) => text.startsWith(`${headings[page]}\n`));
+  const [demo, table] = headings[page].map((heading) => sections.find((text) => text.startsWith(`${heading}\n`)));
   return {
-    cluster: /^```sh\n(.*)\n```$/m.exec(section)[1],
-    uses: [...section.matchAll(/^\|[^|]*\| `([^`]+)` +\|/gm)].map(([, command]) => command),
+    cluster: /^```sh\n(.*)\n```$/m.exec(demo)[1],
+    uses: [...table.matchAll(/^\|[^|]*\| `([^`]+)` +\|/gm)].map(([, command]) => command),
   };
 }
 

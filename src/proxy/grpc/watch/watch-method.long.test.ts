@@ -9,6 +9,7 @@ import type { Change } from '../../../client/watch/change.js';
 import type { WatchOptions } from '../../../client/watch/watch.js';
 import { startTestedClient } from '../../../host/fixtures/member.js';
 import { startTestedProxy } from '../../../host/fixtures/proxy.js';
+import { until } from '../../../net/fixtures/peers.js';
 
 const { member, etcd } = await startTestedClient();
 
@@ -94,18 +95,19 @@ test('a crowd costs the cluster one watch, also when it connects again', async (
   const { url, proxy } = await proxied();
   const { revision } = await etcd.put('crowd', '0');
   const clients = Array.from({ length: 100 }, () => connect(url));
+  after(() => Promise.all(clients.map((client) => client.close())));
   const watchesFrom = (first: number) => clients.map((client) => client.watch('crowd', { revision: first }));
   const early = watchesFrom(revision);
   for (let i = 1; i < 10; i++) await etcd.put('crowd', `${i}`);
   const wanted = await read(etcd.watch('crowd', { revision }), 10);
   for (const watch of early) deepEqual(await read(watch, 10), wanted);
   equal(proxy.watches.watchers, 100);
-  equal(proxy.watches.feeds, 1);
+  // A replay can deliver every event before its watcher joins the shared watch.
+  await until(() => proxy.watches.feeds === 1, 'one upstream watch');
   for (const watch of early) watch.close();
   const late = watchesFrom(revision + 5);
   for (const watch of late) deepEqual(await read(watch, 5), wanted.slice(5));
-  equal(proxy.watches.feeds, 1);
-  for (const client of clients) await client.close();
+  await until(() => proxy.watches.feeds === 1, 'one upstream watch again');
 });
 
 test('a watch from now on misses nothing that follows, and reports nothing that came before', async () => {

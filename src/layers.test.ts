@@ -133,14 +133,14 @@ test('shipped code imports nothing that is for tests', () => {
 });
 
 test('only the server sees all parts of a member at once', () => {
-  const sees = (file: string) => /\bAssembled\b/.test(readFileSync(join(source, file), 'utf8'));
+  const sees = (file: string) => /\bAssembledMember\b/.test(readFileSync(join(source, file), 'utf8'));
   const others = files.filter((file) => !isForTests(file) && layerOf(file) !== 'server' && sees(file));
   deepEqual(others, ['member/assembly.ts']);
 });
 
 test('outside the replica and the assembly, a component names the members of the replica that it uses', () => {
-  const reachesThrough = /\b(member|replica)\??\.(node|loop|inbox)\b|\bloop\.(node|logWriter|peerMessages)\b/;
-  const takesWhole = /(?<!Pick<\s*)\b(Replica|RaftLoop|Inbox)\b/;
+  const reachesThrough = /\b(member|localMember)\??\.(node|loop|inbox)\b|\bloop\.(node|logWriter|peerMessages)\b/;
+  const takesWhole = /(?<!Pick<\s*)\b(LocalMember|RaftLoop|Inbox)\b/;
   const found = files
     .filter((file) => !isForTests(file) && !/^member\/(replica\/|assembly\.ts)/.test(file))
     .flatMap((file) => {

@@ -5,7 +5,7 @@
  * Afterwards, `node tools/manifests.js` copies the rules into the Helm chart.
  */
 import { writeFileSync } from 'node:fs';
-import { advice, durationParts, filled } from '../dist/diagnosis/advice.js';
+import { advice, durationParts, fillTemplate } from '../dist/diagnosis/advice.js';
 import { detailedAdvice } from '../dist/diagnosis/detailed-advice.js';
 import { alertThresholds, thresholds } from '../dist/diagnosis/thresholds.js';
 import { alertsPageOf } from './docs/alerts-page.js';
@@ -23,7 +23,7 @@ const replicas = 'on (job, instance) quorate_is_replica == 1';
 const duration = '{{ $value | humanizeDuration }}';
 
 /** @param {keyof typeof wording} kind */
-const title = (kind, values = {}) => filled(wording[kind].title, { name: instance, n: count, ...values });
+const title = (kind, values = {}) => fillTemplate(wording[kind].title, { name: instance, n: count, ...values });
 
 /** @param {number} seconds */
 const inWords = (seconds) => durationParts(seconds).join(' ');

@@ -7,7 +7,7 @@
  * `--planted` first checks that each planted mistake is found.
  */
 import { parseArgs } from 'node:util';
-import { firstSeedThatShows } from '../dist/sim/faults/detection.js';
+import { firstDetectingSeed } from '../dist/sim/faults/detection.js';
 import { snapshotFaults } from '../dist/sim/faults/snapshot-faults.js';
 import { seedsFrom } from '../dist/sim/runs/runs.js';
 import { noSnapshotTotals, simulateSnapshots } from '../dist/sim/runs/snapshot-run.js';
@@ -23,8 +23,8 @@ const [first, seeds] = [Number(values.seed), Number(values.seeds)];
 if (![first, seeds].every(Number.isInteger) || seeds < 1) throw new Error('--seed and --seeds take whole numbers');
 
 let failed = 0;
-for (const [name, { plant, seen }] of values.planted ? Object.entries(snapshotFaults) : []) {
-  const seed = await firstSeedThatShows(seen, seedsFrom(1, 200), (each) =>
+for (const [name, { plant, violations: seen }] of values.planted ? Object.entries(snapshotFaults) : []) {
+  const seed = await firstDetectingSeed(seen, seedsFrom(1, 200), (each) =>
     simulateSnapshots(each, noSnapshotTotals(), plant),
   );
   console.log(seed === undefined ? `${name} was not detected` : `${name} is detected by seed ${seed}`);

@@ -25,18 +25,18 @@ import type { Alarm } from './outcome.js';
 
 export interface AlarmChange extends Alarm {
   readonly action: AlarmAction;
-  readonly endsWithRoom?: boolean;
+  readonly autoDisarm?: boolean;
 }
 
-const mark = { no: 1000, wireType: WireType.Varint, data: Uint8Array.of(1) };
+const flag = { no: 1000, wireType: WireType.Varint, data: Uint8Array.of(1) };
 
-export function encodeAlarmRequest({ action, memberId, alarm, endsWithRoom }: AlarmChange): Bytes {
+export function encodeAlarmRequest({ action, memberId, alarm, autoDisarm }: AlarmChange): Bytes {
   const request = create(AlarmRequestSchema, { action, memberID: memberId, alarm });
-  if (endsWithRoom === true) request.$unknown = [mark];
+  if (autoDisarm === true) request.$unknown = [flag];
   return toBinary(AlarmRequestSchema, request);
 }
 
-export const isMarked = ({ $unknown = [] }: AlarmRequest): boolean => $unknown.some(({ no }) => no === mark.no);
+export const hasAutoDisarm = ({ $unknown = [] }: AlarmRequest): boolean => $unknown.some(({ no }) => no === flag.no);
 
 export class AlarmStore {
   readonly #values: ValueStore;
@@ -45,7 +45,7 @@ export class AlarmStore {
   noSpace = false;
   corrupt = false;
   /** The members whose NOSPACE alarm is marked. */
-  readonly endingWithRoom = new Set<MemberId>();
+  readonly autoDisarmed = new Set<MemberId>();
 
   constructor(values: ValueStore) {
     this.#values = values;
@@ -55,14 +55,14 @@ export class AlarmStore {
   /** Reads all alarms from the value store's records. */
   restore(): void {
     const alarms: Alarm[] = [];
-    this.endingWithRoom.clear();
+    this.autoDisarmed.clear();
     this.#values.scanRecords(buckets.alarm, (key, value) => {
       const alarm = decodeAlarm(key);
       alarms.push(alarm);
-      if (value.length > 0) this.endingWithRoom.add(alarm.memberId);
+      if (value.length > 0) this.autoDisarmed.add(alarm.memberId);
     });
     this.#alarms = alarms;
-    this.#note();
+    this.#updateFlags();
   }
 
   /** Alarms of one type, or all of them for `AlarmType.NONE`. */
@@ -71,28 +71,28 @@ export class AlarmStore {
   }
 
   /** Executes one `AlarmRequest`. Returns the alarms that it listed, raised or disarmed. */
-  act(action: AlarmAction, memberId: MemberId, type: number, endsWithRoom = false): readonly Alarm[] {
+  apply(action: AlarmAction, memberId: MemberId, type: number, autoDisarm = false): readonly Alarm[] {
     switch (action) {
       case AlarmAction.GET:
         return this.list(type);
       case AlarmAction.ACTIVATE:
-        return this.activate(memberId, type, endsWithRoom);
+        return this.activate(memberId, type, autoDisarm);
       case AlarmAction.DEACTIVATE:
         return this.deactivate(memberId, type);
     }
   }
 
   /** Raises an alarm and returns it, even if it was already active. `NONE` raises nothing. */
-  activate(memberId: MemberId, type: number, endsWithRoom = false): readonly Alarm[] {
+  activate(memberId: MemberId, type: number, autoDisarm = false): readonly Alarm[] {
     if (type === AlarmType.NONE) return [];
     const raised = { memberId, alarm: type };
     const isNoSpace = type === AlarmType.NOSPACE;
-    if (this.#at(memberId, type) < 0) {
+    if (this.#indexOf(memberId, type) < 0) {
       this.#alarms = [...this.#alarms, raised];
-      if (isNoSpace && endsWithRoom) this.endingWithRoom.add(memberId);
-      this.#values.setRecord(buckets.alarm, recordKey(raised), isNoSpace && endsWithRoom ? mark.data : noBytes);
-      this.#note();
-    } else if (isNoSpace && !endsWithRoom && this.endingWithRoom.delete(memberId)) {
+      if (isNoSpace && autoDisarm) this.autoDisarmed.add(memberId);
+      this.#values.setRecord(buckets.alarm, recordKey(raised), isNoSpace && autoDisarm ? flag.data : noBytes);
+      this.#updateFlags();
+    } else if (isNoSpace && !autoDisarm && this.autoDisarmed.delete(memberId)) {
       // It now has a second cause, which only the operator can judge.
       this.#values.setRecord(buckets.alarm, recordKey(raised), noBytes);
     }
@@ -101,21 +101,21 @@ export class AlarmStore {
 
   /** Disarms an alarm. Returns it, or nothing if it was not active. */
   deactivate(memberId: MemberId, type: number): readonly Alarm[] {
-    const at = this.#at(memberId, type);
+    const at = this.#indexOf(memberId, type);
     if (at < 0) return [];
-    const ended = this.#alarms.filter((_, place) => place === at);
-    this.#alarms = this.#alarms.filter((_, place) => place !== at);
-    if (type === AlarmType.NOSPACE) this.endingWithRoom.delete(memberId);
-    for (const alarm of ended) this.#values.deleteRecord(buckets.alarm, recordKey(alarm));
-    this.#note();
-    return ended;
+    const disarmed = this.#alarms.filter((_, i) => i === at);
+    this.#alarms = this.#alarms.filter((_, i) => i !== at);
+    if (type === AlarmType.NOSPACE) this.autoDisarmed.delete(memberId);
+    for (const alarm of disarmed) this.#values.deleteRecord(buckets.alarm, recordKey(alarm));
+    this.#updateFlags();
+    return disarmed;
   }
 
-  #at(memberId: MemberId, type: number): number {
+  #indexOf(memberId: MemberId, type: number): number {
     return this.#alarms.findIndex((alarm) => alarm.memberId === memberId && alarm.alarm === type);
   }
 
-  #note(): void {
+  #updateFlags(): void {
     this.noSpace = this.#alarms.some(({ alarm }) => alarm === AlarmType.NOSPACE);
     this.corrupt = this.#alarms.some(({ alarm }) => alarm === AlarmType.CORRUPT);
   }

@@ -6,14 +6,14 @@ import { type Bytes, concatBytes } from '../base/bytes.js';
 import { forSeeds } from '../base/fixtures/seeds.js';
 import type { Random } from '../base/random.js';
 import type { Writer } from '../wire/proto/writer.js';
-import { AnswerBody } from './answer-body.js';
+import { ResponseBody } from './answer-body.js';
 
 /** Writes random bytes and nested messages, and returns them as one buffer. */
-function some(random: Random, body: AnswerBody, depth: number): Bytes {
+function some(random: Random, body: ResponseBody, depth: number): Bytes {
   const parts: Bytes[] = [];
   for (let count = random.below(4); count > 0; count--) {
     if (depth < 4 && random.oneIn(2)) {
-      const mark = body.mark();
+      const mark = body.position();
       const inner = some(random, body, depth + 1);
       const head = (to: Writer, length: number) => {
         to.byte(0x22);
@@ -32,20 +32,20 @@ function some(random: Random, body: AnswerBody, depth: number): Bytes {
 }
 
 function headOf(write: (to: Writer, length: number) => void, length: number): Bytes {
-  const alone = new AnswerBody();
+  const alone = new ResponseBody();
   write(alone.tail, length);
   return concatBytes(alone.take());
 }
 
 test('pieces and nested messages', () => {
-  const body = new AnswerBody();
+  const body = new ResponseBody();
   let inPieces = 0;
   forSeeds(200, (random) => {
-    const whole = some(random, body, 0);
-    equal(body.bytes, whole.length);
+    const expected = some(random, body, 0);
+    equal(body.bytes, expected.length);
     const pieces = body.take();
     if (pieces.length > 1) inPieces++;
-    ok(Buffer.compare(concatBytes(pieces), whole) === 0);
+    ok(Buffer.compare(concatBytes(pieces), expected) === 0);
   });
   ok(inPieces > 20);
   deepEqual(body.take().length, 1);

@@ -29,13 +29,13 @@ export type Piece = Bytes | DeferredRange;
 export const isDeferred = (piece: Piece): piece is DeferredRange => 'request' in piece;
 
 /** The position of a nested message whose length is not known yet. */
-export interface Mark {
+export interface BodyPosition {
   readonly piece: number;
   readonly at: number;
   readonly bytes: number;
 }
 
-export class AnswerBody {
+export class ResponseBody {
   #pieces: Piece[] = [];
   #piecesBytes = 0;
   readonly #slab = new Slab();
@@ -54,12 +54,12 @@ export class AnswerBody {
     this.tail.reset();
   }
 
-  /** Makes room in `tail` for some of the next `wanted` bytes. Returns how many fit into the current piece. */
-  room(wanted: number): number {
+  /** Makes room in `tail` for some of the next `maxBytes` bytes. Returns how many fit into the current piece. */
+  reserve(maxBytes: number): number {
     this.flush();
-    const room = Math.min(wanted, pieceBytes - this.tail.at);
-    this.tail.reserve(room);
-    return room;
+    const length = Math.min(maxBytes, pieceBytes - this.tail.at);
+    this.tail.reserve(length);
+    return length;
   }
 
   flush(): void {
@@ -80,17 +80,17 @@ export class AnswerBody {
     this.#piecesBytes += piece.length;
   }
 
-  mark(): Mark {
+  position(): BodyPosition {
     return { piece: this.#pieces.length, at: this.tail.at, bytes: this.bytes };
   }
 
   /** Ends the message that began at `mark`: inserts the head that `write` makes from its length. */
-  close(mark: Mark, write: (head: Writer, length: number) => void): void {
+  close(start: BodyPosition, write: (head: Writer, length: number) => void): void {
     const head = this.#head;
     head.reset();
-    write(head, this.bytes - mark.bytes);
-    if (mark.piece === this.#pieces.length) this.#insertInTail(mark.at, head);
-    else this.#insertPiece(mark, head.copy());
+    write(head, this.bytes - start.bytes);
+    if (start.piece === this.#pieces.length) this.#insertInTail(start.at, head);
+    else this.#insertPiece(start, head.copy());
   }
 
   #insertInTail(at: number, head: Writer): void {
@@ -101,9 +101,9 @@ export class AnswerBody {
     tail.at += head.at;
   }
 
-  #insertPiece({ piece, at }: Mark, head: Bytes): void {
-    const cut = this.#pieces[piece] as Bytes;
-    this.#pieces.splice(piece, 1, cut.subarray(0, at), head, cut.subarray(at));
+  #insertPiece({ piece, at }: BodyPosition, head: Bytes): void {
+    const original = this.#pieces[piece] as Bytes;
+    this.#pieces.splice(piece, 1, original.subarray(0, at), head, original.subarray(at));
     this.#piecesBytes += head.length;
   }
 

@@ -20,7 +20,7 @@ function apply<Schema extends DescMessage>(
   member.propose(field, bytes, 0, bytes.length, {
     context: backgroundContext,
     applied: (outcome) => {
-      result = outcome.kind === 'refused' ? outcome.error : outcome.kind;
+      result = outcome.kind === 'rejected' ? outcome.error : outcome.kind;
     },
     failed: (error) => {
       result = error;

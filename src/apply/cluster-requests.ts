@@ -11,23 +11,23 @@ import type {
 } from '../gen/membershippb/membership_pb.js';
 import type { Store } from '../mvcc/store.js';
 import type { ValueStore } from '../mvcc/value-store.js';
-import type { MachineParts } from './machine-parts.js';
+import type { ApplyDeps } from './machine-parts.js';
 import type { Outcome } from './outcome.js';
 
-export function setVersion({ ver }: ClusterVersionSetRequest, { members, store }: MachineParts): Outcome {
-  return recorded(store, members.setVersion(ver));
+export function setVersion({ ver }: ClusterVersionSetRequest, { members, store }: ApplyDeps): Outcome {
+  return writeRecords(store, members.setVersion(ver));
 }
 
-export function setAttributes(request: ClusterMemberAttrSetRequest, { members, store }: MachineParts): Outcome {
+export function setAttributes(request: ClusterMemberAttrSetRequest, { members, store }: ApplyDeps): Outcome {
   const { name = '', clientUrls = [] } = request.memberAttributes ?? {};
-  return recorded(store, members.setAttributes(request.memberID as MemberId, name, clientUrls));
+  return writeRecords(store, members.setAttributes(request.memberID as MemberId, name, clientUrls));
 }
 
-export function setDowngrade({ enabled, ver }: DowngradeInfoSetRequest, { members, store }: MachineParts): Outcome {
-  return recorded(store, members.setDowngrade({ enabled, targetVersion: enabled ? ver : '' }));
+export function setDowngrade({ enabled, ver }: DowngradeInfoSetRequest, { members, store }: ApplyDeps): Outcome {
+  return writeRecords(store, members.setDowngrade({ enabled, targetVersion: enabled ? ver : '' }));
 }
 
-function recorded({ values, revision }: Store, records: readonly MembershipRecord[]): Outcome {
+function writeRecords({ values, revision }: Store, records: readonly MembershipRecord[]): Outcome {
   recordMembership(values, records);
   return { kind: 'done', revision };
 }

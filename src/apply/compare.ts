@@ -16,10 +16,10 @@ export class Comparer {
   readonly #absent = new KeyState();
   readonly #kv = new KeyValue();
   #compare: Compare | undefined;
-  #any = false;
+  #hasMatch = false;
   #holds = true;
   readonly #visit: KeyVisitor = (_key, state) => {
-    this.#any = true;
+    this.#hasMatch = true;
     this.#holds = this.#holdsFor(state);
     return this.#holds;
   };
@@ -30,33 +30,34 @@ export class Comparer {
   }
 
   /** Whether `compare`, which names a single key, holds at `revision`. */
-  ofKey(compare: Compare, revision: number): boolean {
-    this.#begin(compare);
+  evaluateKey(compare: Compare, revision: number): boolean {
+    this.#reset(compare);
     const { index } = this.#store;
     this.#budget.left -= cost.key;
-    if (index.findAt(compare.key, this.#store.at(revision), this.#state)) this.#visit(noBytes, this.#state);
-    return this.#verdict(compare);
+    if (index.findAt(compare.key, this.#store.indexRevisionOf(revision), this.#state))
+      this.#visit(noBytes, this.#state);
+    return this.#result(compare);
   }
 
   /** The same for a compare on a range. */
-  *ofRange(compare: Compare, revision: number): Work<boolean> {
-    this.#begin(compare);
+  *evaluateRange(compare: Compare, revision: number): Work<boolean> {
+    this.#reset(compare);
     const end = openEnd(compare.rangeEnd);
     for (let next: Bytes | undefined = compare.key; next !== undefined; ) {
       next = this.#store.visitSome(next, end, revision, this.#visit, this.#budget);
       if (next !== undefined && this.#budget.left <= 0) yield;
     }
-    return this.#verdict(compare);
+    return this.#result(compare);
   }
 
-  #begin(compare: Compare): void {
+  #reset(compare: Compare): void {
     this.#compare = compare;
-    this.#any = false;
+    this.#hasMatch = false;
     this.#holds = true;
   }
 
-  #verdict(compare: Compare): boolean {
-    if (this.#any) return this.#holds;
+  #result(compare: Compare): boolean {
+    if (this.#hasMatch) return this.#holds;
     // A missing value equals nothing, not even an empty value. All other targets are 0 if the key is missing.
     return compare.target !== compareTarget.value && this.#holdsFor(this.#absent);
   }
@@ -102,7 +103,7 @@ export class Comparer {
   }
 
   #orderOfValue(compare: Compare, state: KeyState): number {
-    const stored = this.#store.stored(state.main, state.sub);
+    const stored = this.#store.getStored(state.main, state.sub);
     this.#budget.left -= valueCost(stored.length);
     this.#kv.decode(stored, 0, stored.length);
     return compareBytes(this.#kv.value, compare.operand === compareOperand.value ? compare.value : noBytes);

@@ -12,13 +12,13 @@ import { openEnd } from './compare.js';
 
 export interface ResponseLimits {
   /** Beyond this, values are deferred. */
-  readonly heldResponseBytes: number;
+  readonly bufferedBytesMax: number;
   /** A response that holds more than this although it defers what it can is dropped. */
   readonly responseBytes: number;
 }
 
 export const noResponseLimits: ResponseLimits = {
-  heldResponseBytes: Number.POSITIVE_INFINITY,
+  bufferedBytesMax: Number.POSITIVE_INFINITY,
   responseBytes: Number.POSITIVE_INFINITY,
 };
 
@@ -29,7 +29,7 @@ const prevKvTags = { put: 0x12, deleteRange: 0x1a } as const;
 const rangeEndOf = (op: KeyedOp): Bytes => (op.kind === 'put' ? noBytes : op.rangeEnd);
 
 /** What `op` returns, as of `revision`. The result does not refer to the bytes of the request. */
-export function deferred(op: KeyedOp, revision: number, length: number): DeferredRange {
+export function deferOp(op: KeyedOp, revision: number, length: number): DeferredRange {
   const request = Object.assign(new RangeRequest(), op.kind === 'range' ? op : {});
   request.bytes = concatBytes([op.key, rangeEndOf(op)]);
   request.keyStart = 0;

@@ -13,10 +13,10 @@ import type { WriteTxn } from '../mvcc/write-txn.js';
 import type { DeleteRangeRequest } from '../wire/messages/kv-requests.js';
 import { rangeKvSize } from '../wire/messages/kv-responses.js';
 import { writeDeletedKv } from '../wire/messages/txn-body.js';
-import type { AnswerBody } from './answer-body.js';
+import type { ResponseBody } from './answer-body.js';
 import { openEnd } from './compare.js';
 
-export interface Measure {
+export interface DeletionSize {
   readonly keys: number;
   /** The length of the values as fields of the response. */
   readonly bytes: number;
@@ -31,7 +31,7 @@ export class Deletion {
     this.#budget = budget;
   }
 
-  *measure(txn: WriteTxn, { key, rangeEnd }: DeleteRangeRequest): Work<Measure> {
+  *measure(txn: WriteTxn, { key, rangeEnd }: DeleteRangeRequest): Work<DeletionSize> {
     if (rangeEnd.length === 0) {
       const stored = txn.get(key);
       return stored === undefined ? { keys: 0, bytes: 0 } : { keys: 1, bytes: rangeKvSize(stored.length) };
@@ -49,29 +49,30 @@ export class Deletion {
     return { keys, bytes };
   }
 
-  /** Returns how many keys were deleted. Writes the deleted values into `answer`, if there is one. */
-  *delete(txn: WriteTxn, { key, rangeEnd }: DeleteRangeRequest, answer: AnswerBody | undefined): Work<number> {
+  /** Returns how many keys were deleted. Writes the deleted values into `body`, if there is one. */
+  *delete(txn: WriteTxn, { key, rangeEnd }: DeleteRangeRequest, body: ResponseBody | undefined): Work<number> {
     if (rangeEnd.length === 0) {
-      if (answer !== undefined) {
+      if (body !== undefined) {
         const stored = txn.get(key);
-        if (stored !== undefined) this.#answer(answer, stored);
+        if (stored !== undefined) this.#writePrevKv(body, stored);
       }
       this.#budget.left -= cost.change;
       return txn.deleteKey(key);
     }
     const changes = txn.changes;
     txn.countDelete();
-    const meet = answer && ((state: KeyState) => this.#answer(answer, this.#store.stored(state.main, state.sub)));
+    const onDeleted =
+      body && ((state: KeyState) => this.#writePrevKv(body, this.#store.getStored(state.main, state.sub)));
     for (let next: Bytes | undefined = key; next !== undefined; ) {
-      next = txn.deleteSome(next, openEnd(rangeEnd), this.#budget, meet);
+      next = txn.deleteSome(next, openEnd(rangeEnd), this.#budget, onDeleted);
       if (next !== undefined && this.#budget.left <= 0) yield;
     }
     return txn.changes - changes;
   }
 
-  #answer(answer: AnswerBody, stored: Bytes): void {
-    writeDeletedKv(answer.tail, stored);
-    answer.flush();
+  #writePrevKv(body: ResponseBody, stored: Bytes): void {
+    writeDeletedKv(body.tail, stored);
+    body.flush();
     this.#budget.left -= valueCost(stored.length);
   }
 }

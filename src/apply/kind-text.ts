@@ -116,9 +116,9 @@ const escapes: Readonly<Record<number, string>> = { 10: '\\n', 13: '\\r', 9: '\\
 /** Returns an empty text for an empty key. */
 function quoted(bytes: Bytes): string {
   if (bytes.length === 0) return '';
-  const shown = bytes.length > textMax ? bytes.subarray(0, textMax) : bytes;
+  const truncated = bytes.length > textMax ? bytes.subarray(0, textMax) : bytes;
   let text = '';
-  for (const byte of shown) {
+  for (const byte of truncated) {
     const short = escapes[byte];
     if (short !== undefined) text += short;
     else text += byte >= 32 && byte < 127 ? String.fromCharCode(byte) : `\\${byte.toString(8).padStart(3, '0')}`;

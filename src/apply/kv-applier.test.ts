@@ -30,7 +30,7 @@ import { MemoryValues } from '../mvcc/memory-values.js';
 import { PlainIndex } from '../mvcc/plain-index.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import { Store } from '../mvcc/store.js';
-import { wholeBody } from '../rpc/deferred-ranges.js';
+import { readFullBody } from '../rpc/deferred-ranges.js';
 import { type Fact, NaiveStore } from '../server/fixtures/naive-store.js';
 import { DeleteRangeRequest, PutRequest, RangeRequest } from '../wire/messages/kv-requests.js';
 import { TxnRequest } from '../wire/messages/txn-request.js';
@@ -53,8 +53,8 @@ class Pair {
   /** `slice` returns the budget of the next slice. */
   constructor(readonly slice = () => Number.POSITIVE_INFINITY) {}
 
-  holdAtMost(heldResponseBytes: number): void {
-    const limits = { ...noResponseLimits, heldResponseBytes };
+  holdAtMost(bufferedBytesMax: number): void {
+    const limits = { ...noResponseLimits, bufferedBytesMax };
     this.kv = new KvApplier(this.store, Number.POSITIVE_INFINITY, undefined, undefined, limits);
   }
 
@@ -75,10 +75,10 @@ class Pair {
     const cursor = new RangeCursor(this.store);
     equal(cursor.open(everything), undefined);
     cursor.plan();
-    const answer = new Writer();
-    cursor.write(answer);
+    const response = new Writer();
+    cursor.write(response);
     const gets = keys.map((key) => this.store.get(bytesOf(key))?.slice());
-    return [this.store.revision, gets, cursor.count, answer.copy()];
+    return [this.store.revision, gets, cursor.count, response.copy()];
   }
 
   put(init: Parameters<typeof create<typeof PutRequestSchema>>[1], kv = this.kv): Outcome {
@@ -95,11 +95,11 @@ class Pair {
     return this.run(this.kv.deleteRange(request));
   }
 
-  txn(message: TxnMessage, wanted = true): Outcome {
+  txn(message: TxnMessage, hasWaiter = true): Outcome {
     const request = new TxnRequest();
     const bytes = toBinary(TxnRequestSchema, message);
     equal(request.decode(bytes, 0, bytes.length), 0);
-    return this.run(this.kv.txn(request, wanted));
+    return this.run(this.kv.txn(request, hasWaiter));
   }
 }
 
@@ -190,19 +190,19 @@ class Plainly {
       const operand = compare.targetUnion.case === names[compare.target] ? compare.targetUnion.value : undefined;
       const actual = [fact.version, fact.create, fact.main, fact.value, Number(fact.lease)][compare.target];
       const other = operand instanceof Uint8Array ? textOf(operand) : Number(operand ?? 0);
-      const wanted = compare.target === 3 && operand === undefined ? '' : other;
-      const less = compare.target <= 4 && (actual ?? 0) < wanted;
-      const greater = compare.target <= 4 && (actual ?? 0) > wanted;
+      const expected = compare.target === 3 && operand === undefined ? '' : other;
+      const less = compare.target <= 4 && (actual ?? 0) < expected;
+      const greater = compare.target <= 4 && (actual ?? 0) > expected;
       return [!less && !greater, greater, less, less || greater, true][compare.result] === true;
     });
   }
 
-  /** The first refusal on the chosen branches. `gone` tells what the operations before did to a key. */
-  refusal(
+  /** The first refusal on the chosen branches. `isDeleted` tells what the operations before did to a key. */
+  check(
     txn: TxnMessage,
-    gone: (key: string) => boolean | undefined = () => undefined,
-  ): [string | undefined, typeof gone] {
-    let known = gone;
+    isDeleted: (key: string) => boolean | undefined = () => undefined,
+  ): [string | undefined, typeof isDeleted] {
+    let known = isDeleted;
     for (const op of this.chosen(txn)) {
       const before = known;
       if (op.request.case === 'requestPut') {
@@ -216,7 +216,7 @@ class Plainly {
         const covers = (each: string) => (end === undefined ? each === key : each >= key && (end === '' || each < end));
         known = (each) => (covers(each) ? true : before(each));
       } else if (op.request.case === 'requestTxn') {
-        const [error, after] = this.refusal(op.request.value, known);
+        const [error, after] = this.check(op.request.value, known);
         if (error !== undefined) return [error, known];
         known = after;
       }
@@ -240,10 +240,10 @@ class Plainly {
             minCreate: 0,
             maxCreate: 0,
           };
-          const asked = { ...plain, key: textOf(key), end: endOf(rangeEnd), limit: Number(limit), keysOnly };
-          const answer = naive.range(asked, naive.inner);
-          if (typeof answer === 'string') throw new Error(answer);
-          return { revision: naive.inner, ...answer, kvs: answer.kvs.map(show) };
+          const query = { ...plain, key: textOf(key), end: endOf(rangeEnd), limit: Number(limit), keysOnly };
+          const response = naive.range(query, naive.inner);
+          if (typeof response === 'string') throw new Error(response);
+          return { revision: naive.inner, ...response, kvs: response.kvs.map(show) };
         }
         case 'requestPut': {
           const { key, value, lease, prevKv, ignoreValue, ignoreLease } = request.value;
@@ -325,11 +325,11 @@ test('random transactions', () => {
       const plainly = new Plainly(pair.naive);
       plainly.choose(message);
       if (!isLegal(plainly, message, new Set(), [])) continue;
-      const wanted = !random.oneIn(5);
-      const outcome = pair.txn(message, wanted);
-      const [refusal] = plainly.refusal(message);
-      if (refusal !== undefined) {
-        deepEqual(outcome, { kind: 'refused', error: refusal, revision: pair.naive.revision });
+      const hasWaiter = !random.oneIn(5);
+      const outcome = pair.txn(message, hasWaiter);
+      const [error] = plainly.check(message);
+      if (error !== undefined) {
+        deepEqual(outcome, { kind: 'rejected', error, revision: pair.naive.revision });
         continue;
       }
       applied++;
@@ -338,10 +338,10 @@ test('random transactions', () => {
       if (outcome.kind !== 'txn' && outcome.kind !== 'largeRead') throw new Error(outcome.kind);
       if (outcome.kind === 'largeRead') deferred++;
       equal(outcome.revision, pair.naive.revision);
-      if (!wanted) continue;
-      const answer: TxnResponse = fromBinary(TxnResponseSchema, wholeBody(pair.store, outcome.body));
-      equal(answer.succeeded, plainly.path.get(message));
-      deepEqual(answer.responses.map(readable), responses);
+      if (!hasWaiter) continue;
+      const response: TxnResponse = fromBinary(TxnResponseSchema, readFullBody(pair.store, outcome.body));
+      equal(response.succeeded, plainly.path.get(message));
+      deepEqual(response.responses.map(readable), responses);
     }
     slices += pair.slices;
     const state = (facts: readonly Fact[]) => facts.map(show);
@@ -362,11 +362,11 @@ const decodeKv = (stored: Bytes) => fromBinary(KeyValueSchema, stored);
 
 test('a put is refused for its lease first, and then for a missing key', () => {
   const pair = new Pair();
-  const refused = (error: string) => ({ kind: 'refused', error, revision: pair.store.revision });
+  const rejected = (error: string) => ({ kind: 'rejected', error, revision: pair.store.revision });
   const key = bytesOf('k');
-  deepEqual(pair.put({ key, lease: 8n, ignoreValue: true }), refused('leaseNotFound'));
-  deepEqual(pair.put({ key, lease: 7n, ignoreValue: true }), refused('keyNotFound'));
-  deepEqual(pair.put({ key, ignoreLease: true }), refused('keyNotFound'));
+  deepEqual(pair.put({ key, lease: 8n, ignoreValue: true }), rejected('leaseNotFound'));
+  deepEqual(pair.put({ key, lease: 7n, ignoreValue: true }), rejected('keyNotFound'));
+  deepEqual(pair.put({ key, ignoreLease: true }), rejected('keyNotFound'));
   deepEqual(pair.put({ key, value: bytesOf('v'), prevKv: true }), { kind: 'put', revision: 2, prevKv: undefined });
   deepEqual(pair.put({ key, ignoreValue: true, lease: 7n }), { kind: 'put', revision: 3, prevKv: undefined });
   const outcome = pair.put({ key, value: bytesOf('w'), ignoreLease: true, prevKv: true });
@@ -393,10 +393,10 @@ test('without space a put is applied, but answered with a refusal', () => {
     revision: 2,
     prevKv: undefined,
   });
-  deepEqual(pair.put({ key: bytesOf('k') }, tight), { kind: 'refused', error: 'noSpace', revision: 3 });
+  deepEqual(pair.put({ key: bytesOf('k') }, tight), { kind: 'rejected', error: 'noSpace', revision: 3 });
   equal(pair.store.revision, 3);
   deepEqual(pair.put({ key: bytesOf('k'), lease: 9n as LeaseId }, tight), {
-    kind: 'refused',
+    kind: 'rejected',
     error: 'leaseNotFound',
     revision: 3,
   });
@@ -411,7 +411,7 @@ test('a put that needs a key that an open-ended deletion took is refused, and no
     { request: { case: 'requestDeleteRange' as const, value: { key: bytesOf('a'), rangeEnd: bytesOf('\0') } } },
     { request: { case: 'requestPut' as const, value: { key, ignoreValue: true } } },
   ];
-  deepEqual(pair.txn(create(TxnRequestSchema, { success })), { kind: 'refused', error: 'keyNotFound', revision: 2 });
+  deepEqual(pair.txn(create(TxnRequestSchema, { success })), { kind: 'rejected', error: 'keyNotFound', revision: 2 });
   equal(showKv(decodeKv(pair.store.get(key) as Bytes)), 'k=v 2/2/1 0');
 });
 
@@ -423,8 +423,8 @@ test('previous values that are read after the write are those from before it', (
   const deletion = pair.deleteRange({ key: bytesOf('a'), rangeEnd: bytesOf('z'), prevKv: true });
   pair.put({ key: bytesOf('b'), value: bytesOf('later') });
   if (put.kind !== 'largeRead' || deletion.kind !== 'largeRead') throw new Error('nothing was deferred');
-  const { prevKv } = fromBinary(PutResponseSchema, wholeBody(pair.store, put.body));
+  const { prevKv } = fromBinary(PutResponseSchema, readFullBody(pair.store, put.body));
   equal(prevKv && showKv(prevKv), 'a=old 2/2/1 0');
-  const { deleted, prevKvs } = fromBinary(DeleteRangeResponseSchema, wholeBody(pair.store, deletion.body));
+  const { deleted, prevKvs } = fromBinary(DeleteRangeResponseSchema, readFullBody(pair.store, deletion.body));
   deepEqual([deleted, ...prevKvs.map(showKv)], [2n, 'a=new 2/4/2 0', 'b=old 3/3/1 0']);
 });

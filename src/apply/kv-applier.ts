@@ -14,11 +14,11 @@ import type { CompactionRequest, DeleteRangeRequest, PutRequest } from '../wire/
 import { rangeKvSize } from '../wire/messages/kv-responses.js';
 import { writeDeleted } from '../wire/messages/txn-body.js';
 import type { TxnRequest } from '../wire/messages/txn-request.js';
-import { AnswerBody } from './answer-body.js';
-import { deferred, noResponseLimits } from './deferral.js';
+import { ResponseBody } from './answer-body.js';
+import { deferOp, noResponseLimits } from './deferral.js';
 import { Deletion } from './deletion.js';
-import { answerBytesMax, type Outcome, refused } from './outcome.js';
-import { putIn } from './put.js';
+import { type Outcome, rejected, responseBytesMax } from './outcome.js';
+import { executePut } from './put.js';
 import { fits, putCost, txnCost } from './quota.js';
 import { TxnApplier } from './txn.js';
 
@@ -29,13 +29,13 @@ export class KvApplier {
   readonly #quotaBytes: number;
   readonly #txn: TxnApplier;
   readonly #deletion: Deletion;
-  readonly #body = new AnswerBody();
+  readonly #body = new ResponseBody();
 
   /** Only tests set a smaller `bytesMax`. */
   constructor(
     store: Store,
     quotaBytes: number,
-    readonly bytesMax = answerBytesMax,
+    readonly bytesMax = responseBytesMax,
     sliceCost?: number,
     readonly limits = noResponseLimits,
   ) {
@@ -53,53 +53,53 @@ export class KvApplier {
 
   put(request: PutRequest): Outcome {
     this.budget.left -= cost.change;
-    const room = this.hasRoom(putCost(request));
+    const hasSpace = this.hasSpace(putCost(request));
     if (request.hasLease && !this.#store.leases.has(request.lease))
-      return refused('leaseNotFound', this.#store.revision);
+      return rejected('leaseNotFound', this.#store.revision);
     if ((request.ignoreValue || request.ignoreLease) && this.#store.get(request.key) === undefined)
-      return refused('keyNotFound', this.#store.revision);
+      return rejected('keyNotFound', this.#store.revision);
     const txn = this.#store.begin();
-    const prevKv = putIn(txn, request, this.budget);
+    const prevKv = executePut(txn, request, this.budget);
     const revision = txn.end();
-    if (room && prevKv !== undefined && prevKv.length > this.limits.heldResponseBytes)
-      return { kind: 'largeRead', revision, body: [deferred(request, revision - 1, rangeKvSize(prevKv.length))] };
-    return room ? { kind: 'put', revision, prevKv } : refused('noSpace', revision);
+    if (hasSpace && prevKv !== undefined && prevKv.length > this.limits.bufferedBytesMax)
+      return { kind: 'largeRead', revision, body: [deferOp(request, revision - 1, rangeKvSize(prevKv.length))] };
+    return hasSpace ? { kind: 'put', revision, prevKv } : rejected('noSpace', revision);
   }
 
-  /** `wanted` is false if nothing on this member waits for the response. Then it is not built. */
-  *deleteRange(request: DeleteRangeRequest, wanted = true): Work<Outcome> {
+  /** `hasWaiter` is false if nothing on this member waits for the response. Then it is not built. */
+  *deleteRange(request: DeleteRangeRequest, hasWaiter = true): Work<Outcome> {
     const txn = this.#store.begin();
-    const was = request.prevKv && wanted ? yield* this.#deletion.measure(txn, request) : undefined;
-    const isTooLarge = was !== undefined && was.bytes > this.bytesMax;
-    const isDeferred = was !== undefined && was.bytes > this.limits.heldResponseBytes;
+    const size = request.prevKv && hasWaiter ? yield* this.#deletion.measure(txn, request) : undefined;
+    const isTooLarge = size !== undefined && size.bytes > this.bytesMax;
+    const isDeferred = size !== undefined && size.bytes > this.limits.bufferedBytesMax;
     const body = this.#body;
     body.reset();
-    if (was !== undefined && !isTooLarge && !isDeferred) {
-      writeDeleted(body.tail, was.keys);
+    if (size !== undefined && !isTooLarge && !isDeferred) {
+      writeDeleted(body.tail, size.keys);
       yield* this.#deletion.delete(txn, request, body);
     } else {
       writeDeleted(body.tail, yield* this.#deletion.delete(txn, request, undefined));
     }
     const revision = txn.end();
-    if (isTooLarge) return { kind: 'tooLarge', revision, bytes: was.bytes };
+    if (isTooLarge) return { kind: 'tooLarge', revision, bytes: size.bytes };
     if (isDeferred)
-      return { kind: 'largeRead', revision, body: [...body.take(), deferred(request, revision - 1, was.bytes)] };
+      return { kind: 'largeRead', revision, body: [...body.take(), deferOp(request, revision - 1, size.bytes)] };
     return { kind: 'deleteRange', revision, body: body.take() };
   }
 
-  /** `wanted` is the same as for a deletion. */
-  txn(request: TxnRequest, wanted = true): Work<Outcome> {
-    return this.#txn.write(request, wanted, this.hasRoom(txnCost(request)));
+  /** `hasWaiter` is the same as for a deletion. */
+  txn(request: TxnRequest, hasWaiter = true): Work<Outcome> {
+    return this.#txn.write(request, hasWaiter, this.hasSpace(txnCost(request)));
   }
 
   compaction(request: CompactionRequest, nowMs: number): Outcome {
     const error = this.#store.compactor.schedule(request.revision, nowMs);
-    if (error !== undefined) return refused(error, this.#store.revision);
+    if (error !== undefined) return rejected(error, this.#store.revision);
     return { kind: 'compaction', revision: this.#store.revision, compacted: request.revision };
   }
 
   /** Whether a request with this cost fits into the quota. What a compaction has dropped does not count. */
-  hasRoom(cost: number): boolean {
+  hasSpace(cost: number): boolean {
     if (this.#quotaBytes === Number.POSITIVE_INFINITY) return true;
     const { values } = this.#store;
     // A write is more important than a snapshot that is still being read, because the snapshot can be requested again.

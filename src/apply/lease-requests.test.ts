@@ -20,12 +20,12 @@ for (const [version, persistCheckpoints, afterRestart] of [
     const values = new MemoryValues();
     const leases = new LeaseStore(values, 1);
     leases.grant(ID, 60);
-    const parts = { leases, members: { version }, store: { revision: 1 }, persistCheckpoints };
+    const deps = { leases, members: { version }, store: { revision: 1 }, persistCheckpoints };
     const seconds = [20n, 0n].map((remainingTTL) => {
-      checkpointLeases(create(LeaseCheckpointRequestSchema, { checkpoints: [{ ID, remainingTTL }] }), parts as never);
+      checkpointLeases(create(LeaseCheckpointRequestSchema, { checkpoints: [{ ID, remainingTTL }] }), deps as never);
       const restarted = new LeaseStore(values, 1);
       restarted.load(Number.POSITIVE_INFINITY);
-      return restarted.freshSecondsOf(restarted.slotOf(ID));
+      return restarted.initialSecondsOf(restarted.slotOf(ID));
     });
     deepEqual(seconds, [afterRestart, 60]);
   });

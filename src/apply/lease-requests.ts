@@ -3,23 +3,23 @@ import type { LeaseId } from '../base/ids.js';
 import { cost, type Work } from '../base/work.js';
 import { compareVersions, parseVersion } from '../cluster/version.js';
 import type { LeaseCheckpointRequest, LeaseGrantRequest, LeaseRevokeRequest } from '../gen/etcdserverpb/rpc_pb.js';
-import type { MachineParts } from './machine-parts.js';
-import { type Outcome, refused } from './outcome.js';
+import type { ApplyDeps } from './machine-parts.js';
+import { type Outcome, rejected } from './outcome.js';
 import { leaseGrantCost } from './quota.js';
 
-export function grantLease({ ID, TTL }: LeaseGrantRequest, { kv, leases, store }: MachineParts): Outcome {
-  const room = kv.hasRoom(leaseGrantCost);
+export function grantLease({ ID, TTL }: LeaseGrantRequest, { kv, leases, store }: ApplyDeps): Outcome {
+  const hasSpace = kv.hasSpace(leaseGrantCost);
   const granted = leases.grant(ID as LeaseId, Number(TTL));
-  if (!granted.ok) return refused(granted.error, store.revision);
-  if (!room) return refused('noSpace', store.revision);
+  if (!granted.ok) return rejected(granted.error, store.revision);
+  if (!hasSpace) return rejected('noSpace', store.revision);
   return { kind: 'leaseGrant', revision: store.revision, id: ID as LeaseId, ttlSeconds: granted.ttlSeconds };
 }
 
 /** Deletes all keys of the lease in one transaction, in byte order. */
-export function* revokeLease({ ID }: LeaseRevokeRequest, { kv, leases, store }: MachineParts): Work<Outcome> {
+export function* revokeLease({ ID }: LeaseRevokeRequest, { kv, leases, store }: ApplyDeps): Work<Outcome> {
   const id = ID as LeaseId;
   const slot = leases.slotOf(id);
-  if (slot < 0) return refused('leaseNotFound', store.revision);
+  if (slot < 0) return rejected('leaseNotFound', store.revision);
   const { budget } = kv;
   const txn = store.begin();
   const remove = (key: Uint8Array) => {
@@ -35,15 +35,15 @@ export function* revokeLease({ ID }: LeaseRevokeRequest, { kv, leases, store }: 
 /**
  * Records the remaining TTL of leases. Before cluster version 3.6, etcd writes it to disk only if it is configured to.
  */
-export function checkpointLeases({ checkpoints }: LeaseCheckpointRequest, parts: MachineParts): Outcome {
-  const { leases, members, store, persistCheckpoints = false } = parts;
-  const persist = persistCheckpoints || keepsCheckpoints(members.version);
+export function checkpointLeases({ checkpoints }: LeaseCheckpointRequest, deps: ApplyDeps): Outcome {
+  const { leases, members, store, persistCheckpoints = false } = deps;
+  const persist = persistCheckpoints || persistsCheckpoints(members.version);
   for (const { ID, remainingTTL } of checkpoints) leases.checkpoint(ID as LeaseId, Number(remainingTTL), persist);
   return { kind: 'done', revision: store.revision };
 }
 
 /** True from version 3.6 on. */
-function keepsCheckpoints(clusterVersion: string | undefined): boolean {
+function persistsCheckpoints(clusterVersion: string | undefined): boolean {
   const version = parseVersion(clusterVersion ?? '');
   return version !== undefined && compareVersions(version, { major: 3, minor: 6, patch: 0 }) >= 0;
 }

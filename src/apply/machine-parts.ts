@@ -10,7 +10,7 @@ import type { AlarmStore } from './alarm-store.js';
 import type { KvApplier } from './kv-applier.js';
 
 /** The state that requests are applied to. */
-export interface MachineParts {
+export interface ApplyDeps {
   readonly guard: Guard;
   readonly auth: AuthStore;
   readonly tokens: Tokens;

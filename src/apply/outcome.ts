@@ -3,18 +3,18 @@
  */
 import type { Bytes } from '../base/bytes.js';
 import type { LeaseId, MemberId } from '../base/ids.js';
-import type { Answer } from '../v2/store.js';
+import type { V2Result } from '../v2/store.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Piece } from './answer-body.js';
 
 export type Alarm = { readonly memberId: MemberId; readonly alarm: number };
 
 /** The maximum length of a response: grpc-go's limit for messages that a server sends. */
-export const answerBytesMax = 2 ** 31 - 1;
+export const responseBytesMax = 2 ** 31 - 1;
 
 /** `revision` is the revision for the response's header: the store's revision after the entry. */
 export type Outcome =
-  | { readonly kind: 'refused'; readonly error: ErrorName; readonly revision: number }
+  | { readonly kind: 'rejected'; readonly error: ErrorName; readonly revision: number }
   /**
    * `prevKv` is the encoded `KeyValue` that was replaced. It is undefined if there was none or the request did not ask
    * for it.
@@ -31,11 +31,11 @@ export type Outcome =
   | { readonly kind: 'login'; readonly revision: number; readonly token: string }
   | { readonly kind: 'alarm'; readonly revision: number; readonly alarms: readonly Alarm[] }
   /** What the v2 store answers; undefined for a request that nobody waits for. */
-  | { readonly kind: 'v2'; readonly revision: number; readonly answer: Answer | undefined }
+  | { readonly kind: 'v2'; readonly revision: number; readonly result: V2Result | undefined }
   /** The request was applied, but its response is too long to be sent. */
   | { readonly kind: 'tooLarge'; readonly revision: number; readonly bytes: number }
   | { readonly kind: 'done'; readonly revision: number };
 
-export function refused(error: ErrorName, revision: number): Outcome {
-  return { kind: 'refused', error, revision };
+export function rejected(error: ErrorName, revision: number): Outcome {
+  return { kind: 'rejected', error, revision };
 }

@@ -6,7 +6,7 @@
  * same functions when they are answered. A lease may have a million keys, so a check can run in slices.
  */
 import type { Identity } from '../auth/caller.js';
-import type { Guard, Refusal } from '../auth/guard.js';
+import type { AuthError, Guard } from '../auth/guard.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
 import { type Budget, cost, type Work } from '../base/work.js';
@@ -23,76 +23,76 @@ export interface PermissionQuery {
 }
 
 /** For a put without a lease. */
-export function plainPutRefusal(guard: Guard, caller: Identity, { key, prevKv }: PutRequest): Refusal {
+export function authorizePlainPut(guard: Guard, caller: Identity, { key, prevKv }: PutRequest): AuthError {
   return guard.write(caller, key, noBytes) ?? (prevKv ? guard.read(caller, key, noBytes) : undefined);
 }
 
-export function* putRefusal(question: PermissionQuery, put: PutRequest): Work<Refusal> {
-  const { guard, caller, leases } = question;
+export function* authorizePut(query: PermissionQuery, put: PutRequest): Work<AuthError> {
+  const { guard, caller, leases } = query;
   const slot = put.hasLease ? leases.slotOf(put.lease) : -1;
-  if (slot < 0) return plainPutRefusal(guard, caller, put);
-  const refusal = guard.write(caller, put.key, noBytes);
-  if (refusal !== undefined) return refusal;
+  if (slot < 0) return authorizePlainPut(guard, caller, put);
+  const error = guard.write(caller, put.key, noBytes);
+  if (error !== undefined) return error;
   // A caller that may not revoke a lease must not attach more keys to it.
-  const ofLease = yield* leaseRefusal(question, slot, 'write');
-  return ofLease ?? (put.prevKv ? guard.read(caller, put.key, noBytes) : undefined);
+  const leaseError = yield* authorizeLease(query, slot, 'write');
+  return leaseError ?? (put.prevKv ? guard.read(caller, put.key, noBytes) : undefined);
 }
 
-export function deleteRangeRefusal({ guard, caller }: PermissionQuery, deletion: DeleteRangeRequest): Refusal {
+export function authorizeDelete({ guard, caller }: PermissionQuery, deletion: DeleteRangeRequest): AuthError {
   const { key, rangeEnd, prevKv } = deletion;
   return guard.write(caller, key, rangeEnd) ?? (prevKv ? guard.read(caller, key, rangeEnd) : undefined);
 }
 
 /** Checks both branches, whichever will be chosen. */
-export function* txnRefusal(question: PermissionQuery, { compare, success, failure }: TxnRequest): Work<Refusal> {
-  const { guard, caller } = question;
+export function* authorizeTxn(query: PermissionQuery, { compare, success, failure }: TxnRequest): Work<AuthError> {
+  const { guard, caller } = query;
   for (const { key, rangeEnd } of compare) {
-    const refusal = guard.read(caller, key, rangeEnd);
-    if (refusal !== undefined) return refusal;
+    const error = guard.read(caller, key, rangeEnd);
+    if (error !== undefined) return error;
   }
-  return (yield* opsRefusal(question, success)) ?? (yield* opsRefusal(question, failure));
+  return (yield* authorizeOps(query, success)) ?? (yield* authorizeOps(query, failure));
 }
 
-function* opsRefusal(question: PermissionQuery, ops: readonly RequestOp[]): Work<Refusal> {
-  const { budget } = question;
+function* authorizeOps(query: PermissionQuery, ops: readonly RequestOp[]): Work<AuthError> {
+  const { budget } = query;
   for (const op of ops) {
-    const refusal = yield* opRefusal(question, op);
-    if (refusal !== undefined) return refusal;
+    const error = yield* authorizeOp(query, op);
+    if (error !== undefined) return error;
     budget.left -= cost.key;
     if (budget.left <= 0) yield;
   }
   return undefined;
 }
 
-function* opRefusal(question: PermissionQuery, op: RequestOp): Work<Refusal> {
-  const { guard, caller } = question;
+function* authorizeOp(query: PermissionQuery, op: RequestOp): Work<AuthError> {
+  const { guard, caller } = query;
   switch (op.kind) {
     case 'range':
       return guard.read(caller, op.key, op.rangeEnd);
     case 'put':
-      return yield* putRefusal(question, op);
+      return yield* authorizePut(query, op);
     case 'deleteRange':
-      return deleteRangeRefusal(question, op);
+      return authorizeDelete(query, op);
     case 'txn':
-      return yield* txnRefusal(question, op);
+      return yield* authorizeTxn(query, op);
     case 'empty':
       return undefined;
   }
 }
 
-export function* leaseRevokeRefusal(question: PermissionQuery, { ID }: LeaseRevokeRequest): Work<Refusal> {
-  const slot = question.leases.slotOf(ID as LeaseId);
-  return slot < 0 ? undefined : yield* leaseRefusal(question, slot, 'write');
+export function* authorizeRevoke(query: PermissionQuery, { ID }: LeaseRevokeRequest): Work<AuthError> {
+  const slot = query.leases.slotOf(ID as LeaseId);
+  return slot < 0 ? undefined : yield* authorizeLease(query, slot, 'write');
 }
 
 /** Why the caller may not read, or write, all keys that are attached to the lease; undefined if it may. */
-export function* leaseRefusal(question: PermissionQuery, slot: LeaseSlot, access: 'read' | 'write'): Work<Refusal> {
-  const { guard, caller, leases, budget } = question;
+export function* authorizeLease(query: PermissionQuery, slot: LeaseSlot, access: 'read' | 'write'): Work<AuthError> {
+  const { guard, caller, leases, budget } = query;
   if (guard.root(caller) === undefined) return undefined;
   const check = {
     name: `${access} ${caller.username}`,
     revision: guard.revision,
-    refusal: (key: Bytes) => guard[access](caller, key, noBytes),
+    checkKey: (key: Bytes) => guard[access](caller, key, noBytes),
   };
   return yield* leases.keyChecks.run(slot, check, budget);
 }

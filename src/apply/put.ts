@@ -10,7 +10,7 @@ import type { PutRequest } from '../wire/messages/kv-requests.js';
 const previous = new KeyValue();
 
 /** Returns the replaced `KeyValue`, if there is one and the request asks for it. */
-export function putIn(txn: WriteTxn, request: PutRequest, budget: Budget): Bytes | undefined {
+export function executePut(txn: WriteTxn, request: PutRequest, budget: Budget): Bytes | undefined {
   let value = request.value;
   let lease = request.hasLease ? request.lease : noLease;
   let prevKv: Bytes | undefined;

@@ -17,7 +17,7 @@ const [office, other, user] = [latin1('büro'), latin1('bäro'), latin1('jörg')
 
 function withRawNames() {
   const servers = new MemoryServers(1);
-  servers.untilLed();
+  servers.untilLeader();
   const member = servers.member(1);
   const apply = (field: RequestField, ...fields: Bytes[]) => {
     member.propose(field, message(...fields));
@@ -35,12 +35,12 @@ function withRawNames() {
 test('they stay apart, are stored unchanged, and grant access after a restart', () => {
   const { servers, member, apply, stored } = withRawNames();
   apply(requestField.roleAdd, office);
-  equal(member.parts.auth.revision, 6);
+  equal(member.assembled.auth.revision, 6);
   deepEqual(stored(buckets.authUsers, user)?.slice(), Uint8Array.of(0x0a, 4, ...user, 0x1a, 4, ...office, 0x22, 0));
   servers.enableAuth();
-  member.parts.auth.restore();
-  const { auth } = member.parts;
-  const reads = (key: string) => auth.permits(rawText(user), auth.revision, 'read', utf8(key), noBytes);
+  member.assembled.auth.restore();
+  const { auth } = member.assembled;
+  const reads = (key: string) => auth.checkAccess(rawText(user), auth.revision, 'read', utf8(key), noBytes);
   deepEqual([reads('k'), reads('l')], [undefined, 'permissionDenied']);
   apply(requestField.roleDelete, office);
   deepEqual([member.isUp, auth.roles.length], [true, 2], 'without a user, the request is refused');
@@ -49,19 +49,19 @@ test('they stay apart, are stored unchanged, and grant access after a restart', 
 test('clients cannot send them, but manage them by the names that they are shown', () => {
   const { servers, member, apply, stored } = withRawNames();
   apply(requestField.roleDelete, other);
-  deepEqual(servers.request(1, Auth.method.roleList, {}).answers[0]?.roles, ['b\ufffdro']);
-  match(servers.request(1, Auth.method.roleAdd, { name: 'b\ufffdro' }).refusal ?? '', /already exists/);
-  equal(servers.request(1, Auth.method.roleDelete, { role: 'b\ufffdro' }).refusal, '');
-  deepEqual([stored(buckets.authRoles, office), member.parts.auth.user(rawText(user))?.roles], [undefined, []]);
-  equal(servers.request(1, Auth.method.userDelete, { name: 'j\ufffdrg' }).refusal, '');
+  deepEqual(servers.request(1, Auth.method.roleList, {}).responses[0]?.roles, ['b\ufffdro']);
+  match(servers.request(1, Auth.method.roleAdd, { name: 'b\ufffdro' }).error ?? '', /already exists/);
+  equal(servers.request(1, Auth.method.roleDelete, { role: 'b\ufffdro' }).error, '');
+  deepEqual([stored(buckets.authRoles, office), member.assembled.auth.user(rawText(user))?.roles], [undefined, []]);
+  equal(servers.request(1, Auth.method.userDelete, { name: 'j\ufffdrg' }).error, '');
   equal(stored(buckets.authUsers, user), undefined);
 });
 
 test('beside etcd, which would not find them by those names, such requests are not proposed', () => {
   const servers = new MemoryServers(3);
-  servers.untilLed().propose(requestField.roleAdd, message(office));
+  servers.untilLeader().propose(requestField.roleAdd, message(office));
   servers.settle();
-  const remove = () => servers.request(1, Auth.method.roleDelete, { role: 'b\ufffdro' }).refusal ?? '';
+  const remove = () => servers.request(1, Auth.method.roleDelete, { role: 'b\ufffdro' }).error ?? '';
   servers.hasFeatures = false;
   match(remove(), /role name not found/);
   servers.hasFeatures = true;
@@ -70,14 +70,14 @@ test('beside etcd, which would not find them by those names, such requests are n
 
 test('beside etcd, such a user cannot log in', () => {
   const servers = new MemoryServers(3);
-  servers.untilLed().propose(requestField.userAdd, message(user));
+  servers.untilLeader().propose(requestField.userAdd, message(user));
   servers.settle();
   const login = { name: 'j\ufffdrg', password: 'secret' };
-  equal(servers.request(1, Auth.method.userChangePassword, login).refusal, '');
+  equal(servers.request(1, Auth.method.userChangePassword, login).error, '');
   servers.enableAuth();
-  equal(servers.request(1, Auth.method.authenticate, login).refusal, '');
+  equal(servers.request(1, Auth.method.authenticate, login).error, '');
   servers.hasFeatures = false;
-  match(servers.request(1, Auth.method.authenticate, login).refusal ?? '', /authentication failed/);
+  match(servers.request(1, Auth.method.authenticate, login).error ?? '', /authentication failed/);
 });
 
 test('the user of an entry keeps its bytes', () => {
@@ -92,5 +92,5 @@ test('a member can publish such a name', () => {
   const { servers, member } = withRawNames();
   member.propose(requestField.clusterMemberAttrSet, Uint8Array.of(0x08, 1, 0x12, 6, ...message(office)));
   servers.settle();
-  equal(member.parts.members.member(member.id)?.name, 'b\ufffdro');
+  equal(member.assembled.members.member(member.id)?.name, 'b\ufffdro');
 });

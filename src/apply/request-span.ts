@@ -7,7 +7,7 @@ import { kindOf, requests } from './request-table.js';
  * Begins a span below `call` for the request in `bytes[start, end)`, which is field `field` of an `InternalRaftRequest`.
  * Returns undefined if requests of its kind have no span of their own.
  */
-export function beginRequest(call: Span, field: number, bytes: Bytes, start: number, end: number): Span | undefined {
+export function startSpanFor(call: Span, field: number, bytes: Bytes, start: number, end: number): Span | undefined {
   const kind = kindOf(field);
   if (kind?.attributes === undefined) return undefined;
   const request = kind.decode(bytes, start, end);

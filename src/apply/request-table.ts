@@ -5,7 +5,7 @@
  * A new kind needs a row here and the function that the row names.
  */
 import type { DescMessage, MessageShape } from '@bufbuild/protobuf';
-import type { Refusal } from '../auth/guard.js';
+import type { AuthError } from '../auth/guard.js';
 import type { Bytes } from '../base/bytes.js';
 import type { MemberId } from '../base/ids.js';
 import type { Work } from '../base/work.js';
@@ -40,7 +40,7 @@ import { TxnRequest } from '../wire/messages/txn-request.js';
 import { decodeV2Request } from '../wire/messages/v2-request.js';
 import { type DecodeFailure, decodeFailure } from '../wire/proto/failure.js';
 import type { Attributes } from '../wire/traces/span.js';
-import { isMarked } from './alarm-store.js';
+import { hasAutoDisarm } from './alarm-store.js';
 import {
   addRole,
   addUser,
@@ -75,9 +75,9 @@ import {
   txnText,
 } from './kind-text.js';
 import { checkpointLeases, grantLease, revokeLease } from './lease-requests.js';
-import type { MachineParts } from './machine-parts.js';
+import type { ApplyDeps } from './machine-parts.js';
 import type { Outcome } from './outcome.js';
-import { deleteRangeRefusal, leaseRevokeRefusal, type PermissionQuery, putRefusal, txnRefusal } from './permissions.js';
+import { authorizeDelete, authorizePut, authorizeRevoke, authorizeTxn, type PermissionQuery } from './permissions.js';
 import { leaseGrantCost, putCost, txnCost } from './quota.js';
 import { applyV2, v2Cost } from './v2-requests.js';
 
@@ -87,7 +87,7 @@ export interface RequestKind<Request = unknown> {
   /** The name in etcd's log messages. */
   readonly name: string;
   /** Whether a CORRUPT alarm refuses it. A NOSPACE alarm refuses every request that has a cost. */
-  readonly refusedWhenCorrupt?: boolean;
+  readonly failsWhenCorrupt?: boolean;
   /** Undefined if the bytes cannot be decoded. The request may point into them. */
   decode(bytes: Bytes, start: number, end: number): Request | undefined;
   /** Bytes that it may add to the store; 0 if left out. */
@@ -96,18 +96,18 @@ export interface RequestKind<Request = unknown> {
    * Why the caller may not do this; undefined if it may. Without this function, every caller may, because the request
    * was checked before it was proposed.
    */
-  refusal?(question: PermissionQuery, request: Request): Refusal | Work<Refusal>;
+  authorize?(query: PermissionQuery, request: Request): AuthError | Work<AuthError>;
   /** Whether it is applied whatever the alarms and the users are. */
-  isUnconditional?(request: Request): boolean;
+  skipsChecks?(request: Request): boolean;
   /** The text of the request in log messages. If left out, they show only the name. */
   text?(request: Request): string;
   /** What a trace shows of the request. If left out, it has no span of its own. */
   attributes?(request: Request): Attributes;
   /**
-   * `wanted` is false if nothing on this member waits for the outcome. Then an expensive response need not be built.
+   * `hasWaiter` is false if nothing on this member waits for the outcome. Then an expensive response need not be built.
    * `index` is that of the entry.
    */
-  apply(request: Request, parts: MachineParts, wanted: boolean, index: number): Outcome | Work<Outcome>;
+  apply(request: Request, deps: ApplyDeps, hasWaiter: boolean, index: number): Outcome | Work<Outcome>;
 }
 
 export const requests = {
@@ -115,19 +115,19 @@ export const requests = {
   range: kind({
     field: 3,
     name: 'range',
-    refusedWhenCorrupt: true,
-    decode: decodedBy(RangeRequest),
+    failsWhenCorrupt: true,
+    decode: decoderOf(RangeRequest),
     text: rangeText,
     attributes: rangeAttributes,
-    apply: changeNothing,
+    apply: applyNoop,
   }),
   put: kind({
     field: 4,
     name: 'put',
-    refusedWhenCorrupt: true,
-    decode: decodedBy(PutRequest),
+    failsWhenCorrupt: true,
+    decode: decoderOf(PutRequest),
     cost: putCost,
-    refusal: putRefusal,
+    authorize: authorizePut,
     text: putText,
     attributes: putAttributes,
     apply: (request, { kv }) => kv.put(request),
@@ -135,29 +135,29 @@ export const requests = {
   deleteRange: kind({
     field: 5,
     name: 'delete_range',
-    refusedWhenCorrupt: true,
-    decode: decodedBy(DeleteRangeRequest),
-    refusal: deleteRangeRefusal,
+    failsWhenCorrupt: true,
+    decode: decoderOf(DeleteRangeRequest),
+    authorize: authorizeDelete,
     text: deleteRangeText,
     attributes: deleteRangeAttributes,
-    apply: (request, { kv }, wanted) => kv.deleteRange(request, wanted),
+    apply: (request, { kv }, hasWaiter) => kv.deleteRange(request, hasWaiter),
   }),
   txn: kind({
     field: 6,
     name: 'txn',
-    refusedWhenCorrupt: true,
-    decode: decodedBy(TxnRequest),
+    failsWhenCorrupt: true,
+    decode: decoderOf(TxnRequest),
     cost: (request: TxnRequest) => txnCost(request),
-    refusal: txnRefusal,
+    authorize: authorizeTxn,
     text: (request: TxnRequest) => txnText(request),
     attributes: txnAttributes,
-    apply: (request, { kv }, wanted) => kv.txn(request, wanted),
+    apply: (request, { kv }, hasWaiter) => kv.txn(request, hasWaiter),
   }),
   compaction: kind({
     field: 7,
     name: 'compaction',
-    refusedWhenCorrupt: true,
-    decode: decodedBy(CompactionRequest),
+    failsWhenCorrupt: true,
+    decode: decoderOf(CompactionRequest),
     text: compactionText,
     attributes: compactionAttributes,
     apply: (request, { kv }) => kv.compaction(request, 0),
@@ -165,8 +165,8 @@ export const requests = {
   leaseGrant: kind({
     field: 8,
     name: 'lease_grant',
-    refusedWhenCorrupt: true,
-    decode: generated(LeaseGrantRequestSchema),
+    failsWhenCorrupt: true,
+    decode: generatedDecoder(LeaseGrantRequestSchema),
     cost: () => leaseGrantCost,
     text: leaseGrantText,
     attributes: leaseGrantAttributes,
@@ -175,9 +175,9 @@ export const requests = {
   leaseRevoke: kind({
     field: 9,
     name: 'lease_revoke',
-    refusedWhenCorrupt: true,
-    decode: generated(LeaseRevokeRequestSchema),
-    refusal: leaseRevokeRefusal,
+    failsWhenCorrupt: true,
+    decode: generatedDecoder(LeaseRevokeRequestSchema),
+    authorize: authorizeRevoke,
     text: leaseRevokeText,
     attributes: leaseRevokeAttributes,
     apply: revokeLease,
@@ -185,40 +185,40 @@ export const requests = {
   alarm: kind({
     field: 10,
     name: 'alarm',
-    decode: generated(AlarmRequestSchema),
+    decode: generatedDecoder(AlarmRequestSchema),
     apply: (request: AlarmRequest, { alarms, store }) => {
-      const changed = alarms.act(request.action, request.memberID as MemberId, request.alarm, isMarked(request));
+      const changed = alarms.apply(request.action, request.memberID as MemberId, request.alarm, hasAutoDisarm(request));
       return { kind: 'alarm', revision: store.revision, alarms: changed };
     },
   }),
   leaseCheckpoint: kind({
     field: 11,
     name: 'lease_checkpoint',
-    decode: generated(LeaseCheckpointRequestSchema),
+    decode: generatedDecoder(LeaseCheckpointRequestSchema),
     apply: checkpointLeases,
   }),
-  authEnable: managing(1000, 'auth_enable', AuthEnableRequestSchema, enableAuth),
-  authDisable: managing(1011, 'auth_disable', AuthDisableRequestSchema, disableAuth),
+  authEnable: authKind(1000, 'auth_enable', AuthEnableRequestSchema, enableAuth),
+  authDisable: authKind(1011, 'auth_disable', AuthDisableRequestSchema, disableAuth),
   authenticate: kind({
     field: 1012,
     name: 'authenticate',
-    decode: generated(InternalAuthenticateRequestSchema),
+    decode: generatedDecoder(InternalAuthenticateRequestSchema),
     apply: authenticate,
   }),
-  userAdd: managing(1100, 'auth_user_add', AuthUserAddRequestSchema, addUser),
-  userDelete: managing(1101, 'auth_user_delete', AuthUserDeleteRequestSchema, deleteUser),
-  userChangePassword: managing(1103, 'auth_user_change_password', AuthUserChangePasswordRequestSchema, changePassword),
-  userGrantRole: managing(1104, 'auth_user_grant_role', AuthUserGrantRoleRequestSchema, grantRole),
-  userRevokeRole: managing(1105, 'auth_user_revoke_role', AuthUserRevokeRoleRequestSchema, revokeRole),
-  roleAdd: managing(1200, 'auth_role_add', AuthRoleAddRequestSchema, addRole),
-  roleDelete: managing(1201, 'auth_role_delete', AuthRoleDeleteRequestSchema, deleteRole),
-  roleGrantPermission: managing(
+  userAdd: authKind(1100, 'auth_user_add', AuthUserAddRequestSchema, addUser),
+  userDelete: authKind(1101, 'auth_user_delete', AuthUserDeleteRequestSchema, deleteUser),
+  userChangePassword: authKind(1103, 'auth_user_change_password', AuthUserChangePasswordRequestSchema, changePassword),
+  userGrantRole: authKind(1104, 'auth_user_grant_role', AuthUserGrantRoleRequestSchema, grantRole),
+  userRevokeRole: authKind(1105, 'auth_user_revoke_role', AuthUserRevokeRoleRequestSchema, revokeRole),
+  roleAdd: authKind(1200, 'auth_role_add', AuthRoleAddRequestSchema, addRole),
+  roleDelete: authKind(1201, 'auth_role_delete', AuthRoleDeleteRequestSchema, deleteRole),
+  roleGrantPermission: authKind(
     1203,
     'auth_role_grant_permission',
     AuthRoleGrantPermissionRequestSchema,
     grantPermission,
   ),
-  roleRevokePermission: managing(
+  roleRevokePermission: authKind(
     1204,
     'auth_role_revoke_permission',
     AuthRoleRevokePermissionRequestSchema,
@@ -227,30 +227,30 @@ export const requests = {
   clusterVersionSet: kind({
     field: 1300,
     name: 'cluster_version_set',
-    decode: generated(ClusterVersionSetRequestSchema),
+    decode: generatedDecoder(ClusterVersionSetRequestSchema),
     apply: setVersion,
   }),
   clusterMemberAttrSet: kind({
     field: 1301,
     name: 'cluster_member_attr_set',
-    decode: generated(ClusterMemberAttrSetRequestSchema),
+    decode: generatedDecoder(ClusterMemberAttrSetRequestSchema),
     apply: setAttributes,
   }),
   v2: kind({
     field: v2Field,
     name: 'v2',
-    refusedWhenCorrupt: true,
+    failsWhenCorrupt: true,
     decode: decodeV2Request,
     cost: v2Cost,
-    refusal: ({ guard, caller }) => guard.root(caller),
+    authorize: ({ guard, caller }) => guard.root(caller),
     // etcd 3.5 applies its own like this, and publishes its members by them.
-    isUnconditional: ({ isForeign }) => isForeign,
+    skipsChecks: ({ isFromEtcd }) => isFromEtcd,
     apply: applyV2,
   }),
   downgradeInfoSet: kind({
     field: 1302,
     name: 'downgrade_info_set',
-    decode: generated(DowngradeInfoSetRequestSchema),
+    decode: generatedDecoder(DowngradeInfoSetRequestSchema),
     apply: setDowngrade,
   }),
 };
@@ -261,21 +261,21 @@ function kind<const Field extends number, Request>(row: RequestKind<Request> & {
 }
 
 /** A request that changes users, roles or permissions. Only callers with the role root may make it. */
-function managing<const Field extends number, Schema extends DescMessage>(
+function authKind<const Field extends number, Schema extends DescMessage>(
   field: Field,
   name: string,
   schema: Schema,
-  apply: (request: MessageShape<Schema>, parts: MachineParts) => Outcome,
+  apply: (request: MessageShape<Schema>, deps: ApplyDeps) => Outcome,
 ) {
-  const refusal = ({ guard, caller }: PermissionQuery) => guard.root(caller);
-  return kind({ field, name, decode: generated(schema), refusal, apply });
+  const authorize = ({ guard, caller }: PermissionQuery) => guard.root(caller);
+  return kind({ field, name, decode: generatedDecoder(schema), authorize, apply });
 }
 
-function changeNothing(_request: unknown, { store }: MachineParts): Outcome {
+function applyNoop(_request: unknown, { store }: ApplyDeps): Outcome {
   return { kind: 'done', revision: store.revision };
 }
 
-function decodedBy<Request extends { decode(bytes: Bytes, start: number, end: number): DecodeFailure }>(
+function decoderOf<Request extends { decode(bytes: Bytes, start: number, end: number): DecodeFailure }>(
   Request: new () => Request,
 ) {
   return (bytes: Bytes, start: number, end: number): Request | undefined => {
@@ -284,7 +284,7 @@ function decodedBy<Request extends { decode(bytes: Bytes, start: number, end: nu
   };
 }
 
-function generated<Schema extends DescMessage>(schema: Schema) {
+function generatedDecoder<Schema extends DescMessage>(schema: Schema) {
   return (bytes: Bytes, start: number, end: number): MessageShape<Schema> | undefined => {
     const decoded = decodeGenerated(schema, bytes, start, end);
     return decoded.ok ? decoded.message : undefined;
@@ -293,16 +293,16 @@ function generated<Schema extends DescMessage>(schema: Schema) {
 
 /** Most entries are clients' requests, which have low field numbers. They are found by index instead of in a map. */
 const lowFields = 16;
-const low: (RequestKind | undefined)[] = new Array(lowFields).fill(undefined);
-const others = new Map<number, RequestKind>();
+const lowKinds: (RequestKind | undefined)[] = new Array(lowFields).fill(undefined);
+const highKinds = new Map<number, RequestKind>();
 for (const row of Object.values<RequestKind>(requests)) {
-  if (row.field < lowFields) low[row.field] = row;
-  else others.set(row.field, row);
+  if (row.field < lowFields) lowKinds[row.field] = row;
+  else highKinds.set(row.field, row);
 }
 
 /** Undefined for a field that this version does not know. */
 export function kindOf(field: number): RequestKind | undefined {
-  return field < lowFields ? low[field] : others.get(field);
+  return field < lowFields ? lowKinds[field] : highKinds.get(field);
 }
 
 /** The name in metrics: `LeaseGrant`. */

@@ -39,7 +39,7 @@ test('a request that is cut off is a broken rule, also for a put', () => {
 
 for (const alarm of [AlarmType.NONE, AlarmType.NOSPACE, AlarmType.CORRUPT]) {
   test(`etcd 3.5 sets the version without a user, under the alarm ${AlarmType[alarm]}`, () => {
-    const member = new SoloMember(undefined, { ...allowAllGuard, isOpen: false, root: () => 'userEmpty' });
+    const member = new SoloMember(undefined, { ...allowAllGuard, allowsAll: false, root: () => 'userEmpty' });
     const action = AlarmRequest_AlarmAction.ACTIVATE;
     const raise = toBinary(AlarmRequestSchema, create(AlarmRequestSchema, { action, memberID: 1n, alarm }));
     member.propose(requestField.alarm, raise, 0, raise.length, waiter);
@@ -63,14 +63,14 @@ test('a v2 write that etcd 3.5 refuses for lack of the key does not end the memb
     member.settle();
     return member.revision;
   };
-  for (const refused of [
+  for (const rejected of [
     { method: 'DELETE' },
     { prevExist: true },
     { prevValue: 'a' },
     { prevIndex: 7n },
     { isRefresh: true },
   ])
-    equal(applyForeign(refused), 1);
+    equal(applyForeign(rejected), 1);
   for (const applied of [{}, { method: 'POST' }, { prevExist: false, prevValue: 'a' }])
     throws(() => applyForeign(applied), Unservable);
 });

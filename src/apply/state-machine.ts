@@ -17,93 +17,93 @@ import { withRawText } from '../wire/messages/generated.js';
 import { PutRequest } from '../wire/messages/kv-requests.js';
 import type { InternalRaftRequest } from '../wire/messages/raft-request.js';
 import { decodeFailure } from '../wire/proto/failure.js';
-import type { MachineParts } from './machine-parts.js';
-import { type Outcome, refused } from './outcome.js';
-import { plainPutRefusal } from './permissions.js';
+import type { ApplyDeps } from './machine-parts.js';
+import { type Outcome, rejected } from './outcome.js';
+import { authorizePlainPut } from './permissions.js';
 import { kindOf, type RequestKind, requests } from './request-table.js';
 
 const putField = requests.put.field;
 /** `member/peers/incoming.ts` keeps others out of the log. */
-const readable = 'the request of a committed entry can be decoded';
+const mustDecode = 'the request of a committed entry can be decoded';
 
 export class StateMachine {
-  readonly #parts: MachineParts;
+  readonly #deps: ApplyDeps;
   /** Most requests are puts, so they share one object and skip the table. */
   readonly #put = new PutRequest();
   /** The request that is being applied in slices. */
   #work: Work<Outcome> | undefined;
 
-  constructor(parts: MachineParts) {
-    this.#parts = parts;
+  constructor(deps: ApplyDeps) {
+    this.#deps = deps;
   }
 
   /** Increases while history is being compacted, because that changes the store between entries. */
   get compactionSlices(): number {
-    return this.#parts.store.compactor.slices;
+    return this.#deps.store.compactor.slices;
   }
 
   /** Writes to the value store what is only in memory. */
   record(): void {
-    this.#parts.v2.record();
+    this.#deps.v2.record();
   }
 
   /** The budget for the next slice. */
   get budget(): Budget {
-    return this.#parts.kv.budget;
+    return this.#deps.kv.budget;
   }
 
   get revision(): number {
-    return this.#parts.store.revision;
+    return this.#deps.store.revision;
   }
 
   /**
    * Returns undefined if the request needs more slices. Then the caller must call `resume` until it returns an outcome,
-   * and must not change the request's bytes before that. `wanted` is false if nothing on this member waits for the
+   * and must not change the request's bytes before that. `hasWaiter` is false if nothing on this member waits for the
    * outcome. Then expensive responses are not built. `index` is that of the request's entry.
    */
-  apply(request: InternalRaftRequest, wanted = true, index = 0): Outcome | undefined {
+  apply(request: InternalRaftRequest, hasWaiter = true, index = 0): Outcome | undefined {
     const { field, bytes, start, end } = request;
-    const { guard, kv } = this.#parts;
+    const { guard, kv } = this.#deps;
     if (field === putField) {
       const put = this.#put;
-      check(put.decode(bytes, start, end) === decodeFailure.none, readable);
-      if (guard.isOpen) return this.#refusal(requests.put, put) ?? kv.put(put);
-      if (!put.hasLease) return this.#refusal(requests.put, put) ?? this.#guardedPut(request, put);
+      check(put.decode(bytes, start, end) === decodeFailure.none, mustDecode);
+      if (guard.allowsAll) return this.#checkAlarms(requests.put, put) ?? kv.put(put);
+      if (!put.hasLease) return this.#checkAlarms(requests.put, put) ?? this.#putWithAuth(request, put);
     }
     const kind = kindOf(field);
-    if (kind === undefined) return this.#passOver(request);
+    if (kind === undefined) return this.#skip(request);
     const decoded = kind.decode(bytes, start, end) ?? decodeRaw(kind, request);
-    check(decoded !== undefined, readable);
-    const isUnconditional = kind.isUnconditional?.(decoded) === true;
-    const refusal = isUnconditional ? undefined : this.#refusal(kind, decoded);
-    if (refusal !== undefined) return refusal;
+    check(decoded !== undefined, mustDecode);
+    const skipsChecks = kind.skipsChecks?.(decoded) === true;
+    const rejection = skipsChecks ? undefined : this.#checkAlarms(kind, decoded);
+    if (rejection !== undefined) return rejection;
     const outcome =
-      guard.isOpen || isUnconditional
-        ? kind.apply(decoded, this.#parts, wanted, index)
-        : this.#guarded(request, kind, decoded, { wanted, index });
-    return isWork(outcome) ? this.#begin(outcome) : outcome;
+      guard.allowsAll || skipsChecks
+        ? kind.apply(decoded, this.#deps, hasWaiter, index)
+        : this.#applyWithAuth(request, kind, decoded, { hasWaiter, index });
+    return isWork(outcome) ? this.#start(outcome) : outcome;
   }
 
-  #guardedPut(caller: Identity, put: PutRequest): Outcome {
-    const { guard, kv } = this.#parts;
-    const error = plainPutRefusal(guard, caller, put);
-    return error === undefined ? kv.put(put) : refused(error, this.revision);
+  #putWithAuth(caller: Identity, put: PutRequest): Outcome {
+    const { guard, kv } = this.#deps;
+    const error = authorizePlainPut(guard, caller, put);
+    return error === undefined ? kv.put(put) : rejected(error, this.revision);
   }
 
   /** Applies a request if its caller, whose user is in the entry, has permission. */
-  *#guarded<Request>(
+  *#applyWithAuth<Request>(
     caller: Identity,
     kind: RequestKind<Request>,
     request: Request,
-    { wanted, index }: { readonly wanted: boolean; readonly index: number },
+    { hasWaiter, index }: { readonly hasWaiter: boolean; readonly index: number },
   ): Work<Outcome> {
-    const { guard, leases, kv } = this.#parts;
-    if (kind.refusal !== undefined) {
-      const asked = kind.refusal({ guard, caller, leases, budget: kv.budget }, request);
-      const error = typeof asked === 'object' ? yield* asked : asked;
-      if (error !== undefined) return refused(error, this.revision);
+    const { guard, leases, kv } = this.#deps;
+    if (kind.authorize !== undefined) {
+      const result = kind.authorize({ guard, caller, leases, budget: kv.budget }, request);
+      const error = typeof result === 'object' ? yield* result : result;
+      if (error !== undefined) return rejected(error, this.revision);
     }
-    const outcome = kind.apply(request, this.#parts, wanted, index);
+    const outcome = kind.apply(request, this.#deps, hasWaiter, index);
     return isWork(outcome) ? yield* outcome : outcome;
   }
 
@@ -111,7 +111,7 @@ export class StateMachine {
    * Ignores requests of etcd that change nothing here. A request that this version does not know must not be ignored,
    * because this member would then differ from the others.
    */
-  #passOver({ field, unknownField }: InternalRaftRequest): Outcome {
+  #skip({ field, unknownField }: InternalRaftRequest): Outcome {
     if (field === 0) throw unknownRequest(unknownField);
     return { kind: 'done', revision: this.revision };
   }
@@ -121,24 +121,24 @@ export class StateMachine {
     check(this.#work !== undefined, 'a request continues only until it has an outcome');
     const step = this.#work.next();
     if (step.done !== true) {
-      this.#parts.store.suspend();
+      this.#deps.store.suspend();
       return undefined;
     }
     this.#work = undefined;
     return step.value;
   }
 
-  #begin(work: Work<Outcome>): Outcome | undefined {
+  #start(work: Work<Outcome>): Outcome | undefined {
     this.#work = work;
     return this.resume();
   }
 
   /** The refusal if an active alarm of any member forbids the request. */
-  #refusal<Request>(kind: RequestKind<Request>, request: Request): Outcome | undefined {
-    const { noSpace, corrupt } = this.#parts.alarms;
+  #checkAlarms<Request>(kind: RequestKind<Request>, request: Request): Outcome | undefined {
+    const { noSpace, corrupt } = this.#deps.alarms;
     if (!noSpace && !corrupt) return undefined;
-    const error = refusalUnderAlarms({ noSpace, corrupt }, kind, request);
-    return error === undefined ? undefined : refused(error, this.revision);
+    const error = alarmError({ noSpace, corrupt }, kind, request);
+    return error === undefined ? undefined : rejected(error, this.revision);
   }
 }
 
@@ -148,21 +148,21 @@ function decodeRaw(kind: RequestKind, { bytes, start, end }: InternalRaftRequest
 }
 
 function unknownRequest(field: number): Unservable {
-  const what =
+  const description =
     field === 0 ? 'an entry without a request' : `a request that this version does not know (field ${field})`;
   return new Unservable(
-    `the log contains ${what}`,
+    `the log contains ${description}`,
     'upgrade this member to the version of the others; its data is intact',
   );
 }
 
 /** Corruption is the more serious alarm. Without space, requests that need none are still applied. */
-function refusalUnderAlarms<Request>(
+function alarmError<Request>(
   alarms: { readonly noSpace: boolean; readonly corrupt: boolean },
   kind: RequestKind<Request>,
   request: Request,
 ): ErrorName | undefined {
-  if (alarms.corrupt && kind.refusedWhenCorrupt === true) return 'corrupt';
+  if (alarms.corrupt && kind.failsWhenCorrupt === true) return 'corrupt';
   return alarms.noSpace && (kind.cost?.(request) ?? 0) > 0 ? 'noSpace' : undefined;
 }
 

@@ -44,7 +44,7 @@ const innerText: Readonly<Record<string, string>> = {
   futureRevision: 'mvcc: required revision is a future revision',
   leaseNotFound: 'lease not found',
 };
-const refused = (name: keyof typeof errors) => `refused: ${innerText[name] ?? errors[name].text}`;
+const errorLine = (name: keyof typeof errors) => `refused: ${innerText[name] ?? errors[name].text}`;
 
 /** The apply code sets only the revision of a header. */
 function writeHeader(to: Writer, revision: number): void {
@@ -53,11 +53,11 @@ function writeHeader(to: Writer, revision: number): void {
   to.close(header);
 }
 
-function answer(store: Store, kv: KvApplier, step: Step): string {
+function execute(store: Store, kv: KvApplier, step: Step): string {
   if (step.compact !== undefined) {
     const error = store.compactor.schedule(step.compact);
     for (let now = 0; !store.compactor.idle; now += 10) store.compactor.step(now);
-    return error === undefined ? '' : refused(error);
+    return error === undefined ? '' : errorLine(error);
   }
   const bytes = plainBytes(Buffer.from(step.txn ?? step.range ?? '', 'base64'));
   const out = new Writer(1024);
@@ -65,7 +65,7 @@ function answer(store: Store, kv: KvApplier, step: Step): string {
     const request = new TxnRequest();
     equal(request.decode(bytes, 0, bytes.length), 0);
     const outcome = finish(kv.txn(request));
-    if (outcome.kind === 'refused') return refused(outcome.error);
+    if (outcome.kind === 'rejected') return errorLine(outcome.error);
     if (outcome.kind !== 'txn') throw new Error(outcome.kind);
     writeHeader(out, outcome.revision);
     const body = concatBytes(outcome.body);
@@ -75,7 +75,7 @@ function answer(store: Store, kv: KvApplier, step: Step): string {
     equal(request.decode(bytes, 0, bytes.length), 0);
     const cursor = new RangeCursor(store);
     const error = cursor.open(request);
-    if (error !== undefined) return refused(error);
+    if (error !== undefined) return errorLine(error);
     cursor.plan();
     writeHeader(out, store.revision);
     cursor.write(out);
@@ -98,15 +98,15 @@ function withoutLeases(step: Step, request: Bytes, response: Bytes): Bytes {
 }
 
 test('responses equal those of etcd', () => {
-  let answered = 0;
+  let executed = 0;
   for (const [number, steps] of histories.entries()) {
     const store = new Store({ index: new PagedKeyIndex(), values: new MemoryValues(), leases });
     const kv = new KvApplier(store, Number.POSITIVE_INFINITY);
     for (const [place, step] of steps.entries()) {
-      const wanted = step.error === undefined ? step.answer : `refused: ${step.error}`;
-      equal(answer(store, kv, step), wanted, `history ${number}, step ${place}`);
-      if (step.error === undefined) answered++;
+      const expected = step.error === undefined ? step.answer : `refused: ${step.error}`;
+      equal(execute(store, kv, step), expected, `history ${number}, step ${place}`);
+      if (step.error === undefined) executed++;
     }
   }
-  equal(answered > 100, true);
+  equal(executed > 100, true);
 });

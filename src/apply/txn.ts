@@ -30,21 +30,21 @@ import {
   writeSucceeded,
 } from '../wire/messages/txn-body.js';
 import type { RequestOp, TxnRequest } from '../wire/messages/txn-request.js';
-import { AnswerBody, type Mark } from './answer-body.js';
+import { type BodyPosition, ResponseBody } from './answer-body.js';
 import { Comparer, openEnd } from './compare.js';
-import { changesKeysOf, deferred, type KeyedOp, type ResponseLimits } from './deferral.js';
+import { changesKeysOf, deferOp, type KeyedOp, type ResponseLimits } from './deferral.js';
 import { Deletion } from './deletion.js';
 import type { Outcome } from './outcome.js';
-import { putIn } from './put.js';
+import { executePut } from './put.js';
 
 /** The chosen operations, and for each transaction, in the order in which they begin, whether its compares hold. */
-interface Chosen {
+interface TxnPath {
   readonly ops: (RequestOp | 'end')[];
-  readonly held: boolean[];
+  readonly succeeded: boolean[];
 }
 
 /** What ranges read from: a write transaction or a fixed revision. */
-interface Reading {
+interface ReadSource {
   readonly revision: number;
   countRead(): void;
 }
@@ -56,17 +56,17 @@ export class TxnApplier {
   readonly #comparer: Comparer;
   readonly #deletion: Deletion;
   readonly #cursor: RangeCursor;
-  readonly #body = new AnswerBody();
+  readonly #body = new ResponseBody();
   /** The newest revision before the transaction, and the compacted revision at that time. */
   #revision = 0;
   #compactedRevision = 0;
   /** Whether a response is built, and its length if it turned out too long. */
-  #wanted = true;
+  #needsBody = true;
   #tooLargeBytes = 0;
   #isReadOnly = false;
   #hasDeferred = false;
   #deferredBytes = 0;
-  #ops: Chosen['ops'] = [];
+  #ops: TxnPath['ops'] = [];
   readonly #limits: ResponseLimits;
   /** The operations checked so far delete all keys from this one on. */
   #deletedFrom: Bytes | undefined;
@@ -83,21 +83,21 @@ export class TxnApplier {
   }
 
   /**
-   * `wanted` is false if nothing on this member waits for the response. Then it is not built. Without `room`, the
+   * `hasWaiter` is false if nothing on this member waits for the response. Then it is not built. Without `room`, the
    * transaction is applied all the same, but its outcome is a refusal.
    */
-  *write(request: TxnRequest, wanted: boolean, room: boolean): Work<Outcome> {
-    const chosen = this.#begin(wanted);
-    yield* this.#compare(request, chosen);
-    for (let from = 0; from < chosen.ops.length; from += workSizes.checkedOps) {
-      const error = this.#check(chosen.ops, from);
-      if (error !== undefined) return { kind: 'refused', error, revision: this.#revision };
+  *write(request: TxnRequest, hasWaiter: boolean, hasSpace: boolean): Work<Outcome> {
+    const path = this.#reset(hasWaiter);
+    yield* this.#compare(request, path);
+    for (let from = 0; from < path.ops.length; from += workSizes.checkedOps) {
+      const error = this.#check(path.ops, from);
+      if (error !== undefined) return { kind: 'rejected', error, revision: this.#revision };
       if (this.#budget.left <= 0) yield;
     }
     const txn = this.#store.begin();
-    yield* this.#execute(chosen, txn, txn);
+    yield* this.#execute(path, txn, txn);
     const outcome = this.#end(txn.end());
-    return room ? outcome : { kind: 'refused', error: 'noSpace', revision: outcome.revision };
+    return hasSpace ? outcome : { kind: 'rejected', error: 'noSpace', revision: outcome.revision };
   }
 
   /**
@@ -105,16 +105,16 @@ export class TxnApplier {
    * that revision from compaction, and keep the bytes of the request. A `largeRead` always takes more than one.
    */
   *read(request: TxnRequest): Work<Outcome> {
-    const chosen = this.#begin(true);
+    const path = this.#reset(true);
     this.#isReadOnly = true;
-    yield* this.#compare(request, chosen);
+    yield* this.#compare(request, path);
     // Checking a range costs next to nothing, so the budget is not looked at.
-    for (let from = 0; from < chosen.ops.length; from += workSizes.checkedOps) {
-      const error = this.#check(chosen.ops, from);
-      if (error !== undefined) return { kind: 'refused', error, revision: this.#revision };
+    for (let from = 0; from < path.ops.length; from += workSizes.checkedOps) {
+      const error = this.#check(path.ops, from);
+      if (error !== undefined) return { kind: 'rejected', error, revision: this.#revision };
     }
     let ranges = 0;
-    yield* this.#execute(chosen, { revision: this.#revision, countRead: () => ranges++ }, undefined);
+    yield* this.#execute(path, { revision: this.#revision, countRead: () => ranges++ }, undefined);
     const { counters } = this.#store;
     counters.ranges += ranges;
     if (ranges > 1) counters.txns++;
@@ -126,58 +126,58 @@ export class TxnApplier {
     this.#cursor.close();
   }
 
-  #begin(wanted: boolean): Chosen {
+  #reset(hasWaiter: boolean): TxnPath {
     this.#revision = this.#store.revision;
     this.#compactedRevision = this.#store.compactedRevision;
-    this.#wanted = wanted;
+    this.#needsBody = hasWaiter;
     this.#tooLargeBytes = 0;
     this.#deferredBytes = 0;
     this.#isReadOnly = this.#hasDeferred = false;
     this.#deletedFrom = undefined;
     this.#body.reset();
     this.#ops = [];
-    return { ops: this.#ops, held: [] };
+    return { ops: this.#ops, succeeded: [] };
   }
 
   #end(revision: number): Outcome {
-    if (this.#wanted && this.#hasDeferred) return { kind: 'largeRead', revision, body: this.#body.takePieces() };
-    const body = this.#wanted ? this.#body.take() : [];
+    if (this.#needsBody && this.#hasDeferred) return { kind: 'largeRead', revision, body: this.#body.takePieces() };
+    const body = this.#needsBody ? this.#body.take() : [];
     if (this.#tooLargeBytes > this.#bytesMax) return { kind: 'tooLarge', revision, bytes: this.#tooLargeBytes };
-    if (this.#tooLargeBytes > 0) return { kind: 'refused', error: 'responseExceedsMemory', revision };
+    if (this.#tooLargeBytes > 0) return { kind: 'rejected', error: 'responseExceedsMemory', revision };
     return { kind: 'txn', revision, body };
   }
 
   /** Whether the response can still be sent with this many more bytes. If not, the response is dropped. */
-  #answers(moreBytes: number, isDeferred = false): boolean {
+  #fitsResponse(moreBytes: number, isDeferred = false): boolean {
     const bytes = this.#body.bytes + moreBytes;
     if (isDeferred) this.#deferredBytes += moreBytes;
-    if (this.#wanted && (bytes > this.#bytesMax || bytes - this.#deferredBytes > this.#limits.responseBytes)) {
+    if (this.#needsBody && (bytes > this.#bytesMax || bytes - this.#deferredBytes > this.#limits.responseBytes)) {
       this.#tooLargeBytes = bytes;
-      this.#wanted = false;
+      this.#needsBody = false;
       this.#body.reset();
     }
-    return this.#wanted;
+    return this.#needsBody;
   }
 
-  *#compare(request: TxnRequest, chosen: Chosen): Work<void> {
+  *#compare(request: TxnRequest, path: TxnPath): Work<void> {
     let holds = true;
     for (const compare of request.compare) {
-      if (compare.rangeEndStart === compare.rangeEndEnd) holds = this.#comparer.ofKey(compare, this.#revision);
-      else holds = yield* this.#comparer.ofRange(compare, this.#revision);
+      if (compare.rangeEndStart === compare.rangeEndEnd) holds = this.#comparer.evaluateKey(compare, this.#revision);
+      else holds = yield* this.#comparer.evaluateRange(compare, this.#revision);
       if (this.#budget.left <= 0) yield;
       if (!holds) break;
     }
-    chosen.held.push(holds);
+    path.succeeded.push(holds);
     for (const op of holds ? request.success : request.failure) {
-      chosen.ops.push(op);
+      path.ops.push(op);
       if (op.kind !== 'txn') continue;
-      yield* this.#compare(op, chosen);
-      chosen.ops.push('end');
+      yield* this.#compare(op, path);
+      path.ops.push('end');
     }
   }
 
   /** Checks the next operations, beginning at `from`. */
-  #check(ops: Chosen['ops'], from: number): ErrorName | undefined {
+  #check(ops: TxnPath['ops'], from: number): ErrorName | undefined {
     const end = Math.min(ops.length, from + workSizes.checkedOps);
     for (let at = from; at < end; at++) {
       const op = ops[at] as RequestOp | 'end';
@@ -214,7 +214,7 @@ export class TxnApplier {
 
   #checkPut(request: PutRequest): ErrorName | undefined {
     if (request.hasLease && !this.#store.leases.has(request.lease)) return 'leaseNotFound';
-    if ((request.ignoreValue || request.ignoreLease) && !this.#willBeThere(request.key)) return 'keyNotFound';
+    if ((request.ignoreValue || request.ignoreLease) && !this.#willExist(request.key)) return 'keyNotFound';
     return undefined;
   }
 
@@ -228,55 +228,57 @@ export class TxnApplier {
    * one exception: a deletion with an open end may come before a put of a key that it deletes. In this case, etcd 3.7.5
    * crashes if the put needs the previous value or lease.
    */
-  #willBeThere(key: Bytes): boolean {
+  #willExist(key: Bytes): boolean {
     if (this.#deletedFrom !== undefined && compareBytes(key, this.#deletedFrom) >= 0) return false;
     this.#budget.left -= cost.key;
     return this.#store.index.find(key, this.#state);
   }
 
-  /** `txn` is undefined in a read-only transaction. Otherwise it is the same object as `reading`. */
-  *#execute({ ops, held }: Chosen, reading: Reading, txn: WriteTxn | undefined): Work<void> {
+  /** `txn` is undefined in a read-only transaction. Otherwise it is the same object as `source`. */
+  *#execute({ ops, succeeded }: TxnPath, source: ReadSource, txn: WriteTxn | undefined): Work<void> {
     const body = this.#body;
-    writeSucceeded(body.tail, held[0] === true);
-    const nested: Mark[] = [];
-    let begun = 1;
+    writeSucceeded(body.tail, succeeded[0] === true);
+    const nested: BodyPosition[] = [];
+    let txnCount = 1;
     for (const op of ops) {
       if (op === 'end') {
-        if (this.#wanted) body.close(nested.pop() as Mark, writeNestedHead);
+        if (this.#needsBody) body.close(nested.pop() as BodyPosition, writeNestedHead);
       } else if (op.kind === 'txn') {
-        nested.push(body.mark());
-        writeNestedHeader(body.tail, held[begun++] === true);
+        nested.push(body.position());
+        writeNestedHeader(body.tail, succeeded[txnCount++] === true);
       } else if (op.kind === 'range') {
-        reading.countRead();
-        if (this.#wanted && !this.#smallRange(op, reading.revision)) yield* this.#range(op, reading.revision);
+        source.countRead();
+        if (this.#needsBody && !this.#trySmallRange(op, source.revision)) yield* this.#range(op, source.revision);
       } else if (txn !== undefined && op.kind === 'put') this.#put(txn, op);
       else if (txn !== undefined && op.kind === 'deleteRange') yield* this.#deleteRange(txn, op);
-      else if (this.#wanted) writeOpEmpty(body.tail);
+      else if (this.#needsBody) writeOpEmpty(body.tail);
       body.flush();
       if (this.#budget.left <= 0) yield;
     }
   }
 
   /** Answers a range if that is cheap. Returns false if the range was only begun. */
-  #smallRange(request: RangeRequest, revision: number): boolean {
+  #trySmallRange(request: RangeRequest, revision: number): boolean {
     const [cursor, { tail }] = [this.#cursor, this.#body];
     // The revision was checked before, and nothing that it needs can be compacted in the meantime.
     cursor.openAt(request, revision);
-    if (!cursor.planSome() || cursor.bodyBytes > workSizes.smallTxnRangeBytes || this.#holdsTooMuch(cursor.bodyBytes))
+    if (!cursor.planSome() || cursor.bodyBytes > workSizes.smallTxnRangeBytes || this.#exceedsBuffer(cursor.bodyBytes))
       return false;
-    if (!this.#answers(cursor.bodyBytes)) return true;
+    if (!this.#fitsResponse(cursor.bodyBytes)) return true;
     writeOpRangeHead(tail, revision, cursor.bodyBytes);
     cursor.write(tail);
     return true;
   }
 
-  #holdsTooMuch(moreBytes: number): boolean {
-    return this.#body.bytes + moreBytes > (this.#isReadOnly ? workSizes.heldTxnBytes : this.#limits.heldResponseBytes);
+  #exceedsBuffer(moreBytes: number): boolean {
+    return (
+      this.#body.bytes + moreBytes > (this.#isReadOnly ? workSizes.bufferedTxnBytes : this.#limits.bufferedBytesMax)
+    );
   }
 
   /** The revision at which the `bytes` that `op` returns are read later. Undefined if they are read now. */
   #deferredAt(op: KeyedOp, bytes: number, revision: number): number | undefined {
-    if (!this.#wanted || !this.#holdsTooMuch(bytes)) return undefined;
+    if (!this.#needsBody || !this.#exceedsBuffer(bytes)) return undefined;
     if (this.#isReadOnly || (op.kind === 'range' && op.revision > 0)) return revision;
     const at = this.#ops.indexOf(op);
     this.#budget.left -= cost.key * this.#ops.length;
@@ -285,7 +287,7 @@ export class TxnApplier {
   }
 
   #defer(op: KeyedOp, revision: number, bytes: number): void {
-    this.#body.defer(deferred(op, revision, bytes));
+    this.#body.defer(deferOp(op, revision, bytes));
     this.#hasDeferred = true;
   }
 
@@ -293,7 +295,7 @@ export class TxnApplier {
     const [cursor, body] = [this.#cursor, this.#body];
     while (!cursor.planSome()) yield;
     const deferredAt = this.#deferredAt(request, cursor.bodyBytes, revision);
-    if (!this.#answers(cursor.bodyBytes, deferredAt !== undefined)) return cursor.close();
+    if (!this.#fitsResponse(cursor.bodyBytes, deferredAt !== undefined)) return cursor.close();
     writeOpRangeHead(body.tail, revision, cursor.bodyBytes);
     let left = cursor.bodyBytes;
     if (deferredAt !== undefined) {
@@ -302,9 +304,9 @@ export class TxnApplier {
       return this.#defer(request, deferredAt, left);
     }
     while (!cursor.done) {
-      const room = body.room(left);
+      const length = body.reserve(left);
       const { tail } = body;
-      const end = cursor.fill(tail.bytes, tail.at, tail.at + room);
+      const end = cursor.fill(tail.bytes, tail.at, tail.at + length);
       left -= end - tail.at;
       tail.at = end;
       if (!cursor.done && this.#budget.left <= 0) yield;
@@ -312,28 +314,28 @@ export class TxnApplier {
   }
 
   #put(txn: WriteTxn, request: PutRequest): void {
-    const prevKv = putIn(txn, request, this.#budget);
+    const prevKv = executePut(txn, request, this.#budget);
     this.#budget.left -= cost.change + valueCost(request.valueEnd - request.valueStart);
     const bytes = prevKv === undefined ? 0 : rangeKvSize(prevKv.length);
     const deferredAt = bytes === 0 ? undefined : this.#deferredAt(request, bytes, txn.revision);
-    if (!this.#answers(bytes, deferredAt !== undefined)) return;
+    if (!this.#fitsResponse(bytes, deferredAt !== undefined)) return;
     if (deferredAt === undefined) return writeOpPut(this.#body.tail, txn.revision, prevKv);
     writeOpPutHead(this.#body.tail, txn.revision, bytes);
     this.#defer(request, deferredAt, bytes);
   }
 
   *#deleteRange(txn: WriteTxn, request: DeleteRangeRequest): Work<void> {
-    const was = request.prevKv && this.#wanted ? yield* this.#deletion.measure(txn, request) : undefined;
-    const deferredAt = was?.keys ? this.#deferredAt(request, was.bytes, txn.revision) : undefined;
-    if (was === undefined || !this.#answers(was.bytes, deferredAt !== undefined)) {
+    const size = request.prevKv && this.#needsBody ? yield* this.#deletion.measure(txn, request) : undefined;
+    const deferredAt = size?.keys ? this.#deferredAt(request, size.bytes, txn.revision) : undefined;
+    if (size === undefined || !this.#fitsResponse(size.bytes, deferredAt !== undefined)) {
       const deleted = yield* this.#deletion.delete(txn, request, undefined);
-      if (this.#wanted) writeOpDeleteRangeHead(this.#body.tail, txn.revision, deleted, 0);
+      if (this.#needsBody) writeOpDeleteRangeHead(this.#body.tail, txn.revision, deleted, 0);
       return;
     }
     // The revision that the transaction will have after this deletion.
-    const revision = was.keys > 0 ? this.#revision + 1 : txn.revision;
-    writeOpDeleteRangeHead(this.#body.tail, revision, was.keys, was.bytes);
-    if (deferredAt !== undefined) this.#defer(request, deferredAt, was.bytes);
+    const revision = size.keys > 0 ? this.#revision + 1 : txn.revision;
+    writeOpDeleteRangeHead(this.#body.tail, revision, size.keys, size.bytes);
+    if (deferredAt !== undefined) this.#defer(request, deferredAt, size.bytes);
     yield* this.#deletion.delete(txn, request, deferredAt === undefined ? this.#body : undefined);
   }
 }

@@ -2,12 +2,12 @@
 import { Unservable } from '../base/unservable.js';
 import type { Work } from '../base/work.js';
 import { applyOldRequest, changesClientData } from '../cluster/old-store.js';
-import { writeRefusal } from '../v2/marker-leases.js';
+import { checkWritable } from '../v2/marker-leases.js';
 import { isValidPath, permanent } from '../v2/node.js';
-import type { Answer, V2Store } from '../v2/store.js';
+import type { V2Result, V2Store } from '../v2/store.js';
 import type { V2Request } from '../wire/messages/v2-request.js';
 import { recordMembership } from './cluster-requests.js';
-import type { MachineParts } from './machine-parts.js';
+import type { ApplyDeps } from './machine-parts.js';
 import type { Outcome } from './outcome.js';
 import { keyOverheadBytes } from './quota.js';
 
@@ -19,26 +19,26 @@ export function v2Cost({ method, path, value }: V2Request): number {
   return method === 'PUT' || method === 'POST' ? keyOverheadBytes + path.length + value.length : 0;
 }
 
-export function applyV2(request: V2Request, parts: MachineParts): Outcome | Work<Outcome> {
-  const { v2, store } = parts;
-  if (request.isForeign) return applyForeign(request, parts);
-  const refusal = v2.state === 'lost' ? lostStore : (writeRefusal(parts) ?? faultOf(request));
-  if (refusal !== undefined) return outcomeOf(store.revision, { error: 'raftInternal', cause: refusal, index: 0 });
-  return applyValid(request, parts);
+export function applyV2(request: V2Request, deps: ApplyDeps): Outcome | Work<Outcome> {
+  const { v2, store } = deps;
+  if (request.isFromEtcd) return applyFromEtcd(request, deps);
+  const reason = v2.state === 'lost' ? lostStore : (checkWritable(deps) ?? validateRequest(request));
+  if (reason !== undefined) return outcomeOf(store.revision, { error: 'raftInternal', cause: reason, index: 0 });
+  return applyValid(request, deps);
 }
 
-function applyValid(request: V2Request, { v2, kv, store }: MachineParts): Outcome | Work<Outcome> {
+function applyValid(request: V2Request, { v2, kv, store }: ApplyDeps): Outcome | Work<Outcome> {
   if (request.method === 'SYNC')
-    return after(v2.expire(millisecondsOf(request.time), kv.budget), outcomeOf(store.revision));
+    return finishWith(v2.expire(millisecondsOf(request.time), kv.budget), outcomeOf(store.revision));
   const outcome = outcomeOf(store.revision, writeV2(v2, request));
   const rest = v2.sweep(kv.budget);
-  return rest === undefined ? outcome : after(rest, outcome);
+  return rest === undefined ? outcome : finishWith(rest, outcome);
 }
 
-const outcomeOf = (revision: number, answer?: Answer): Outcome => ({ kind: 'v2', revision, answer });
+const outcomeOf = (revision: number, result?: V2Result): Outcome => ({ kind: 'v2', revision, result });
 
 /** An etcd 3.5 publishes its members and sets the cluster's version by such requests. */
-function applyForeign(request: V2Request, { members, store }: MachineParts): Outcome {
+function applyFromEtcd(request: V2Request, { members, store }: ApplyDeps): Outcome {
   if (changesClientData(request) && !needsExistingKey(request))
     throw new Unservable(
       'the log has keys of the v2 API, which an old etcd has written',
@@ -57,21 +57,21 @@ function needsExistingKey({ method, prevExist, prevValue, prevIndex, isRefresh }
 }
 
 /** No member proposes such a request. If one is in the log all the same, it must not end the members. */
-function faultOf({ method, path }: V2Request): string | undefined {
+function validateRequest({ method, path }: V2Request): string | undefined {
   if (!methods.has(method)) return `etcdserver: the v2 store has no ${method}`;
   return isValidPath(path) ? undefined : `etcdserver: not a path of the v2 store: ${path}`;
 }
 
 export const lostStore = 'etcdserver: this member got its data from one without the v2 store, so it must be replaced';
 
-function* after(work: Work<void>, outcome: Outcome): Work<Outcome> {
+function* finishWith(work: Work<void>, outcome: Outcome): Work<Outcome> {
   yield* work;
   return outcome;
 }
 
 const millisecondsOf = (time: bigint): number => Number(time / nsPerMs);
 
-export function writeV2(store: V2Store, request: V2Request): Answer {
+export function writeV2(store: V2Store, request: V2Request): V2Result {
   const { method, path, prevValue, prevIndex, prevExist, expiration } = request;
   const nowMs = millisecondsOf(request.time);
   const comparison = { prevValue, prevIndex };

@@ -6,7 +6,7 @@ import { keyRangeOf } from './key-range.js';
 import { KeyRanges } from './key-ranges.js';
 
 /** Random permissions, and what etcd's own `pkg/adt` says of a range. An asterisk means an open end. */
-const verdicts = `
+const decisions = `
   cf-ah in c-d,f-fh,c-gf,a-,ca-ef,d-,g-,ea-: yes
   h-eg in ac-d,ag-d,de-g: no
   dh-c in bh-f,e-,c-fa,e-eh,a-gh,a-e,c-f,b-da: yes
@@ -65,9 +65,9 @@ const rangeOf = (text: string) => {
 };
 
 test('ranges that end before they start are checked as by etcd', () => {
-  for (const line of verdicts.trim().split('\n')) {
-    const [, wanted = '', granted = '', verdict] = /^\s*(\S+) in (\S+): (\w+)$/.exec(line) ?? [];
-    equal(new KeyRanges(granted.split(',').map(rangeOf)).covers(rangeOf(wanted)), verdict === 'yes', line);
+  for (const line of decisions.trim().split('\n')) {
+    const [, requested = '', granted = '', decision] = /^\s*(\S+) in (\S+): (\w+)$/.exec(line) ?? [];
+    equal(new KeyRanges(granted.split(',').map(rangeOf)).covers(rangeOf(requested)), decision === 'yes', line);
   }
 });
 

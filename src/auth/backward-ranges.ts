@@ -20,7 +20,7 @@ class Node {
   readonly children: [Node | undefined, Node | undefined] = [undefined, undefined];
   isRed = true;
   /** The last end of all ranges in this subtree. */
-  last: KeyRange['end'];
+  maxEnd: KeyRange['end'];
 
   constructor(
     readonly range: KeyRange,
@@ -32,26 +32,26 @@ class Node {
   }
 }
 
-export class BackwardRanges {
+export class InvertedRanges {
   #root: Node | undefined;
 
   constructor(granted: readonly KeyRange[]) {
     for (const range of granted) this.#insert(range);
-    if (this.#root !== undefined) setLast(this.#root);
+    if (this.#root !== undefined) setMaxEnd(this.#root);
   }
 
   /** Whether etcd permits a range, given that it ends at its start or before. */
-  permits(wanted: KeyRange): boolean {
+  permits(query: KeyRange): boolean {
     let first: KeyRange | undefined;
     let end: KeyRange['end'];
-    const isContiguous = visit(this.#root, wanted, (range) => {
+    const isContiguous = visit(this.#root, query, (range) => {
       if (first !== undefined && compareEnds(end, range.start) < 0) return false;
       if (first === undefined || compareEnds(range.end, end) > 0) end = range.end;
       first ??= range;
       return true;
     });
     if (!isContiguous || first === undefined) return false;
-    return compareEnds(end, wanted.end) >= 0 && compareBytes(first.start, wanted.start) <= 0;
+    return compareEnds(end, query.end) >= 0 && compareBytes(first.start, query.start) <= 0;
   }
 
   #insert(range: KeyRange): void {
@@ -71,16 +71,16 @@ export class BackwardRanges {
   #balance(added: Node): void {
     let node = added;
     for (let { parent } = node; parent?.isRed; { parent } = node) {
-      const above = parent.parent;
+      const grandparent = parent.parent;
       // The root is black, so a red node has a parent.
-      if (above === undefined) break;
-      const side = above.sideOf(parent);
+      if (grandparent === undefined) break;
+      const side = grandparent.sideOf(parent);
       const other = side === left ? right : left;
-      const uncle = above.children[other];
+      const uncle = grandparent.children[other];
       if (uncle?.isRed) {
         uncle.isRed = parent.isRed = false;
-        above.isRed = true;
-        node = above;
+        grandparent.isRed = true;
+        node = grandparent;
         continue;
       }
       if (parent.children[other] === node) {
@@ -88,8 +88,8 @@ export class BackwardRanges {
         [node, parent] = [parent, node];
       }
       parent.isRed = false;
-      above.isRed = true;
-      this.#rotate(above, other);
+      grandparent.isRed = true;
+      this.#rotate(grandparent, other);
     }
     if (this.#root !== undefined) this.#root.isRed = false;
   }
@@ -111,28 +111,28 @@ export class BackwardRanges {
   }
 }
 
-function setLast(node: Node): KeyRange['end'] {
-  node.last = node.range.end;
+function setMaxEnd(node: Node): KeyRange['end'] {
+  node.maxEnd = node.range.end;
   for (const child of node.children) {
     if (child === undefined) continue;
-    const last = setLast(child);
-    if (compareEnds(last, node.last) > 0) node.last = last;
+    const maxEnd = setMaxEnd(child);
+    if (compareEnds(maxEnd, node.maxEnd) > 0) node.maxEnd = maxEnd;
   }
-  return node.last;
+  return node.maxEnd;
 }
 
 /** Calls `take` in the order of the ranges, until it returns false. Returns whether it never did. */
-function visit(node: Node | undefined, wanted: KeyRange, take: (range: KeyRange) => boolean): boolean {
+function visit(node: Node | undefined, query: KeyRange, take: (range: KeyRange) => boolean): boolean {
   if (node === undefined) return true;
-  const { range, children, last } = node;
-  const place = placeOf(wanted, range);
-  if (place < 0) return visit(children[left], wanted, take);
-  if (place > 0 && placeOf({ start: range.start, end: last }, wanted) !== 0) return true;
-  return visit(children[left], wanted, take) && (place > 0 || take(range)) && visit(children[right], wanted, take);
+  const { range, children, maxEnd } = node;
+  const order = compareRanges(query, range);
+  if (order < 0) return visit(children[left], query, take);
+  if (order > 0 && compareRanges({ start: range.start, end: maxEnd }, query) !== 0) return true;
+  return visit(children[left], query, take) && (order > 0 || take(range)) && visit(children[right], query, take);
 }
 
 /** Negative if `a` is before `b`, positive if it is after `b`, and 0 if they seem to overlap. */
-function placeOf(a: KeyRange, b: KeyRange): number {
+function compareRanges(a: KeyRange, b: KeyRange): number {
   if (compareBytes(a.start, b.start) < 0 && compareEnds(a.end, b.start) <= 0) return -1;
   return compareEnds(a.start, b.end) >= 0 ? 1 : 0;
 }

@@ -11,35 +11,36 @@ test('a call loses its permission with the change that takes it, and may get it 
   const now = { isOpen: false, revision: 1, loginEnded: false };
   const guard: Guard = {
     ...allowAllGuard,
-    get isOpen() {
+    get allowsAll() {
       return now.isOpen;
     },
     get revision() {
       return now.revision;
     },
-    present: ({ from, username }) => (now.loginEnded ? 'invalidAuthToken' : new Caller(from, username, now.revision)),
+    refresh: ({ address: from, username }) =>
+      now.loginEnded ? 'invalidAuthToken' : new Caller(from, username, now.revision),
   };
   const checked: string[] = [];
-  let refusal: ErrorName | undefined;
+  let error: ErrorName | undefined;
   const permission = new CallPermission(guard, new Caller('x', 'ada', 1), ({ username, authRevision }) => {
     checked.push(`${username}@${authRevision}`);
-    return refusal;
+    return error;
   });
-  equal(permission.refusal, undefined);
-  equal(permission.refusal, undefined);
-  refusal = 'permissionDenied';
-  equal(permission.refusal, undefined, 'nothing has changed');
+  equal(permission.error, undefined);
+  equal(permission.error, undefined);
+  error = 'permissionDenied';
+  equal(permission.error, undefined, 'nothing has changed');
   now.revision = 2;
-  equal(permission.refusal, 'permissionDenied');
-  equal(permission.refusal, 'permissionDenied');
+  equal(permission.error, 'permissionDenied');
+  equal(permission.error, 'permissionDenied');
   now.isOpen = true;
-  equal(permission.refusal, undefined, 'auth was disabled');
+  equal(permission.error, undefined, 'auth was disabled');
   now.isOpen = false;
-  refusal = undefined;
+  error = undefined;
   now.revision = 3;
-  equal(permission.refusal, undefined);
+  equal(permission.error, undefined);
   now.loginEnded = true;
   now.revision = 4;
-  equal(permission.refusal, 'invalidAuthToken');
+  equal(permission.error, 'invalidAuthToken');
   deepEqual(checked, ['ada@1', 'ada@2', 'ada@3']);
 });

@@ -3,33 +3,33 @@
  * change of users, roles or permissions, so the call loses what its user lost.
  */
 import type { Caller } from './caller.js';
-import type { Guard, Refusal } from './guard.js';
+import type { AuthError, Guard } from './guard.js';
 
 export class CallPermission {
   readonly #guard: Guard;
   readonly #caller: Caller;
-  readonly #authorize: (caller: Caller) => Refusal;
+  readonly #authorize: (caller: Caller) => AuthError;
   #checkedRevision: number;
-  #refusal: Refusal;
+  #error: AuthError;
 
   /** `authorize` asks the guard what the call needs. `checkedRevision` is the auth revision for which it has agreed. */
-  constructor(guard: Guard, caller: Caller, authorize: (caller: Caller) => Refusal, checkedRevision = -1) {
+  constructor(guard: Guard, caller: Caller, authorize: (caller: Caller) => AuthError, checkedRevision = -1) {
     this.#guard = guard;
     this.#caller = caller;
     this.#authorize = authorize;
     // Enabling auth does not change the revision, and an open guard has checked nothing.
-    this.#checkedRevision = guard.isOpen ? -1 : checkedRevision;
+    this.#checkedRevision = guard.allowsAll ? -1 : checkedRevision;
   }
 
   /** Why the call may not go on; undefined if it may. */
-  get refusal(): Refusal {
-    const { isOpen, revision } = this.#guard;
+  get error(): AuthError {
+    const { allowsAll: isOpen, revision } = this.#guard;
     if (isOpen) return undefined;
     if (revision !== this.#checkedRevision) {
       this.#checkedRevision = revision;
-      const caller = this.#guard.present(this.#caller);
-      this.#refusal = typeof caller === 'string' ? caller : this.#authorize(caller);
+      const caller = this.#guard.refresh(this.#caller);
+      this.#error = typeof caller === 'string' ? caller : this.#authorize(caller);
     }
-    return this.#refusal;
+    return this.#error;
   }
 }

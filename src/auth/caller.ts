@@ -33,7 +33,7 @@ export class Caller implements Identity {
 
   constructor(
     /** The client's address, or `this member`. */
-    readonly from: string,
+    readonly address: string,
     readonly username = '',
     readonly authRevision = 0,
     readonly source: NameSource = 'token',

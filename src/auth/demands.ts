@@ -12,10 +12,10 @@
  *
  * For a lease, these are the keys attached to it. Source: etcd's `api/v3rpc`, `v3_server.go` and `apply/auth.go`.
  */
-export type Demand = 'nothing' | 'token' | 'user' | 'root' | 'read' | 'write' | 'readWrite';
-type Demands = Readonly<Record<string, Demand>>;
+export type Requirement = 'nothing' | 'token' | 'user' | 'root' | 'read' | 'write' | 'readWrite';
+type Requirements = Readonly<Record<string, Requirement>>;
 
-export const methodDemands: Demands = {
+export const methodDemands: Requirements = {
   '/etcdserverpb.KV/Range': 'read',
   '/etcdserverpb.KV/RangeStream': 'read',
   // Writes need read permission if they ask for previous values.
@@ -83,7 +83,7 @@ export const methodDemands: Demands = {
   '/grpc.health.v1.Health/Watch': 'nothing',
 };
 
-const metricsDemands: Demands = {
+const metricsRoutes: Requirements = {
   '/metrics': 'nothing',
   '/health': 'nothing',
   '/livez': 'nothing',
@@ -95,7 +95,7 @@ const metricsDemands: Demands = {
   '/readyz/non_learner': 'nothing',
 };
 
-const debugDemands: Demands = {
+const debugRoutes: Requirements = {
   '/debug/vars': 'nothing',
   '/debug/pprof/': 'nothing',
   '/debug/pprof/cmdline': 'nothing',
@@ -110,8 +110,8 @@ const debugDemands: Demands = {
 /** A route that ends with a slash includes everything below it. */
 export const routeDemands = {
   client: {
-    ...metricsDemands,
-    ...debugDemands,
+    ...metricsRoutes,
+    ...debugRoutes,
     '/version': 'nothing',
     '/config/local/log': 'root',
     // The JSON gateway. Each of its paths has the demand of the gRPC method that it calls.
@@ -151,7 +151,7 @@ export const routeDemands = {
     '/v2/stats/leader': 'nothing',
     '/v2/stats/store': 'nothing',
   },
-  metrics: metricsDemands,
+  metrics: metricsRoutes,
   // Other members are not users. They are authenticated by their certificates and the id of the cluster.
   peer: {
     '/version': 'nothing',
@@ -190,5 +190,5 @@ export const routeDemands = {
     '/raft/snapshot/records': 'nothing',
     '/raft/stream/': 'nothing',
   },
-} as const satisfies Record<string, Demands>;
+} as const satisfies Record<string, Requirements>;
 export type Port = keyof typeof routeDemands;

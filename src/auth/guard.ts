@@ -9,15 +9,15 @@ import type { ErrorName } from '../wire/errors.js';
 import { type Caller, type Credentials, callerOf, type Identity, thisMember } from './caller.js';
 import { allKeys, type KeyRange } from './key-range.js';
 
-export type Refusal = ErrorName | undefined;
+export type AuthError = ErrorName | undefined;
 
 /** Whether a new login may remove this refusal, as after `auth enable` or a change of the user's password. */
-export const needsLogin = (refusal: Refusal): boolean =>
-  refusal === 'invalidAuthToken' || refusal === 'authOldRevision' || refusal === 'userEmpty';
+export const needsLogin = (error: AuthError): boolean =>
+  error === 'invalidAuthToken' || error === 'authOldRevision' || error === 'userEmpty';
 
 export interface Guard {
   /** True if every caller may do everything. Then the other checks, and the preparation for them, can be skipped. */
-  readonly isOpen: boolean;
+  readonly allowsAll: boolean;
   /** Changes with every change of users, roles and permissions. */
   readonly revision: number;
   /** Identifies the caller, or returns why its token is invalid. */
@@ -26,32 +26,32 @@ export interface Guard {
    * The index of the entry that created the caller's token, if the token is unknown here; otherwise 0. Until that entry
    * has been applied, `identify` would call the token invalid.
    */
-  loginEntry(credentials: Credentials): number;
+  loginIndex(credentials: Credentials): number;
   /**
    * The same caller now, for a call that began earlier and goes on. Returns an error if its login has ended since. A
    * login does not end by expiring while a call uses it.
    */
-  present(caller: Caller): Caller | ErrorName;
+  refresh(caller: Caller): Caller | ErrorName;
   /** The caller for requests that this member makes by itself. */
   readonly self: Caller;
   /** The caller must be a user. */
-  user(caller: Identity): Refusal;
+  user(caller: Identity): AuthError;
   /** The caller must have the role root. */
-  root(caller: Identity): Refusal;
+  root(caller: Identity): AuthError;
   /** `rangeEnd` is as clients send it: empty for a single key, one zero byte for all keys from `key` on. */
-  read(caller: Identity, key: Bytes, rangeEnd: Bytes): Refusal;
-  write(caller: Identity, key: Bytes, rangeEnd: Bytes): Refusal;
+  read(caller: Identity, key: Bytes, rangeEnd: Bytes): AuthError;
+  write(caller: Identity, key: Bytes, rangeEnd: Bytes): AuthError;
   /** All that the caller may read, in byte order and without overlaps; or why it may read nothing. */
   readable(caller: Identity): readonly KeyRange[] | ErrorName;
 }
 
 /** The guard as long as there are no users. */
 export const allowAllGuard: Guard = {
-  isOpen: true,
+  allowsAll: true,
   revision: 0,
   identify: (credentials) => callerOf(credentials, '', 0),
-  loginEntry: () => 0,
-  present: (caller) => caller,
+  loginIndex: () => 0,
+  refresh: (caller) => caller,
   self: thisMember,
   user: () => undefined,
   root: () => undefined,

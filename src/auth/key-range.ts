@@ -14,7 +14,7 @@ export const allKeys: KeyRange = { start: noBytes, end: undefined };
 /** Converts a key and range end from a request. An empty end means a single key, and one zero byte an open range. */
 export function keyRangeOf(key: Bytes, rangeEnd: Bytes): KeyRange {
   if (rangeEnd.length === 0) return { start: key, end: endOfKey(key) };
-  return { start: key, end: isOpen(rangeEnd) ? undefined : rangeEnd };
+  return { start: key, end: isOpenEnd(rangeEnd) ? undefined : rangeEnd };
 }
 
-export const isOpen = (rangeEnd: Bytes): boolean => rangeEnd.length === 1 && rangeEnd[0] === 0;
+export const isOpenEnd = (rangeEnd: Bytes): boolean => rangeEnd.length === 1 && rangeEnd[0] === 0;

@@ -23,10 +23,10 @@ function somePair(random: Random): Pair {
 }
 
 /** What clients mean by a pair, said as plainly as possible. */
-function holds([key, rangeEnd]: Pair, asked: Bytes): boolean {
-  if (rangeEnd.length === 0) return compareBytes(asked, key) === 0;
-  if (compareBytes(asked, key) < 0) return false;
-  return compareBytes(rangeEnd, open) === 0 || compareBytes(asked, rangeEnd) < 0;
+function holds([key, rangeEnd]: Pair, requested: Bytes): boolean {
+  if (rangeEnd.length === 0) return compareBytes(requested, key) === 0;
+  if (compareBytes(requested, key) < 0) return false;
+  return compareBytes(rangeEnd, open) === 0 || compareBytes(requested, rangeEnd) < 0;
 }
 
 test('as a plain list of keys says', () => {

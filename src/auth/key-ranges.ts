@@ -9,39 +9,39 @@
 
 import { type Bytes, compareBytes } from '../base/bytes.js';
 import { compareEnds } from '../base/range-ends.js';
-import { BackwardRanges } from './backward-ranges.js';
+import { InvertedRanges } from './backward-ranges.js';
 import type { KeyRange } from './key-range.js';
 
 export class KeyRanges {
   readonly #granted: readonly KeyRange[];
   readonly merged: readonly KeyRange[];
   /** Created when somebody asks for such a range. */
-  #backward: BackwardRanges | undefined;
+  #inverted: InvertedRanges | undefined;
 
   constructor(granted: readonly KeyRange[]) {
     this.#granted = granted;
-    this.merged = merged(granted);
+    this.merged = mergeRanges(granted);
   }
 
-  /** Whether the set contains every key of `wanted`. What a range without keys needs is in `backward-ranges.ts`. */
-  covers(wanted: KeyRange): boolean {
-    const { start, end } = wanted;
+  /** Whether the set contains every key of `requested`. What a range without keys needs is in `backward-ranges.ts`. */
+  covers(requested: KeyRange): boolean {
+    const { start, end } = requested;
     if (end !== undefined && compareBytes(end, start) <= 0) {
-      this.#backward ??= new BackwardRanges(this.#granted);
-      return this.#backward.permits(wanted);
+      this.#inverted ??= new InvertedRanges(this.#granted);
+      return this.#inverted.permits(requested);
     }
-    const range = this.#lastFrom(start);
+    const range = this.#floorRange(start);
     return range !== undefined && compareEnds(end, range.end) <= 0;
   }
 
   /** The same for a single key, without creating a range for it. */
   coversKey(key: Bytes): boolean {
-    const range = this.#lastFrom(key);
+    const range = this.#floorRange(key);
     return range !== undefined && (range.end === undefined || compareBytes(key, range.end) < 0);
   }
 
   /** The last range that begins at or before `key`. */
-  #lastFrom(key: Bytes): KeyRange | undefined {
+  #floorRange(key: Bytes): KeyRange | undefined {
     let [low, high] = [0, this.merged.length];
     while (low < high) {
       const middle = (low + high) >>> 1;
@@ -52,7 +52,7 @@ export class KeyRanges {
   }
 }
 
-function merged(granted: readonly KeyRange[]): readonly KeyRange[] {
+function mergeRanges(granted: readonly KeyRange[]): readonly KeyRange[] {
   const ranges: KeyRange[] = [];
   let last: KeyRange | undefined;
   for (const range of granted.toSorted((a, b) => compareBytes(a.start, b.start))) {

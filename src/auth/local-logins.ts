@@ -31,8 +31,8 @@ interface Session {
   readonly usedMs: number;
 }
 
-export interface LocalLoginParts {
-  readonly store: Pick<AuthStore, 'revision' | 'isLoggedIn'>;
+export interface LocalLoginDeps {
+  readonly store: Pick<AuthStore, 'revision' | 'isLoginValid'>;
   readonly lifetimeMs: number;
   nowMs(): number;
   /** Returns a whole number in [0, below) that nobody can predict. */
@@ -40,17 +40,17 @@ export interface LocalLoginParts {
 }
 
 export class LocalLogins {
-  readonly #parts: LocalLoginParts;
+  readonly #deps: LocalLoginDeps;
   /** Ordered by `usedMs`. */
   readonly #sessions = new Map<string, Session>();
 
-  constructor(parts: LocalLoginParts) {
-    this.#parts = parts;
+  constructor(deps: LocalLoginDeps) {
+    this.#deps = deps;
   }
 
   /** Returns the token for a user whose password is right. */
   issue(username: string): string {
-    const { store, nowMs, random } = this.#parts;
+    const { store, nowMs, random } = this.#deps;
     const token = `local-${Array.from({ length: tokenDigits }, () => random(16).toString(16)).join('')}`;
     this.#sessions.set(token, { username, authRevision: store.revision, usedMs: nowMs() });
     const [oldest = ''] = this.#sessions.keys();
@@ -64,10 +64,10 @@ export class LocalLogins {
     const token = call.metadata('token') ?? '';
     const session = this.#sessions.get(token);
     if (session === undefined) return undefined;
-    const { store, lifetimeMs, nowMs } = this.#parts;
+    const { store, lifetimeMs, nowMs } = this.#deps;
     const { username, authRevision, usedMs } = session;
     this.#sessions.delete(token);
-    if (nowMs() - usedMs > lifetimeMs || !store.isLoggedIn(username, authRevision)) return undefined;
+    if (nowMs() - usedMs > lifetimeMs || !store.isLoginValid(username, authRevision)) return undefined;
     this.#sessions.set(token, { ...session, usedMs: nowMs() });
     return new Caller(call.peer, username, store.revision);
   }

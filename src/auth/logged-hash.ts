@@ -12,11 +12,11 @@
 import { base64Decode } from '@bufbuild/protobuf/wire';
 import type { Bytes } from '../base/bytes.js';
 
-const applied = /^(?:[\w+/]{4})*(?:[\w+/]{2}==|[\w+/]{3}=)?$/;
+const acceptedHash = /^(?:[\w+/]{4})*(?:[\w+/]{2}==|[\w+/]{3}=)?$/;
 
 /** Returns undefined if the text is not encoded correctly. */
 export function decodeLoggedHash(encoded: string): Bytes | undefined {
-  return applied.test(encoded) ? base64Decode(encoded) : undefined;
+  return acceptedHash.test(encoded) ? base64Decode(encoded) : undefined;
 }
 
 /** Returns a text that every member treats as etcd treats `encoded`. Nobody takes `!` for a digit. */
@@ -25,6 +25,6 @@ export function proposableHash(encoded: string): string {
 }
 
 /** Whether only one of etcd and Quorate accepts this text in an entry. */
-export function isDisputedHash(encoded: string): boolean {
-  return applied.test(encoded) !== applied.test(proposableHash(encoded));
+export function isAmbiguousHash(encoded: string): boolean {
+  return acceptedHash.test(encoded) !== acceptedHash.test(proposableHash(encoded));
 }

@@ -7,7 +7,7 @@
 import { text } from '../base/bytes.js';
 import { hasRawBytes, rawBytes } from '../wire/proto/raw-text.js';
 
-export const shownName = (name: string): string => (hasRawBytes(name) ? text(rawBytes(name)) : name);
+export const displayName = (name: string): string => (hasRawBytes(name) ? text(rawBytes(name)) : name);
 
 export class NameMap<Value> extends Map<string, Value> {
   override get(name: string): Value | undefined {
@@ -25,7 +25,7 @@ export class NameMap<Value> extends Map<string, Value> {
   /** Of several names that look alike, the last one counts. */
   keyOf(name: string): string {
     if (super.has(name) || !name.includes('\ufffd')) return name;
-    const alike = [...this.keys()].filter((key) => shownName(key) === name);
-    return alike.sort().at(-1) ?? name;
+    const lookalikes = [...this.keys()].filter((key) => displayName(key) === name);
+    return lookalikes.sort().at(-1) ?? name;
   }
 }

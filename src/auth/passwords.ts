@@ -17,10 +17,10 @@ export interface Passwords {
   /** Gets ready, so that the first password takes no longer than the others. Only the first call does anything. */
   prepare?(): void;
   /**
-   * `done` gets the hash, or undefined if too many requests of this client are waiting. If `present` is a hash of the
+   * `done` gets the hash, or undefined if too many requests of this client are waiting. If `oldHash` is a hash of the
    * same password, `isSamePassword` holds for the two.
    */
-  hash(call: PasswordCall, password: string, done: (hash: string | undefined) => void, present?: string): void;
+  hash(call: PasswordCall, password: string, done: (hash: string | undefined) => void, oldHash?: string): void;
   /**
    * `done` gets whether the password is right, or undefined if too many requests of this client are waiting. Without a
    * valid hash, it is wrong, but the check takes as long as any other. Otherwise clients could find out which users
@@ -30,16 +30,17 @@ export interface Passwords {
     call: PasswordCall,
     password: string,
     hash: string | undefined,
-    done: (right: boolean | undefined) => void,
+    done: (isValid: boolean | undefined) => void,
   ): void;
 }
 
-/** Passes each result through `when`, which may keep it until the state can be read. */
-export function deferredPasswords(passwords: Passwords, when: (then: () => void) => void): Passwords {
+/** Passes each result through `defer`, which may keep it until the state can be read. */
+export function deferredPasswords(passwords: Passwords, defer: (callback: () => void) => void): Passwords {
   return {
     prepare: () => passwords.prepare?.(),
-    hash: (call, password, done, present) => passwords.hash(call, password, (hash) => when(() => done(hash)), present),
-    check: (call, password, hash, done) => passwords.check(call, password, hash, (right) => when(() => done(right))),
+    hash: (call, password, done, oldHash) => passwords.hash(call, password, (hash) => defer(() => done(hash)), oldHash),
+    check: (call, password, hash, done) =>
+      passwords.check(call, password, hash, (isValid) => defer(() => done(isValid))),
   };
 }
 

@@ -17,33 +17,33 @@ const shiftingMin = 50;
 
 const isLess = (a: Permission, b: Permission) => compareBytes(a.key, b.key) < 0;
 
-/** `held` must be in order. */
-export function withPermission(held: readonly Permission[], added: Permission): Permission[] {
-  const list = [...held, added];
+/** `sorted` must be in order. */
+export function withPermission(sorted: readonly Permission[], added: Permission): Permission[] {
+  const list = [...sorted, added];
   if (list.length < shiftingMin) sort(list, 0, list.length);
-  else insert(list, 0, held.length);
+  else insert(list, 0, sorted.length);
   return list;
 }
 
 function sort(list: Permission[], from: number, to: number): void {
   let [start, end] = [from, to];
-  let [wasBalanced, wasSplit] = [true, true];
+  let [wasBalanced, wasPartitioned] = [true, true];
   while (end - start >= quicksortMin) {
     const length = end - start;
-    if (!wasBalanced) scatter(list, start, length);
-    const { pivot, isRising } = median(list, start, Math.floor(length / 4));
-    if (wasBalanced && wasSplit && isRising && isSorted(list, start, end)) return;
+    if (!wasBalanced) breakPatterns(list, start, length);
+    const { pivot, isAscending } = choosePivot(list, start, Math.floor(length / 4));
+    if (wasBalanced && wasPartitioned && isAscending && isSorted(list, start, end)) return;
     const value = at(list, pivot);
     swap(list, start, pivot);
     if (start > 0 && !isLess(at(list, start - 1), value)) {
       // Nothing here is less than the pivot, so what equals it is in place.
-      start = split(list, start + 1, end, (each) => !isLess(value, each)).place;
+      start = partition(list, start + 1, end, (each) => !isLess(value, each)).boundary;
       continue;
     }
-    const { place, swaps } = split(list, start + 1, end, (each) => isLess(each, value));
-    const middle = place - 1;
+    const { boundary, swaps } = partition(list, start + 1, end, (each) => isLess(each, value));
+    const middle = boundary - 1;
     swap(list, start, middle);
-    wasSplit = swaps === 0;
+    wasPartitioned = swaps === 0;
     wasBalanced = Math.min(middle - start, end - middle) >= Math.floor(length / 8);
     if (middle - start < end - middle) {
       sort(list, start, middle);
@@ -62,38 +62,38 @@ function insert(list: Permission[], start: number, i: number): void {
 }
 
 /** Moves the elements of the left side before the others, and returns where those begin. */
-function split(
+function partition(
   list: Permission[],
   start: number,
   end: number,
   isLeft: (each: Permission) => boolean,
-): { readonly place: number; readonly swaps: number } {
+): { readonly boundary: number; readonly swaps: number } {
   let [i, j] = [start, end - 1];
   for (let swaps = 0; ; swaps++) {
     while (i <= j && isLeft(at(list, i))) i++;
     while (i <= j && !isLeft(at(list, j))) j--;
-    if (i > j) return { place: i, swaps };
+    if (i > j) return { boundary: i, swaps };
     swap(list, i++, j--);
   }
 }
 
 /** The median of three elements at the quarters of the list, and whether those are in order. */
-function median(
+function choosePivot(
   list: readonly Permission[],
   start: number,
   quarter: number,
-): { readonly pivot: number; readonly isRising: boolean } {
+): { readonly pivot: number; readonly isAscending: boolean } {
   let [a, b, c] = [start + quarter, start + 2 * quarter, start + 3 * quarter];
-  const isFalling = (x: number, y: number) => isLess(at(list, y), at(list, x));
-  const isRising = !isFalling(a, b) && !isFalling(b, c);
-  if (isFalling(a, b)) [a, b] = [b, a];
-  if (isFalling(b, c)) [b, c] = [c, b];
-  if (isFalling(a, b)) [a, b] = [b, a];
-  return { pivot: b, isRising };
+  const isDescending = (x: number, y: number) => isLess(at(list, y), at(list, x));
+  const isAscending = !isDescending(a, b) && !isDescending(b, c);
+  if (isDescending(a, b)) [a, b] = [b, a];
+  if (isDescending(b, c)) [b, c] = [c, b];
+  if (isDescending(a, b)) [a, b] = [b, a];
+  return { pivot: b, isAscending };
 }
 
 /** Swaps three elements in the middle with others, which are random but always the same for a length. */
-function scatter(list: Permission[], start: number, length: number): void {
+function breakPatterns(list: Permission[], start: number, length: number): void {
   const mask = BigInt(2 ** (32 - Math.clz32(length)) - 1);
   const middle = start + 2 * Math.floor(length / 4);
   let random = BigInt(length);

@@ -62,10 +62,10 @@ test('a user who is revoked loses all tokens, and the others keep theirs', () =>
 
 test('an unknown token names the entry to wait for, if it has the form of a token', () => {
   const tokens = tokensWith(new Clock());
-  equal(tokens.entryOf(issue(tokens, 'ada', 7)), 0, 'a known token waits for nothing');
-  equal(tokens.entryOf('abcdefghijklmnop.29'), 30);
+  equal(tokens.loginIndexOf(issue(tokens, 'ada', 7)), 0, 'a known token waits for nothing');
+  equal(tokens.loginIndexOf('abcdefghijklmnop.29'), 30);
   for (const other of ['', 'abc', 'abc.', 'abc.x', 'abc.-1', 'a.b.3', 'abc.1e9', `abc.${'9'.repeat(20)}`])
-    equal(tokens.entryOf(other), 0, other);
+    equal(tokens.loginIndexOf(other), 0, other);
 });
 
 test('tick forgets exactly the expired tokens, whatever their order', () => {

@@ -6,7 +6,7 @@
  * has forgotten all tokens.
  */
 import type { Identity } from './caller.js';
-import type { Issued, Login, Tokens } from './tokens.js';
+import type { IssueResult, Login, Tokens } from './tokens.js';
 
 const letters = 'abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ';
 const secretLetters = 16;
@@ -16,7 +16,7 @@ interface Session {
   identity: Identity;
   usedMs: number;
   /** When the session got its place in the map. */
-  placedMs: number;
+  insertedMs: number;
 }
 
 export interface SimpleTokenOptions {
@@ -28,7 +28,7 @@ export interface SimpleTokenOptions {
 
 export class SimpleTokens implements Tokens {
   readonly #options: SimpleTokenOptions;
-  /** Ordered by `placedMs`. */
+  /** Ordered by `insertedMs`. */
   readonly #sessions = new Map<string, Session>();
 
   constructor(options: SimpleTokenOptions) {
@@ -43,10 +43,10 @@ export class SimpleTokens implements Tokens {
     return Array.from({ length: secretLetters }, () => letters[this.#options.random(letters.length)]).join('');
   }
 
-  issue({ username, authRevision, secret, index }: Login): Issued {
+  issue({ username, authRevision, secret, index }: Login): IssueResult {
     const token = `${secret}.${index - 1}`;
     const nowMs = this.#options.nowMs();
-    this.#sessions.set(token, { identity: { username, authRevision }, usedMs: nowMs, placedMs: nowMs });
+    this.#sessions.set(token, { identity: { username, authRevision }, usedMs: nowMs, insertedMs: nowMs });
     return { ok: true, token };
   }
 
@@ -61,10 +61,10 @@ export class SimpleTokens implements Tokens {
     return session.identity;
   }
 
-  entryOf(token: string): number {
+  loginIndexOf(token: string): number {
     if (this.#sessions.has(token)) return 0;
-    const [, before] = /^[^.]*\.(\d{1,15})$/.exec(token) ?? [];
-    return before === undefined ? 0 : Number(before) + 1;
+    const [, prevIndex] = /^[^.]*\.(\d{1,15})$/.exec(token) ?? [];
+    return prevIndex === undefined ? 0 : Number(prevIndex) + 1;
   }
 
   revoke(user: string): void {
@@ -79,10 +79,10 @@ export class SimpleTokens implements Tokens {
   tick(nowMs: number): void {
     const { lifetimeMs } = this.#options;
     for (const [token, session] of this.#sessions) {
-      if (nowMs - session.placedMs <= lifetimeMs) return;
+      if (nowMs - session.insertedMs <= lifetimeMs) return;
       this.#sessions.delete(token);
       if (nowMs - session.usedMs > lifetimeMs) continue;
-      session.placedMs = nowMs;
+      session.insertedMs = nowMs;
       this.#sessions.set(token, session);
     }
   }

@@ -27,9 +27,9 @@ const permission = (key: string, rangeEnd: Bytes | string = '', permType = Type.
     permType,
   });
 const mayRead = (user: string, key: string, end = '') =>
-  store.permits(user, store.revision, 'read', utf8(key), utf8(end));
+  store.checkAccess(user, store.revision, 'read', utf8(key), utf8(end));
 const mayWrite = (user: string, key: string, end = '') =>
-  store.permits(user, store.revision, 'write', utf8(key), utf8(end));
+  store.checkAccess(user, store.revision, 'write', utf8(key), utf8(end));
 
 function enableWithRoot(): void {
   equal(store.addUser(root, hash), undefined);
@@ -88,17 +88,17 @@ test('a role opens its keys to those who have it, until it is taken away', () =>
 });
 
 test('who asks without a user, by an old token, or as nobody that is known', () => {
-  equal(store.permits('', 0, 'read', utf8('a'), noBytes), undefined, 'auth is off');
+  equal(store.checkAccess('', 0, 'read', utf8('a'), noBytes), undefined, 'auth is off');
   enableWithRoot();
-  equal(store.permits('', 0, 'read', utf8('a'), noBytes), 'userEmpty');
-  equal(store.permits(root, store.revision - 1, 'read', utf8('a'), noBytes), 'authOldRevision');
-  equal(store.permits('eve', store.revision, 'read', utf8('a'), noBytes), 'permissionDenied');
-  equal(store.permits(root, store.revision, 'write', open, open), undefined);
-  equal(store.permitsRoot(''), 'userEmpty');
-  equal(store.permitsRoot('eve'), 'userNotFound');
+  equal(store.checkAccess('', 0, 'read', utf8('a'), noBytes), 'userEmpty');
+  equal(store.checkAccess(root, store.revision - 1, 'read', utf8('a'), noBytes), 'authOldRevision');
+  equal(store.checkAccess('eve', store.revision, 'read', utf8('a'), noBytes), 'permissionDenied');
+  equal(store.checkAccess(root, store.revision, 'write', open, open), undefined);
+  equal(store.checkRoot(''), 'userEmpty');
+  equal(store.checkRoot('eve'), 'userNotFound');
   store.addUser('ada', hash);
-  equal(store.permitsRoot('ada'), 'permissionDenied');
-  equal(store.permitsRoot(root), undefined);
+  equal(store.checkRoot('ada'), 'permissionDenied');
+  equal(store.checkRoot(root), undefined);
 });
 
 test('refusals name what is wrong, and change nothing', () => {
@@ -193,8 +193,11 @@ test('the logins of a user that a snapshot has skipped have ended, also once the
   const issued = store.revision;
   store.deleteUser('eve');
   lagging.restore();
-  deepEqual([lagging.isLoggedIn('eve', issued), lagging.keepsCalls('eve', issued)], [false, false]);
+  deepEqual([lagging.isLoginValid('eve', issued), lagging.isCallValid('eve', issued)], [false, false]);
   lagging.addUser('eve', utf8('$2a$10$another.hash'));
-  deepEqual([lagging.isLoggedIn('eve', issued), lagging.keepsCalls('eve', issued)], [false, false]);
-  deepEqual([lagging.isLoggedIn('eve', lagging.revision), lagging.keepsCalls('eve', lagging.revision)], [true, true]);
+  deepEqual([lagging.isLoginValid('eve', issued), lagging.isCallValid('eve', issued)], [false, false]);
+  deepEqual(
+    [lagging.isLoginValid('eve', lagging.revision), lagging.isCallValid('eve', lagging.revision)],
+    [true, true],
+  );
 });

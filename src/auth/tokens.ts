@@ -16,17 +16,19 @@ export interface Login extends Identity {
   readonly index: number;
 }
 
-export type Issued = { readonly ok: true; readonly token: string } | { readonly ok: false; readonly error: ErrorName };
+export type IssueResult =
+  | { readonly ok: true; readonly token: string }
+  | { readonly ok: false; readonly error: ErrorName };
 
 export interface Tokens {
   /** Returns the random part of a new token. Empty if the tokens need none. */
   secret(): string;
   /** Creates the token of a login. */
-  issue(login: Login): Issued;
+  issue(login: Login): IssueResult;
   /** Returns the user of a token, or undefined if the token is invalid. `authRevision` is the current one. */
   identify(token: string, authRevision: number): Identity | undefined;
   /** The index of the entry that created the token, if it has to be applied before the token is known here; or 0. */
-  entryOf(token: string): number;
+  loginIndexOf(token: string): number;
   /** Invalidates the tokens of a user who was deleted or has a new password. */
   revoke(user: string): void;
   /** Invalidates all tokens, because auth was disabled. */
@@ -39,7 +41,7 @@ export const noTokens: Tokens = {
   secret: () => '',
   issue: () => ({ ok: false, error: 'authFailed' }),
   identify: () => undefined,
-  entryOf: () => 0,
+  loginIndexOf: () => 0,
   revoke() {},
   revokeAll() {},
   tick() {},

@@ -74,69 +74,69 @@ test('without a token, a certificate names the user, except that of a gateway', 
 test('while auth is disabled, everybody may do everything and no token is read', () => {
   const ada = login('ada');
   store.disable();
-  equal(guard.isOpen, true);
+  equal(guard.allowsAll, true);
   equal(whoIs({ token: 'wrong' }), nobody());
   equal(whoIs({ token: 'wrong' }, 'ada'), 'ada@0');
-  equal(guard.loginEntry(credentials({ token: 'abc.77' })), 0);
+  equal(guard.loginIndex(credentials({ token: 'abc.77' })), 0);
   const caller = new Caller('x');
-  for (const refusal of [
+  for (const error of [
     guard.user(caller),
     guard.root(caller),
     guard.read(caller, utf8('a'), noBytes),
     guard.write(caller, utf8('a'), noBytes),
   ])
-    equal(refusal, undefined);
+    equal(error, undefined);
   store.enable();
   equal(whoIs({ token: ada }), 'invalidAuthToken', 'disabling auth ends all logins');
-  equal(guard.loginEntry(credentials({ authorization: 'Bearer abc.76' })), 77);
+  equal(guard.loginIndex(credentials({ authorization: 'Bearer abc.76' })), 77);
 });
 
 test('callers are refused what they lack', () => {
   const caller = (metadata: Readonly<Record<string, string>>) => guard.identify(credentials(metadata)) as Caller;
   const [stranger, ada, chief] = [caller({}), caller({ token: login('ada') }), caller({ token: login(root) })];
-  const asked = (who: Caller) => [
+  const requested = (who: Caller) => [
     guard.user(who),
     guard.root(who),
     guard.read(who, utf8('a'), noBytes),
     guard.read(who, utf8('a'), utf8('b')),
     guard.write(who, utf8('a'), noBytes),
   ];
-  deepEqual(asked(stranger), Array(5).fill('userEmpty'));
-  deepEqual(asked(ada), [undefined, 'permissionDenied', undefined, 'permissionDenied', 'permissionDenied']);
-  deepEqual(asked(chief), Array(5).fill(undefined));
+  deepEqual(requested(stranger), Array(5).fill('userEmpty'));
+  deepEqual(requested(ada), [undefined, 'permissionDenied', undefined, 'permissionDenied', 'permissionDenied']);
+  deepEqual(requested(chief), Array(5).fill(undefined));
 });
 
 test('a call that goes on keeps its user through other changes, and ends with the login', () => {
   const caller = guard.identify(credentials({ token: login('ada') })) as Caller;
-  equal(guard.present(caller), caller);
+  equal(guard.refresh(caller), caller);
   const newer = new Caller('x', 'ada', store.revision + 1);
-  equal(guard.present(newer), newer, 'this member has yet to apply what another one has');
+  equal(guard.refresh(newer), newer, 'this member has yet to apply what another one has');
   store.addRole('another');
   store.changePassword(root, hash);
-  deepEqual(guard.present(caller), new Caller(caller.from, 'ada', store.revision));
+  deepEqual(guard.refresh(caller), new Caller(caller.address, 'ada', store.revision));
   store.changePassword('ada', hash);
-  deepEqual(guard.present(caller), new Caller(caller.from, 'ada', store.revision));
+  deepEqual(guard.refresh(caller), new Caller(caller.address, 'ada', store.revision));
   store.changePassword('ada', utf8('another hash'));
-  equal(guard.present(caller), 'invalidAuthToken');
+  equal(guard.refresh(caller), 'invalidAuthToken');
   const again = guard.identify(credentials({ token: login('ada') })) as Caller;
-  equal(guard.present(again), again);
+  equal(guard.refresh(again), again);
   store.deleteUser('ada');
   store.addUser('ada', hash);
-  equal(guard.present(again), 'invalidAuthToken', 'a new user of the same name is somebody else');
+  equal(guard.refresh(again), 'invalidAuthToken', 'a new user of the same name is somebody else');
   const stranger = guard.identify(credentials({})) as Caller;
-  equal(guard.present(stranger), stranger);
+  equal(guard.refresh(stranger), stranger);
 });
 
 test('a call that was identified by certificate outlasts the password, but not the permission', () => {
   const connection = credentials({}, 'ada');
   const byToken = guard.identify(Object.assign(connection, credentials({ token: login('ada') }, 'ada'))) as Caller;
   const caller = guard.identify(Object.assign(connection, { metadata: () => undefined })) as Caller;
-  const readRefusal = () => guard.read(guard.present(caller) as Caller, utf8('a'), noBytes);
+  const checkRead = () => guard.read(guard.refresh(caller) as Caller, utf8('a'), noBytes);
   store.changePassword('ada', utf8('another hash'));
-  equal(guard.present(byToken), 'invalidAuthToken');
-  equal(readRefusal(), undefined);
+  equal(guard.refresh(byToken), 'invalidAuthToken');
+  equal(checkRead(), undefined);
   store.deleteUser('ada');
-  equal(readRefusal(), 'permissionDenied');
+  equal(checkRead(), 'permissionDenied');
 });
 
 test('a signed token ends with the password, and with a restart after any change', () => {
@@ -166,7 +166,7 @@ test('a signed token from before a change has ended for a user that came with a 
   const issued = store.revision;
   store.changePassword('eve', hash);
   joined.restore();
-  deepEqual([joined.isLoggedIn('eve', issued), joined.isLoggedIn('eve', store.revision)], [false, true]);
+  deepEqual([joined.isLoginValid('eve', issued), joined.isLoginValid('eve', store.revision)], [false, true]);
 });
 
 test('this member acts as root, because Go members demand a user', () => {

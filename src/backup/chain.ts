@@ -6,9 +6,9 @@
  *     changes    |--|--|--|--|--|--|--|--|--|--|--|--|--|
  */
 import type { Span } from './coverage.js';
-import { Damage, onlyDamage } from './errors.js';
-import type { Mark, StoredChanges, StoredFile } from './format/names.js';
-import type { ForeignListener, NamedChain, Repository } from './repository.js';
+import { catchDamage, Damage } from './errors.js';
+import type { HistoryMark, StoredChanges, StoredFile } from './format/names.js';
+import type { ForeignFileListener, NamedChain, Repository } from './repository.js';
 
 /**
  * A summary of a chain, read from its end. Change files before the newest snapshot are not listed, because there may be
@@ -20,7 +20,7 @@ export interface Chain extends NamedChain {
   /** The change file with the highest end index. */
   readonly head: StoredChanges | undefined;
   /** The newest snapshot and the changes that follow it. */
-  readonly tail: Run | undefined;
+  readonly tail: RestoreRun | undefined;
   /** The times that the chain can restore. Undefined in format 1, which does not record them. */
   readonly coverage: readonly Span[] | undefined;
   /** None of the newest files could be read, so `coverage` is empty for now. */
@@ -38,8 +38,8 @@ export interface Gap {
 }
 
 /** A snapshot and the changes that follow it without a gap. */
-export class Run {
-  end: Mark;
+export class RestoreRun {
+  end: HistoryMark;
   gap: Gap | undefined;
   /** Totals over all added files. */
   files = 0;
@@ -88,30 +88,30 @@ const fileEntriesMax = 50_000;
 /**
  * How many recent files to keep as fallbacks. If the newest is damaged, an earlier one has nearly the same coverage.
  */
-const headsKept = 8;
+const headsMax = 8;
 
 /** Reads all chains of a location, oldest first. */
-export async function readChains(repository: Repository, foreign?: ForeignListener): Promise<Chain[]> {
+export async function readChains(repository: Repository, onForeign?: ForeignFileListener): Promise<Chain[]> {
   const chains: Chain[] = [];
-  for (const name of await repository.chainNames(foreign)) {
-    const chain = await readChain(repository, name, foreign);
+  for (const name of await repository.chainNames(onForeign)) {
+    const chain = await readChain(repository, name, onForeign);
     // Some stores keep showing a folder whose files were deleted.
     if (chain.info ?? chain.tail ?? chain.head ?? chain.unreadable) chains.push(chain);
   }
   return chains;
 }
 
-export async function readChain(repository: Repository, name: string, foreign?: ForeignListener): Promise<Chain> {
+export async function readChain(repository: Repository, name: string, onForeign?: ForeignFileListener): Promise<Chain> {
   const named = { name, info: await repository.info(name) };
-  const chain = await readEnd(repository, named, foreign).catch(onlyDamage);
+  const chain = await readEnd(repository, named, onForeign).catch(catchDamage);
   if (!(chain instanceof Damage)) return chain;
   return { ...named, snapshots: [], head: undefined, tail: undefined, coverage: [], unreadable: chain.message };
 }
 
-async function readEnd(repository: Repository, chain: NamedChain, foreign?: ForeignListener): Promise<Chain> {
-  const snapshots = await repository.snapshots(chain.name, foreign);
+async function readEnd(repository: Repository, chain: NamedChain, onForeign?: ForeignFileListener): Promise<Chain> {
+  const snapshots = await repository.snapshots(chain.name, onForeign);
   const newest = snapshots.at(-1);
-  const tail = newest && new Run(newest);
+  const tail = newest && new RestoreRun(newest);
   let heads = await newestFiles(repository.changes(chain, newest?.index), tail);
   let back = 1;
   const fromEarlier = () => newestFiles(repository.changes(chain, snapshots.at(-++back)?.index));
@@ -123,18 +123,18 @@ async function readEnd(repository: Repository, chain: NamedChain, foreign?: Fore
   if (found === 'none' && chain.info === undefined && heads.every(({ sequence }) => sequence === 0))
     return { ...end, coverage: undefined };
   const coverage =
-    typeof found === 'string' && heads.length < headsKept ? await coverageIn(repository, await fromEarlier()) : found;
+    typeof found === 'string' && heads.length < headsMax ? await coverageIn(repository, await fromEarlier()) : found;
   return typeof coverage === 'string' ? { ...end, coverage: [], isCoverageUnread: true } : { ...end, coverage };
 }
 
 /** The last few files, newest first. All are added to `run`. */
-export async function newestFiles(files: AsyncIterable<StoredChanges>, run?: Run): Promise<StoredChanges[]> {
+export async function newestFiles(files: AsyncIterable<StoredChanges>, run?: RestoreRun): Promise<StoredChanges[]> {
   const heads: StoredChanges[] = [];
   for await (const file of files) {
     run?.add(file);
-    if (heads.push(file) > 100 * headsKept) heads.sort(newestFirst).splice(headsKept);
+    if (heads.push(file) > 100 * headsMax) heads.sort(newestFirst).splice(headsMax);
   }
-  return heads.sort(newestFirst).slice(0, headsKept);
+  return heads.sort(newestFirst).slice(0, headsMax);
 }
 
 const newestFirst = (a: StoredChanges, b: StoredChanges): number => b.index - a.index || b.sequence - a.sequence;
@@ -142,7 +142,7 @@ const newestFirst = (a: StoredChanges, b: StoredChanges): number => b.index - a.
 export async function coverageIn(repository: Repository, heads: readonly StoredChanges[]) {
   let failure: 'none' | 'damaged' = 'none';
   for (const file of heads) {
-    const coverage = await repository.readCoverage(file).catch(onlyDamage);
+    const coverage = await repository.readCoverage(file).catch(catchDamage);
     if (coverage instanceof Damage) failure = 'damaged';
     else if (coverage !== undefined) return coverage;
   }
@@ -159,7 +159,8 @@ export const differsText = 'it differs from this member';
 export const forkText = 'another copy of this cluster has written a different history to it';
 
 /** The phrase in a new chain's `reason` that says that the previous chain has a history that this member does not share. */
-export const strangerText = 'it belongs to another cluster with the same id, or predates a loss of data in this one';
+export const otherClusterText =
+  'it belongs to another cluster with the same id, or predates a loss of data in this one';
 
 /** The phrase in a new chain's `reason` that says that the end of the previous chain may be a copy's. */
 export const unprovenText = 'no running member has saved its newest entries, and the log is too short to check them';
@@ -178,19 +179,19 @@ export const gapText = ({ first, last, before }: Gap): string =>
 export function historiesOf<Linked extends NamedChain>(chains: readonly Linked[]): Linked[][] {
   const byName = new Map(chains.map((chain) => [chain.name, chain]));
   const ancestry = (chain: Linked): Linked[] => {
-    const line = [chain];
+    const lineage = [chain];
     for (
       let at = byName.get(chain.info?.follows ?? '');
-      at && !line.includes(at);
+      at && !lineage.includes(at);
       at = byName.get(at.info?.follows ?? '')
     )
-      line.unshift(at);
-    return line;
+      lineage.unshift(at);
+    return lineage;
   };
   const histories = new Map<string, Linked[]>();
   // Order chains by their `follows` links instead of by time, because members' clocks may differ.
-  for (const line of chains.map(ancestry).sort((a, b) => a.length - b.length)) {
-    const [root, chain] = [line[0], line.at(-1)];
+  for (const lineage of chains.map(ancestry).sort((a, b) => a.length - b.length)) {
+    const [root, chain] = [lineage[0], lineage.at(-1)];
     if (root === undefined || chain === undefined) continue;
     // Retention may have deleted a chain that two others follow.
     const origin = root.info?.follows || root.name;
@@ -203,5 +204,5 @@ export const noInfoText = 'its chain.json is missing or damaged';
 export const unreadText = 'its newest files cannot be read';
 
 /** An outage of reads gives these reasons too, so they are checked again before a chain is given up. */
-export const isInDoubt = (reason = ''): boolean =>
+export const mayBeOutage = (reason = ''): boolean =>
   reason === noInfoText || reason === unreadText || /\/ cannot be read: |cannot be listed$/.test(reason);

@@ -12,7 +12,7 @@ import { inventoryOf } from './inventory.js';
 import { Repository } from './repository.js';
 import { pointAt } from './restore/restore-point.js';
 import { OtherWriters } from './upload/other-writers.js';
-import type { UploadParts } from './upload/parts.js';
+import type { UploadDeps } from './upload/parts.js';
 
 for (const size of [1, 3]) {
   test(`an idle cluster of ${size} and its copy both leave the chain that the copy has continued`, async () => {
@@ -48,9 +48,9 @@ test("a file that could not be judged for lack of a leader's confirmation is jud
   const repository = new Repository(new MemoryStore(), undefined);
   const chain = await readChain(repository, await putChain(repository, 'S1 2-5 6-7'));
   const position = { index: 5, confirmedMs: 0 };
-  const parts = { repository, member: { position: async () => position } } as unknown as UploadParts;
+  const deps = { repository, member: { position: async () => position } } as unknown as UploadDeps;
   ok(chain.head);
-  const others = new OtherWriters(parts, { ...chain.head, first: 2, index: 5 });
+  const others = new OtherWriters(deps, { ...chain.head, first: 2, index: 5 });
   await others.merge(chain, []);
   position.confirmedMs = 1;
   await rejects(others.merge(chain, []), /has forked/);
@@ -167,7 +167,7 @@ test('a forced copy of a cluster that was once forced itself leaves that chain a
   ok(await isBackedUp(copy));
 });
 
-for (const [files, first, last, refused, exact] of [
+for (const [files, first, last, rejected, exact] of [
   ['S1 2-5 6-9 10-12', 6, 7, 12, 5],
   ['S1 2-5 6-7 8-12', 6, 7, 12, 5],
   // The snapshot is of one history, and the only file that leads to the target is of the other.
@@ -183,7 +183,7 @@ for (const [files, first, last, refused, exact] of [
     await repository.putChanges(name, span, { settings: someSettings, entries, marks: [] }, []);
     const at = async (revision: number) =>
       pointAt(repository, await readChain(repository, name), { kind: 'revision', revision });
-    await rejects(at(refused), /differ at log entry 6, because two copies of the cluster/);
+    await rejects(at(rejected), /differ at log entry 6, because two copies of the cluster/);
     ok(await at(exact));
     // The listing offers no revision that a restore refuses.
     const { ranges } = await inventoryOf(repository, await readChain(repository, name));

@@ -5,7 +5,7 @@
  * store the marks. Each file also ends with a summary of the whole chain, as a list of spans. The summary tells where
  * to look, but a restore always needs the mark itself.
  */
-import type { Mark } from './format/names.js';
+import type { HistoryMark } from './format/names.js';
 
 /** A member records times only while it is known to be at most this far behind the cluster. */
 export const lagMsMax = 1000;
@@ -19,13 +19,13 @@ export const clockStepMsMax = 250;
 export const skewMs = lagMsMax + clockDifferenceMsMax + roundTripMsMax / 2 + clockStepMsMax;
 
 /** The state at `index` covers the times from `timeMs` to `untilMs`. If `untilMs` is lower, it covers none. */
-export interface TimedMark extends Mark {
+export interface TimedMark extends HistoryMark {
   readonly untilMs: number;
 }
 
 export interface Span {
-  readonly from: Mark;
-  readonly to: Mark;
+  readonly from: HistoryMark;
+  readonly to: HistoryMark;
   /** The number of gaps in this span that were omitted to keep the summary small. */
   readonly shortGaps: number;
 }
@@ -33,7 +33,7 @@ export interface Span {
 const spansMax = 64;
 
 export const isTimed = ({ timeMs, untilMs }: TimedMark): boolean => untilMs >= timeMs;
-export const untimed = ({ index, revision, timeMs }: Mark): TimedMark => ({
+export const untimed = ({ index, revision, timeMs }: HistoryMark): TimedMark => ({
   index,
   revision,
   timeMs,
@@ -54,7 +54,7 @@ export function extendCoverage(before: readonly Span[], marks: readonly TimedMar
     if (addMark(spans, mark, previous !== undefined && mark.timeMs < previous.untilMs)) added.add(mark);
     previous = mark;
   }
-  return { spans: shortened(spans), added };
+  return { spans: limitSpans(spans), added };
 }
 
 function addMark(spans: Span[], { index, revision, timeMs, untilMs }: TimedMark, followsJumpBack: boolean): boolean {
@@ -82,26 +82,26 @@ export function mergeCoverage(own: readonly Span[], other: readonly Span[]): rea
   const [ownIndex, otherIndex] = [own[ownJump]?.from.index ?? 0, other[otherJump]?.from.index ?? 0];
   if (ownIndex !== otherIndex) return ownIndex > otherIndex ? own : other;
   const recent = [...own.slice(Math.max(0, ownJump)), ...other.slice(Math.max(0, otherJump))];
-  const united: Span[] = [];
+  const merged: Span[] = [];
   for (const span of recent.sort((a, b) => a.from.timeMs - b.from.timeMs)) {
-    const last = united.at(-1);
-    if (last === undefined || span.from.timeMs > last.to.timeMs + 1) united.push(span);
+    const last = merged.at(-1);
+    if (last === undefined || span.from.timeMs > last.to.timeMs + 1) merged.push(span);
     else {
       const to = {
         ...(span.to.index > last.to.index ? span.to : last.to),
         timeMs: Math.max(span.to.timeMs, last.to.timeMs),
       };
-      united[united.length - 1] = { from: last.from, to, shortGaps: Math.max(last.shortGaps, span.shortGaps) };
+      merged[merged.length - 1] = { from: last.from, to, shortGaps: Math.max(last.shortGaps, span.shortGaps) };
     }
   }
-  return shortened([...own.slice(0, Math.max(0, ownJump)), ...united]);
+  return limitSpans([...own.slice(0, Math.max(0, ownJump)), ...merged]);
 }
 
 const lastJumpBack = (spans: readonly Span[]): number =>
   spans.findLastIndex(({ from }, i) => from.timeMs <= (spans[i - 1]?.to.timeMs ?? -Infinity));
 
 /** Merges spans across the shortest gaps. Overlapping spans stay separate, because they record a clock jump. */
-function shortened(spans: readonly Span[]): readonly Span[] {
+function limitSpans(spans: readonly Span[]): readonly Span[] {
   if (spans.length <= spansMax) return spans;
   const gaps = spans
     .map(({ from }, at) => ({ at, ms: from.timeMs - (spans[at - 1]?.to.timeMs ?? Infinity) }))
@@ -139,11 +139,11 @@ export function repeatedTimes(chains: readonly (readonly Span[])[]): Period[] {
 }
 
 /** The parts of `spans` whose entries lie between two marks. */
-export function spansWithin(spans: readonly Span[], first: Mark, last: Mark): Span[] {
+export function spansWithin(spans: readonly Span[], first: HistoryMark, last: HistoryMark): Span[] {
   return spans
     .filter(({ from, to }) => to.index >= first.index && from.index <= last.index)
     .map(({ from, to, shortGaps }) => {
-      const inside = ({ index, revision, timeMs }: Mark) => ({
+      const inside = ({ index, revision, timeMs }: HistoryMark) => ({
         index,
         revision,
         timeMs: Math.min(Math.max(timeMs, from.timeMs), to.timeMs),

@@ -28,8 +28,8 @@ export class Missing extends Damage {
 export class Unreadable extends Damage {
   override readonly name = 'Unreadable';
 
-  constructor(path: string, why: string) {
-    super(path, `cannot be read: ${why}`);
+  constructor(path: string, reason: string) {
+    super(path, `cannot be read: ${reason}`);
   }
 }
 
@@ -39,7 +39,7 @@ export class Fork extends BackupError {
 }
 
 /** A `catch` handler that returns a `Damage`, and rethrows any other error. */
-export function onlyDamage(cause: unknown): Damage {
+export function catchDamage(cause: unknown): Damage {
   if (cause instanceof Damage) return cause;
   throw cause;
 }

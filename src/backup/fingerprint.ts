@@ -41,7 +41,7 @@ export async function fingerprintOf(
       const { done, value } = hashing.next();
       if (done !== true) continue;
       if (typeof value !== 'object') throw new BackupError('a compaction started while the KV hash was being computed');
-      return { revision, compactedRevision, hash: value.ofNothing ? 0 : value.hash, ...counts };
+      return { revision, compactedRevision, hash: value.hasNoKeys ? 0 : value.hash, ...counts };
     }
   } finally {
     hashing.return(undefined);

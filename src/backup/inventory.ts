@@ -1,27 +1,27 @@
 /** Lists what a chain can and cannot restore, for `backup list` and for restore errors. */
 import { countText } from '../base/count-text.js';
-import { type Chain, gapText, hasForked, historiesOf, Run } from './chain.js';
+import { type Chain, gapText, hasForked, historiesOf, RestoreRun } from './chain.js';
 import { type Period, repeatedTimes, type Span, spansWithin } from './coverage.js';
-import { type Mark, markText, type StoredChanges, timeText } from './format/names.js';
-import type { ForeignListener, Repository } from './repository.js';
-import { forkRefusal } from './restore/file-set.js';
-import type { AgreedFiles } from './restore/forks.js';
+import { type HistoryMark, markText, type StoredChanges, timeText } from './format/names.js';
+import type { ForeignFileListener, Repository } from './repository.js';
+import { checkFork } from './restore/file-set.js';
+import type { MatchingPairs } from './restore/forks.js';
 
-export interface Range extends Pick<Run, 'snapshot' | 'end' | 'gap'> {
+export interface RestorableRange extends Pick<RestoreRun, 'snapshot' | 'end' | 'gap'> {
   /** Why a restore refuses the points after `end`, if two copies of the cluster have written them. */
   readonly fork?: string;
 }
 
 /** Why the range ends before its chain does. */
-export const faultOf = ({ gap, fork }: Range): string | undefined => fork ?? (gap && gapText(gap));
+export const endReasonOf = ({ gap, fork }: RestorableRange): string | undefined => fork ?? (gap && gapText(gap));
 
 export interface Inventory {
   /** The restorable ranges, oldest first. There is more than one only if files are missing, or the chain has forked. */
-  readonly ranges: readonly Range[];
+  readonly ranges: readonly RestorableRange[];
   readonly files: number;
   readonly sizeBytes: number;
   /** The range whose change files were not listed. If set, the totals are estimates. */
-  readonly unlisted?: { readonly from: Mark; readonly to: Mark };
+  readonly unlisted?: { readonly from: HistoryMark; readonly to: HistoryMark };
 }
 
 export interface InventoryOptions {
@@ -30,7 +30,7 @@ export interface InventoryOptions {
    * rules delete those.
    */
   readonly filesMax?: number | undefined;
-  readonly foreign?: ForeignListener;
+  readonly onForeign?: ForeignFileListener;
   readonly visit?: (file: StoredChanges) => Promise<void>;
 }
 
@@ -39,10 +39,10 @@ export async function inventoryOf(
   chain: Chain,
   options: InventoryOptions = {},
 ): Promise<Inventory> {
-  const runs = chain.snapshots.map((snapshot) => new Run(snapshot));
+  const runs = chain.snapshots.map((snapshot) => new RestoreRun(snapshot));
   const listed = await listRuns(repository, chain, runs, options);
   const overlaps = [...runs, chain.tail].flatMap((run) => run?.overlaps ?? []);
-  const ranges: Range[] = [];
+  const ranges: RestorableRange[] = [];
   for (const range of listed.ranges) ranges.push(...(await splitAtForks(repository, chain, range, overlaps)));
   return { ...listed, ranges };
 }
@@ -51,25 +51,25 @@ export async function inventoryOf(
 async function splitAtForks(
   repository: Repository,
   chain: Chain,
-  { snapshot, end, gap }: Range,
+  { snapshot, end, gap }: RestorableRange,
   overlaps: readonly StoredChanges[],
-): Promise<Range[]> {
+): Promise<RestorableRange[]> {
   const bases = chain.snapshots.filter(({ index }) => snapshot.index <= index && index <= end.index);
-  const ranges: Range[] = [];
-  const agreed: AgreedFiles = new Set();
-  let start: Range['snapshot'] | undefined;
+  const ranges: RestorableRange[] = [];
+  const agreed: MatchingPairs = new Set();
+  let start: RestorableRange['snapshot'] | undefined;
   for (const [at, base] of bases.entries()) {
     start ??= base;
     const lastIndex = Math.max(base.index, (bases[at + 1]?.index ?? end.index + 1) - 1);
     if (!overlaps.some(({ first, index }) => first <= lastIndex && index >= base.index)) continue;
-    const refusal = await forkRefusal(repository, chain, lastIndex, agreed);
-    if (refusal === undefined) continue;
-    const { before = base } = refusal.fork;
+    const forkError = await checkFork(repository, chain, lastIndex, agreed);
+    if (forkError === undefined) continue;
+    const { before = base } = forkError.fork;
     ranges.push({
       snapshot: start,
       end: before.index < start.index ? base : before,
       gap: undefined,
-      fork: refusal.message,
+      fork: forkError.message,
     });
     start = undefined;
   }
@@ -86,17 +86,17 @@ async function splitAtForks(
 async function listRuns(
   repository: Repository,
   chain: Chain,
-  runs: readonly Run[],
-  { filesMax = 20_000, foreign, visit }: InventoryOptions,
+  runs: readonly RestoreRun[],
+  { filesMax = 20_000, onForeign, visit }: InventoryOptions,
 ): Promise<Inventory> {
   const { snapshots, tail } = chain;
-  let [files, sizeBytes, begun] = [0, 0, 0];
-  let open: Run[] = [];
+  let [files, sizeBytes, next] = [0, 0, 0];
+  let open: RestoreRun[] = [];
   if (chain.unreadable !== undefined) return { ranges: [], files, sizeBytes };
-  for await (const file of repository.changes(chain, snapshots[0]?.index, foreign)) {
+  for await (const file of repository.changes(chain, snapshots[0]?.index, onForeign)) {
     if (files >= filesMax && tail !== undefined && file.index < tail.snapshot.index)
-      return skipToTail({ ranges: distinct(runs.slice(0, begun)), files, sizeBytes }, file, runs[begun] ?? tail, tail);
-    for (let run = runs[begun]; run !== undefined && run.snapshot.index <= file.index; run = runs[++begun])
+      return skipToTail({ ranges: distinct(runs.slice(0, next)), files, sizeBytes }, file, runs[next] ?? tail, tail);
+    for (let run = runs[next]; run !== undefined && run.snapshot.index <= file.index; run = runs[++next])
       open.push(run);
     for (const run of open) run.add(file);
     open = distinct(open).filter((run) => !run.endsBefore(file));
@@ -108,13 +108,18 @@ async function listRuns(
 }
 
 /** Omits runs that an earlier run already covers. */
-function distinct(runs: readonly Run[]): Run[] {
-  const kept: Run[] = [];
+function distinct(runs: readonly RestoreRun[]): RestoreRun[] {
+  const kept: RestoreRun[] = [];
   for (const run of runs) if (run.snapshot.index > (kept.at(-1)?.end.index ?? -1)) kept.push(run);
   return kept;
 }
 
-function skipToTail({ ranges, files, sizeBytes }: Inventory, from: Mark, next: Run, tail: Run): Inventory {
+function skipToTail(
+  { ranges, files, sizeBytes }: Inventory,
+  from: HistoryMark,
+  next: RestoreRun,
+  tail: RestoreRun,
+): Inventory {
   const { snapshot } = ranges.find(({ gap }) => gap === undefined) ?? next;
   const start = ranges[0]?.snapshot.index ?? 0;
   const scale = (tail.snapshot.index - start) / Math.max(1, from.index - start);
@@ -133,7 +138,7 @@ export interface TimeGap extends Period {
 /**
  * Lists the times that a chain can restore, and the gaps within and before them. `all` is every chain at the location.
  */
-export function timesOf(chain: Chain, ranges: readonly Range[], all: readonly Chain[]) {
+export function timesOf(chain: Chain, ranges: readonly RestorableRange[], all: readonly Chain[]) {
   const history = historiesOf(all).find((each) => each.includes(chain)) ?? [chain];
   const spans = ranges.flatMap(({ snapshot, end }) => spansWithin(chain.coverage ?? [], snapshot, end));
   const previous = history.slice(0, history.indexOf(chain)).findLast(({ tail }) => tail !== undefined);
@@ -147,7 +152,7 @@ export function timesOf(chain: Chain, ranges: readonly Range[], all: readonly Ch
   return { spans, gaps };
 }
 
-function gapBetween(before: Mark | undefined, after: Mark): TimeGap[] {
+function gapBetween(before: HistoryMark | undefined, after: HistoryMark): TimeGap[] {
   if (before === undefined || after.timeMs <= before.timeMs + 1) return [];
   const reason =
     before.revision === after.revision
@@ -165,10 +170,10 @@ export function coverageRows(chain: Chain, { ranges, unlisted }: Inventory, all:
   if (chain.unreadable !== undefined) return [['BROKEN', chain.unreadable]];
   if (ranges.length === 0) return [['restores', 'nothing, because it has no snapshot']];
   const rows = ranges.flatMap((range): Row[] => {
-    const fault = faultOf(range);
+    const problem = endReasonOf(range);
     return [
       ['restores', `${markText(range.snapshot)} to ${markText(range.end)}`],
-      ...(fault === undefined ? [] : [['BROKEN', fault] as const]),
+      ...(problem === undefined ? [] : [['BROKEN', problem] as const]),
     ];
   });
   // Without the key, only the names of encrypted files can be compared.

@@ -3,17 +3,17 @@ import { shellWord } from '../base/shell-word.js';
 import { type Chain, readChains } from './chain.js';
 import { BackupError } from './errors.js';
 import { clusterOf } from './format/names.js';
-import type { ForeignListener, Repository } from './repository.js';
+import type { ForeignFileListener, Repository } from './repository.js';
 import type { ObjectStore } from './store/object-store.js';
 
 /** Limits the search, because the location may be the root of a disk or of a large bucket. */
 const foldersMax = 50;
 const namesMax = 1000;
-const placesMax = 5;
+const locationsMax = 5;
 
 /** Reads a location's chains. Throws if there are none. */
-export async function requireChains(repository: Repository, foreign?: ForeignListener): Promise<Chain[]> {
-  const chains = await readChains(repository, foreign);
+export async function requireChains(repository: Repository, onForeign?: ForeignFileListener): Promise<Chain[]> {
+  const chains = await readChains(repository, onForeign);
   if (chains.length > 0) return chains;
   const { store } = repository;
   const advice = await suggestLocation(store);
@@ -25,21 +25,21 @@ export async function suggestLocation(store: ObjectStore): Promise<string> {
   const [, parent, name = ''] = /^(.+)[/\\]([^/\\]+)$/.exec(store.name.replace(/[/\\](snapshots|changes)$/, '')) ?? [];
   if (parent !== undefined && clusterOf(name) !== undefined)
     return `That folder belongs to a chain. Use the parent location: ${shellWord(parent)} --chain ${name}`;
-  const places = await placesBelow(store);
-  return places.length === 0 ? '' : `Try a location inside it: ${places.map(shellWord).join(', ')}`;
+  const locations = await locationsBelow(store);
+  return locations.length === 0 ? '' : `Try a location inside it: ${locations.map(shellWord).join(', ')}`;
 }
 
-async function placesBelow(store: ObjectStore): Promise<string[]> {
+async function locationsBelow(store: ObjectStore): Promise<string[]> {
   const folders = [''];
-  const places: string[] = [];
+  const locations: string[] = [];
   for (const folder of folders) {
     // Skip unreadable folders, such as lost+found.
     const names = await foldersIn(store, folder).catch(() => []);
     if (names.every((name) => clusterOf(name) === undefined))
       folders.push(...names.slice(0, foldersMax - folders.length).map((name) => `${folder}${name}/`));
-    else if (folder !== '') places.push(`${store.name.replace(/\/$/, '')}/${folder.slice(0, -1)}`);
+    else if (folder !== '') locations.push(`${store.name.replace(/\/$/, '')}/${folder.slice(0, -1)}`);
   }
-  return places.slice(0, placesMax);
+  return locations.slice(0, locationsMax);
 }
 
 async function foldersIn(store: ObjectStore, folder: string): Promise<string[]> {

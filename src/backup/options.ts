@@ -2,7 +2,7 @@
  * The options of backups, and their validation. A member without backups loads only this file and the location checks.
  */
 import { printDuration, quote } from '../base/go-text.js';
-import { endpointFault, parseLocation } from './store/location.js';
+import { parseLocation, validateEndpoint } from './store/location.js';
 
 export const addressingStyles = ['auto', 'path', 'virtual'] as const;
 export const sseAlgorithms = ['AES256', 'aws:kms', 'aws:kms:dsse'] as const;
@@ -71,9 +71,9 @@ export type BackupOptionName =
   | `s3.${'endpoint' | 'addressingStyle' | 'sse' | 'sseKmsKeyId' | 'partBytes'}`;
 
 /** Yields each invalid option, and what is wrong with it. No file is read. */
-export function* backupFaults(options: BackupOptions): Generator<readonly [BackupOptionName, string]> {
-  const place = parseLocation(options.to);
-  if (!place.ok) yield ['to', place.why];
+export function* validateBackupOptions(options: BackupOptions): Generator<readonly [BackupOptionName, string]> {
+  const location = parseLocation(options.to);
+  if (!location.ok) yield ['to', location.why];
   const schedule = scheduleOf(options);
   const mustBe = (name: keyof Schedule, what: string) =>
     [name, `it must be ${what}, not ${printDuration(schedule[name])}`] as const;
@@ -82,8 +82,8 @@ export function* backupFaults(options: BackupOptions): Generator<readonly [Backu
   for (const name of ['retentionMs', 'verifyIntervalMs'] as const)
     if (schedule[name] !== 0 && schedule[name] < 1000) yield mustBe(name, '0 or at least 1s');
   const { endpoint, addressingStyle = 'auto', sse, sseKmsKeyId, partBytes = defaultPartBytes } = options.s3 ?? {};
-  const fault = endpoint ? endpointFault(endpoint) : undefined;
-  if (fault !== undefined) yield ['s3.endpoint', fault];
+  const problem = endpoint ? validateEndpoint(endpoint) : undefined;
+  if (problem !== undefined) yield ['s3.endpoint', problem];
   if (!addressingStyles.includes(addressingStyle))
     yield ['s3.addressingStyle', `${quote(addressingStyle)} is not one of ${addressingStyles.join(', ')}`];
   if (sse && !sseAlgorithms.some((each) => each === sse))

@@ -4,7 +4,7 @@ import { deepEqual, equal, fail, ok, rejects } from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { test } from 'node:test';
 import { gunzipSync } from 'node:zlib';
-import { Damage, Missing, onlyDamage } from './errors.js';
+import { catchDamage, Damage, Missing } from './errors.js';
 import { chainFiles, MemoryStore, putChain, someSettings } from './fixtures/memory-store.js';
 import { EncryptionKey } from './format/encryption.js';
 import { databaseBytesOf } from './format/names.js';
@@ -74,7 +74,7 @@ for (const used of [undefined, key]) {
       await rejects(read, Damage);
       // Some gzip header fields do not affect the content.
       store.files.set(file.path, Buffer.from(good.map((byte, i) => (i === at ? byte ^ 1 : byte))));
-      await read().then((content) => deepEqual(content, plain), onlyDamage);
+      await read().then((content) => deepEqual(content, plain), catchDamage);
     }
     store.files.delete(file.path);
     await rejects(read, Missing);

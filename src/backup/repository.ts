@@ -16,9 +16,9 @@ import {
   clusterOf,
   databaseBytesOf,
   encryptedSuffix,
+  type HistoryMark,
   infoPath,
   isCompressed,
-  type Mark,
   padded,
   parseChangesName,
   parseSnapshotName,
@@ -40,7 +40,7 @@ import { S3Client } from './store/s3-client.js';
 import { S3Store } from './store/s3-store.js';
 
 /** The settings for opening a repository. They can be sent to another thread or process. */
-export interface Access {
+export interface RepositoryConfig {
   readonly place: string;
   readonly s3: S3Options;
   /** The encryption secret, as `readKeyFile` returns it. */
@@ -67,11 +67,11 @@ export interface NamedChain {
 }
 
 /** Receives the path of each file that is not part of a backup. */
-export type ForeignListener = (path: string) => void;
+export type ForeignFileListener = (path: string) => void;
 
 const smallFileBytesMax = 64 << 10;
 
-export function openRepository({ place, s3, secret }: Access, compressAboveBytes?: number): Repository {
+export function openRepository({ place, s3, secret }: RepositoryConfig, compressAboveBytes?: number): Repository {
   const found = parseLocation(place);
   if (!found.ok) throw new BackupError(`the backup location is invalid: ${found.why}`);
   const { value } = found;
@@ -91,11 +91,11 @@ export class Repository {
   ) {}
 
   /** Oldest first. */
-  async chainNames(foreign?: ForeignListener): Promise<string[]> {
+  async chainNames(onForeign?: ForeignFileListener): Promise<string[]> {
     const names: string[] = [];
     for await (const { name, isFolder } of this.store.list('')) {
       if (isFolder && clusterOf(name) !== undefined) names.push(name);
-      else if (name !== restoresFolder && name !== readCheckPath) foreign?.(name);
+      else if (name !== restoresFolder && name !== readCheckPath) onForeign?.(name);
     }
     return names.sort();
   }
@@ -144,18 +144,18 @@ export class Repository {
     return Date.parse(String((await this.#json(verifiedPath(chain))).time)) || 0;
   }
 
-  putVerified(chain: string, { revision, timeMs }: Mark): Promise<void> {
+  putVerified(chain: string, { revision, timeMs }: HistoryMark): Promise<void> {
     return this.#putText(verifiedPath(chain), `${JSON.stringify({ time: timeText(timeMs), revision })}\n`);
   }
 
   /** Oldest first. */
-  async snapshots(chain: string, foreign?: ForeignListener): Promise<StoredFile[]> {
+  async snapshots(chain: string, onForeign?: ForeignFileListener): Promise<StoredFile[]> {
     const files: StoredFile[] = [];
     for await (const { name, isFolder, sizeBytes } of this.store.list(snapshotsFolder(chain))) {
       const path = snapshotsFolder(chain) + name;
       const mark = isFolder ? undefined : parseSnapshotName(name);
       if (mark !== undefined) files.push({ ...mark, path, sizeBytes });
-      else if (parseSnapshotName(name.replace(/\.sha256$/, '')) === undefined) foreign?.(path);
+      else if (parseSnapshotName(name.replace(/\.sha256$/, '')) === undefined) onForeign?.(path);
     }
     return files;
   }
@@ -164,25 +164,25 @@ export class Repository {
   async *changes(
     { name: chain, info }: NamedChain,
     fromIndex = 0,
-    foreign?: ForeignListener,
+    onForeign?: ForeignFileListener,
   ): AsyncIterable<StoredChanges> {
     const folder = changesFolder(chain);
-    let closed: string | undefined;
+    let unlistedFolder: string | undefined;
     for await (const { name, isFolder, sizeBytes } of this.store.walk(folder, listingStart(info, fromIndex))) {
       const path = folder + name;
       if (isFolder && /^[\d/]{16,}$/.test(name)) {
-        closed = path;
+        unlistedFolder = path;
         continue;
       }
       const span = parseChangesName(name.replace(/^(\d{16}\/)+/, ''));
-      if (span === undefined) foreign?.(path);
+      if (span === undefined) onForeign?.(path);
       else if (span.index >= fromIndex) {
-        closed = undefined;
+        unlistedFolder = undefined;
         yield Object.assign(span, { path, sizeBytes });
       }
     }
     // Fail, because no later file would reveal the gap, and the chain would seem to end here.
-    if (closed !== undefined) throw new Unreadable(closed, 'the folder cannot be listed');
+    if (unlistedFolder !== undefined) throw new Unreadable(unlistedFolder, 'the folder cannot be listed');
   }
 
   /** Stores a change file. `coverage` describes the whole chain, including this file. */
@@ -214,7 +214,7 @@ export class Repository {
   }
 
   /** Stores a database as `etcdctl snapshot save` would: followed by its SHA-256. Returns the path. */
-  async putSnapshot(chain: string, mark: Mark, database: Pieces, sizeBytes: number): Promise<string> {
+  async putSnapshot(chain: string, mark: HistoryMark, database: Pieces, sizeBytes: number): Promise<string> {
     const compresses = sizeBytes > this.plainBytesMax;
     const sum = createHash('sha256');
     async function* withDigest() {

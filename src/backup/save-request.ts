@@ -49,7 +49,7 @@ export async function requestSave(store: ObjectStore, chain: string): Promise<st
 export class SaveRequests {
   readonly #store: ObjectStore;
   /** Requests that were answered, but could not be removed. */
-  #answered = new Set<string>();
+  #handled = new Set<string>();
   #polls = 0;
 
   constructor(store: ObjectStore) {
@@ -61,19 +61,19 @@ export class SaveRequests {
     const store = this.#store;
     try {
       // Reads cost less than a listing. A restore may have removed the first request, whose name is then free again.
-      const hasNext = await this.#exists(nextPath(chain, this.#answered));
+      const hasNext = await this.#exists(nextPath(chain, this.#handled));
       const isFreed =
-        this.#answered.size > 0 &&
+        this.#handled.size > 0 &&
         !hasNext &&
         (++this.#polls % pollsPerListing === 0 || !(await this.#exists(saveRequestPath(chain))));
       if (!hasNext && !isFreed) return false;
       const paths = await requestsIn(store, chain);
-      const fresh = paths.filter((path) => !this.#answered.has(path));
-      const answered = new Set(paths);
-      this.#answered = answered;
+      const fresh = paths.filter((path) => !this.#handled.has(path));
+      const handled = new Set(paths);
+      this.#handled = handled;
       for (const path of fresh)
         await store.remove(path).then(
-          () => answered.delete(path),
+          () => handled.delete(path),
           () => {},
         );
       return fresh.length > 0;

@@ -12,20 +12,20 @@ import { choosePoint } from './restore/restore-point.js';
 const timesOf = ({ machines }: Cluster) => machines.map(({ process }) => process?.report.savedMs ?? 0);
 const isCurrent = (cluster: Cluster) => timesOf(cluster).every((timeMs) => timeMs > cluster.world.nowMs - 10_000);
 
-function refuse(t: TestContext, ...methods: ('putInfo' | 'putSnapshot' | 'putChanges')[]): void {
+function rejectCalls(t: TestContext, ...methods: ('putInfo' | 'putSnapshot' | 'putChanges')[]): void {
   for (const method of methods) t.mock.method(Repository.prototype, method, () => Promise.reject(new Error('refused')));
 }
 
 for (const size of [1, 3])
   for (const lost of [/\.db$/, /./])
-    for (const refused of ['putSnapshot', 'putChanges'] as const)
-      test(`a cluster of ${size} that has lost ${lost} reports no time while ${refused} fails`, async (t) => {
+    for (const rejected of ['putSnapshot', 'putChanges'] as const)
+      test(`a cluster of ${size} that has lost ${lost} reports no time while ${rejected} fails`, async (t) => {
         const { world, original, isBackedUp } = await stage(size);
         original.isIdle = false;
         world.storeMode = 'down';
         await world.run(20_000);
         for (const path of world.store.files.keys()) if (lost.test(path)) world.store.files.delete(path);
-        refuse(t, refused);
+        rejectCalls(t, rejected);
         world.storeMode = 'healthy';
         await world.run(20_000);
         for (let i = 0; i < 40; i++) {
@@ -45,7 +45,7 @@ test('a gap takes the time back, although no upload succeeds', async (t) => {
   const lost = (await chains()).at(-1)?.head;
   ok(lost);
   await world.run(10_000);
-  refuse(t, 'putChanges');
+  rejectCalls(t, 'putChanges');
   world.store.files.delete(lost.path);
   await world.run(30_000);
   for (const timeMs of timesOf(original))
@@ -71,7 +71,7 @@ for (const size of [1, 3])
 test('a chain whose folders could not be listed for a while is continued', async (t) => {
   const { world, original, chains } = await stage(1);
   const before = (await chains()).map(({ name }) => name);
-  refuse(t, 'putInfo');
+  rejectCalls(t, 'putInfo');
   t.mock.method(Repository.prototype, 'snapshots', () => Promise.reject(new Unreadable('snapshots/', 'denied')));
   await world.run(400_000);
   ok(!isCurrent(original));
@@ -144,7 +144,7 @@ test('a member that finds damage begins the next chain itself', async () => {
 });
 
 test('each uploader finds damage again that no new chain records, even after restarts', async (t) => {
-  const { world, original, restart } = await damagedSnapshot(() => refuse(t, 'putInfo'));
+  const { world, original, restart } = await damagedSnapshot(() => rejectCalls(t, 'putInfo'));
   original.isIdle = false;
   for (const machine of original.machines) {
     await world.run(30_000);
@@ -167,7 +167,7 @@ for (const size of [1, 3])
       clone.process = undefined;
       const forkMs = world.nowMs - 1500;
       await world.run(2500);
-      refuse(t, 'putInfo');
+      rejectCalls(t, 'putInfo');
       if (finder === 'a search') world.storeMode = 'down';
       if (finder !== 'an inspection') original.commit(true);
       await world.run(15_000);
@@ -186,7 +186,7 @@ test('a restarted member reports no time before it has inspected its chain', asy
   const lost = (await chains()).at(-1)?.head;
   await world.run(6000);
   world.store.files.delete(lost?.path ?? '');
-  refuse(t, 'putInfo');
+  rejectCalls(t, 'putInfo');
   live.process = undefined;
   live.start();
   for (let i = 0; i < 500; i++) {
@@ -211,7 +211,7 @@ test('the time advances during a slow verification, also after an upload has fai
 test('a restarted member reports how far its chain reaches, although it cannot upload', async (t) => {
   const { live, restart } = await stage();
   const { chain, savedIndex } = live.process?.report ?? idleReport;
-  refuse(t, 'putChanges');
+  rejectCalls(t, 'putChanges');
   await restart(live);
   deepEqual([live.process?.report.chain, live.process?.report.savedIndex], [chain, savedIndex]);
 });
@@ -259,7 +259,7 @@ test('a member that returns does not revive a time that was taken back', async (
   for (const machine of others) machine.process = undefined;
   for (const machine of others) machine.start();
   await world.run(20_000);
-  refuse(t, 'putSnapshot');
+  rejectCalls(t, 'putSnapshot');
   world.store.files.clear();
   await world.run(120_000);
   deepEqual(timesOf(original), [0, 0, 0]);
@@ -268,7 +268,7 @@ test('a member that returns does not revive a time that was taken back', async (
 test('the time outlives a rolling restart while nobody can upload', async (t) => {
   const { world, original, restart } = await stage(3);
   const beforeMs = Math.min(...timesOf(original));
-  refuse(t, 'putChanges');
+  rejectCalls(t, 'putChanges');
   original.isIdle = false;
   await world.run(10_000);
   for (const machine of original.machines) await restart(machine);

@@ -7,7 +7,7 @@
 import { constants, setPriority } from 'node:os';
 import { setFlagsFromString } from 'node:v8';
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads';
-import { faultText } from '../base/fault.js';
+import { errorText } from '../base/fault.js';
 import { verifierUrl } from './entry-points.js';
 import { lackOfMemory, type ToVerifier, type VerifyRequest, type VerifyResult } from './upload/verification.js';
 
@@ -19,7 +19,7 @@ if (isMainThread) {
   process.on('SIGUSR1', () => {});
   // The member decides whether a hangup ends both.
   process.on('SIGHUP', () => {});
-  process.on('disconnect', end);
+  process.on('disconnect', exit);
   process.on('message', (message: ToVerifier) => {
     ({ memoryBytesMax } = message);
     if (message.request !== undefined) begin(message.request);
@@ -39,14 +39,14 @@ function begin(request: VerifyRequest): void {
   // would override `resourceLimits`.
   setFlagsFromString(`--max-old-space-size=${Math.min(1024, Math.ceil(memoryBytesMax / 2 ** 21))}`);
   setFlagsFromString('--max-semi-space-size=8');
-  const answer = (result: VerifyResult) => process.send?.(result, end);
+  const respond = (result: VerifyResult) => process.send?.(result, exit);
   new Worker(verifierUrl(), { workerData: request, execArgv: [] })
-    .on('message', answer)
-    .on('error', (cause) => answer({ kind: 'failed', why: faultText(cause) }));
-  setInterval(() => process.memoryUsage.rss() > memoryBytesMax && answer(lackOfMemory(memoryBytesMax)), checkEveryMs);
+    .on('message', respond)
+    .on('error', (cause) => respond({ kind: 'failed', why: errorText(cause) }));
+  setInterval(() => process.memoryUsage.rss() > memoryBytesMax && respond(lackOfMemory(memoryBytesMax)), checkEveryMs);
 }
 
 /** Kills the process, because `process.exit` would wait for the thread. */
-function end(): void {
+function exit(): void {
   process.kill(process.pid, 'SIGKILL');
 }

@@ -45,7 +45,7 @@ const member: MemberSource = {
   readSnapshot: remote('readSnapshot'),
   closeSnapshot: remote('closeSnapshot'),
   fingerprint: remote('fingerprint'),
-  demands: remote('demands'),
+  maintenanceInputs: remote('maintenanceInputs'),
 };
 
 try {

@@ -5,14 +5,14 @@ import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { setFlagsFromString } from 'node:v8';
 import { runInNewContext } from 'node:vm';
-import { anyOf } from './any-of.js';
+import { anySignal } from './any-of.js';
 
 setFlagsFromString('--expose-gc');
 const collectGarbage = runInNewContext('gc') as () => void;
 
 test('the first source to abort gives the reason', () => {
   const [first, second] = [new AbortController(), new AbortController()];
-  const signal = anyOf(first.signal, second.signal);
+  const signal = anySignal(first.signal, second.signal);
   second.abort('second');
   first.abort('first');
   equal(signal.reason, 'second');
@@ -20,7 +20,7 @@ test('the first source to abort gives the reason', () => {
 
 test('a timeout survives a garbage collection, however deep it is nested', async () => {
   const never = () => new AbortController().signal;
-  const signal = anyOf(never(), anyOf(never(), AbortSignal.timeout(200)));
+  const signal = anySignal(never(), anySignal(never(), AbortSignal.timeout(200)));
   // A weak reference keeps its target until the end of the turn.
   await nextTurn();
   collectGarbage();

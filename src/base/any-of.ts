@@ -5,7 +5,7 @@
 const sourcesOf = new WeakMap<AbortSignal, readonly AbortSignal[]>();
 
 /** A signal that aborts as soon as one of these does, with its reason. Use it in place of `AbortSignal.any`. */
-export function anyOf(first: AbortSignal, second: AbortSignal | undefined): AbortSignal {
+export function anySignal(first: AbortSignal, second: AbortSignal | undefined): AbortSignal {
   if (second === undefined) return first;
   const sources = [first, second];
   const signal = AbortSignal.any(sources);

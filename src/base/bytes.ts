@@ -41,13 +41,13 @@ export function startsWith(key: Bytes, prefix: Bytes): boolean {
 export function concatBytes(parts: readonly Bytes[]): Bytes {
   let length = 0;
   for (const part of parts) length += part.length;
-  const whole = new Uint8Array(length);
+  const joined = new Uint8Array(length);
   let at = 0;
   for (const part of parts) {
-    whole.set(part, at);
+    joined.set(part, at);
     at += part.length;
   }
-  return whole;
+  return joined;
 }
 
 /** Encodes an unsigned integer in 8 big-endian bytes, so that the bytes sort like the numbers. */
@@ -70,9 +70,9 @@ export function utf8(text: string): Bytes {
   return encoder.encode(text);
 }
 
-/** Encodes a text at the start of `room`, which must be large enough. Returns the number of bytes. */
-export function utf8Into(text: string, room: Bytes): number {
-  return encoder.encodeInto(text, room).written;
+/** Encodes a text at the start of `target`, which must be large enough. Returns the number of bytes. */
+export function utf8Into(text: string, target: Bytes): number {
+  return encoder.encodeInto(text, target).written;
 }
 
 /** Decodes UTF-8. Invalid bytes become U+FFFD. */
@@ -103,7 +103,7 @@ export function writeUint32(into: Bytes, at: number, value: number): void {
  * Joins two 32-bit words. V8 takes the product for a float even if it is 0, and then stores every offset and revision
  * that is computed from it as a float too.
  */
-export const wide = (low: number, high: number): number => (high === 0 ? low : high * 0x1_0000_0000 + low);
+export const joinHalves = (low: number, high: number): number => (high === 0 ? low : high * 0x1_0000_0000 + low);
 
 /** Writes a safe integer, big-endian. */
 export function writeUint64(into: Bytes, at: number, value: number): void {
@@ -112,7 +112,7 @@ export function writeUint64(into: Bytes, at: number, value: number): void {
 }
 
 /** Copies a column of numbers into a longer one, which it returns. */
-export function grown<T extends Int32Array | Uint32Array | Float64Array>(from: T, into: T): T {
+export function growInto<T extends Int32Array | Uint32Array | Float64Array>(from: T, into: T): T {
   into.set(from);
   return into;
 }

@@ -7,9 +7,9 @@ export class BrokenInvariant extends Error {
   override readonly name = 'BrokenInvariant';
 }
 
-/** Throws `BrokenInvariant` with `rule` unless `holds` is true. The rule says what must be true. */
-export function check(holds: boolean, rule: string): asserts holds {
-  if (!holds) throw new BrokenInvariant(rule);
+/** Throws `BrokenInvariant` with `rule` unless `condition` is true. The rule says what must be true. */
+export function check(condition: boolean, rule: string): asserts condition {
+  if (!condition) throw new BrokenInvariant(rule);
 }
 
 /** Whether an error can only come from a bug of our own. Errors from the system have a code. */

@@ -5,16 +5,16 @@
  * `http/etcd-metrics.ts` maps them to the names of the exported metrics.
  */
 import { BackupCounters } from './backup-counters.js';
-import { doubling, Histogram, HistogramsBy } from './histogram.js';
+import { exponentialBuckets, Histogram, HistogramVec } from './histogram.js';
 import { Latency } from './latency.js';
 import { RecentTimes } from './recent-times.js';
 import { zeroByClass } from './thread-time.js';
 
-const fromMillisecond = doubling(0.001, 14);
-const fromTenthMillisecond = doubling(0.0001, 20);
+const fromMillisecond = exponentialBuckets(0.001, 14);
+const fromTenthMillisecond = exponentialBuckets(0.0001, 20);
 
 /** A request kind and whether the request succeeded: `"Put true"`. */
-export type Done = `${string} ${boolean}`;
+export type RequestOutcome = `${string} ${boolean}`;
 
 export class ServerCounters {
   /** Messages with log entries for followers, or from a leader. */
@@ -54,9 +54,9 @@ export class ServerCounters {
   watchBudgetBytes = 0;
   memoryPressure = 0;
   diskPressure = 0;
-  refusesGrowth = 0;
+  rejectsGrowth = 0;
   /** Requests that had to wait or were refused, by the reasons of `member/proposals/admission.ts`. */
-  readonly admissionVerdicts = new Map<string, number>();
+  readonly admissionDecisions = new Map<string, number>();
   isCopy = 0;
   diskWaitSeconds = 0;
   /** The auth revision in the stored records; 1 if there has never been a user. */
@@ -66,12 +66,12 @@ export class ServerCounters {
   readonly threadMs = zeroByClass();
   readonly threadShares = zeroByClass();
   /** Proposals per batch, counted by the member that proposed them. */
-  readonly batchProposals = new Histogram(doubling(1, 14));
+  readonly batchProposals = new Histogram(exponentialBuckets(1, 14));
   /** Seconds from proposal to response, by request kind: `Put`, `Txn`, `Range`, ... */
-  readonly requestSeconds = new HistogramsBy<Done>(fromMillisecond);
+  readonly requestSeconds = new HistogramVec<RequestOutcome>(fromMillisecond);
   /** Seconds to apply one entry, by request kind. */
-  readonly applySeconds = new HistogramsBy<Done>(fromTenthMillisecond);
-  readonly rangeSeconds = new HistogramsBy<'true' | 'false'>(fromTenthMillisecond);
+  readonly applySeconds = new HistogramVec<RequestOutcome>(fromTenthMillisecond);
+  readonly rangeSeconds = new HistogramVec<'true' | 'false'>(fromTenthMillisecond);
   /** Successful puts, deletes and transactions, and successful ranges and transactions that only read. */
   readonly recentWrites = new RecentTimes();
   readonly recentReads = new RecentTimes();
@@ -100,8 +100,8 @@ export class DiskCounters {
   readonly commitRebalanceSeconds = new Histogram(fromMillisecond);
   readonly commitSpillSeconds = new Histogram(fromMillisecond);
   readonly commitWriteSeconds = new Histogram(fromMillisecond);
-  readonly snapshotSeconds = new Histogram(doubling(0.01, 17));
-  readonly defragSeconds = new Histogram(doubling(0.1, 13));
+  readonly snapshotSeconds = new Histogram(exponentialBuckets(0.01, 17));
+  readonly defragSeconds = new Histogram(exponentialBuckets(0.1, 13));
   defragsRunning = 0;
   /** Snapshots that clients or followers are reading, and the bytes of replaced files that only they need. */
   openViews = 0;
@@ -119,7 +119,7 @@ export class DiskCounters {
   readonly snapMarshalSeconds = new Histogram(fromMillisecond);
   readonly snapSaveSeconds = new Histogram(fromMillisecond);
   readonly snapDbFsyncSeconds = new Histogram(fromMillisecond);
-  readonly snapDbSaveSeconds = new Histogram(doubling(0.1, 10));
+  readonly snapDbSaveSeconds = new Histogram(exponentialBuckets(0.1, 10));
 }
 
 export class MvccCounters {
@@ -148,11 +148,11 @@ export class MvccCounters {
   compactionRunning = 0;
   /** Unix time in seconds. */
   lastCompactionSeconds = 0;
-  readonly compactionPauseMs = new Histogram(doubling(1, 13));
-  readonly compactionTotalMs = new Histogram(doubling(100, 14));
-  readonly indexCompactionPauseMs = new Histogram(doubling(0.5, 14));
-  readonly hashSeconds = new Histogram(doubling(0.01, 15));
-  readonly hashRevSeconds = new Histogram(doubling(0.01, 15));
+  readonly compactionPauseMs = new Histogram(exponentialBuckets(1, 13));
+  readonly compactionTotalMs = new Histogram(exponentialBuckets(100, 14));
+  readonly indexCompactionPauseMs = new Histogram(exponentialBuckets(0.5, 14));
+  readonly hashSeconds = new Histogram(exponentialBuckets(0.01, 15));
+  readonly hashRevSeconds = new Histogram(exponentialBuckets(0.01, 15));
 }
 
 export class LeaseCounters {
@@ -160,7 +160,7 @@ export class LeaseCounters {
   revoked = 0;
   renewed = 0;
   expired = 0;
-  readonly ttlSeconds = new Histogram(doubling(1, 24));
+  readonly ttlSeconds = new Histogram(exponentialBuckets(1, 24));
 }
 
 /** The number of requests of one type from clients that report the same version. */
@@ -180,7 +180,7 @@ export class ClientCounters {
   receivedBytes = 0;
   sentBytes = 0;
   /** Connections closed for lack of file descriptors or memory. */
-  connectionsRefused = 0;
+  connectionsRejected = 0;
   readonly requests: RequestCount[] = [];
 
   /** The caller should keep the result. */
@@ -194,7 +194,7 @@ export class ClientCounters {
   }
 }
 
-const fromTenthSecond = doubling(0.1, 10);
+const fromTenthSecond = exponentialBuckets(0.1, 10);
 
 /** The traffic between this member and one other member. */
 export class PeerCount {
@@ -211,14 +211,14 @@ export class PeerCount {
   receivedBytes = 0;
   sendFailures = 0;
   snapshotsSent = 0;
-  snapshotsUnsent = 0;
+  snapshotSendErrors = 0;
   snapshotsSending = 0;
   snapshotsReceived = 0;
-  snapshotsUnreceived = 0;
+  snapshotRecvErrors = 0;
   snapshotsReceiving = 0;
   readonly snapshotSendSeconds = new Histogram(fromTenthSecond);
   readonly snapshotReceiveSeconds = new Histogram(fromTenthSecond);
-  readonly roundTripSeconds = new Histogram(doubling(0.0001, 16));
+  readonly roundTripSeconds = new Histogram(exponentialBuckets(0.0001, 16));
   readonly probes = new Latency();
 }
 
@@ -229,7 +229,7 @@ export class PeerCounters {
   /** By member id in hex. */
   readonly peers = new Map<string, PeerCount>();
   /** The number of unreadable messages by sender address. */
-  readonly unread = new Map<string, number>();
+  readonly receiveFailures = new Map<string, number>();
 
   /** The caller should keep the result. */
   of(id: string): PeerCount {
@@ -242,8 +242,8 @@ export class PeerCounters {
   }
 
   failedReceive(address: string): void {
-    const known = this.unread.has(address) || this.unread.size < addressesMax ? address : 'other';
-    this.unread.set(known, (this.unread.get(known) ?? 0) + 1);
+    const label = this.receiveFailures.has(address) || this.receiveFailures.size < addressesMax ? address : 'other';
+    this.receiveFailures.set(label, (this.receiveFailures.get(label) ?? 0) + 1);
   }
 }
 

@@ -37,9 +37,9 @@ test('any bytes, split anywhere, inside a larger buffer', () => {
 });
 
 test('the checksums of two pieces combine into that of the whole', () => {
-  const whole = new Uint8Array(2 ** 24 + 70_000).fill(7);
+  const all = new Uint8Array(2 ** 24 + 70_000).fill(7);
   const agrees = (bytes: Bytes, cut: number) =>
     equal(combineCrc32c(crc32c(bytes, 0, cut), crc32c(bytes, cut), bytes.length - cut), crc32c(bytes));
-  for (const length of [0, 1, 255, 256, 65_535, 65_536, whole.length - 9]) agrees(whole.subarray(0, 9 + length), 9);
+  for (const length of [0, 1, 255, 256, 65_535, 65_536, all.length - 9]) agrees(all.subarray(0, 9 + length), 9);
   forSeeds(100, (random) => agrees(random.bytes(5000), random.below(5001)));
 });

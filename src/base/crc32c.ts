@@ -13,17 +13,17 @@ const slices = 16;
 const tables = makeTables();
 
 function makeTables(): Int32Array {
-  const made = new Int32Array(slices * 256);
+  const result = new Int32Array(slices * 256);
   for (let byte = 0; byte < 256; byte++) {
     let sum = byte;
     for (let bit = 0; bit < 8; bit++) sum = sum & 1 ? (sum >>> 1) ^ reversedPolynomial : sum >>> 1;
-    made[byte] = sum;
+    result[byte] = sum;
   }
-  for (let at = 256; at < made.length; at++) {
-    const before = made[at - 256] as number;
-    made[at] = (before >>> 8) ^ (made[before & 0xff] as number);
+  for (let at = 256; at < result.length; at++) {
+    const before = result[at - 256] as number;
+    result[at] = (before >>> 8) ^ (result[before & 0xff] as number);
   }
-  return made;
+  return result;
 }
 
 /**
@@ -74,16 +74,16 @@ export function combineCrc32c(first: number, second: number, secondBytes: number
 let shifts: Int32Array | undefined;
 
 function makeShifts(): Int32Array {
-  const made = new Int32Array(4 * 256);
+  const result = new Int32Array(4 * 256);
   // The bits are reversed, so the highest one stands for x^0.
   const one = 1 << 31;
   let step = one >>> 8;
-  for (let table = 0; table < made.length; table += 256) {
+  for (let table = 0; table < result.length; table += 256) {
     let factor = one;
-    for (let n = 0; n < 256; n++, factor = multiply(factor, step)) made[table + n] = factor;
+    for (let n = 0; n < 256; n++, factor = multiply(factor, step)) result[table + n] = factor;
     step = factor;
   }
-  return made;
+  return result;
 }
 
 /** Multiplies modulo the polynomial. It masks instead of branching, because the bits are unpredictable. */

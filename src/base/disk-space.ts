@@ -11,7 +11,7 @@ export interface DiskSpace {
   /** Whether the file system has refused a write, so that the member lives on its reserve. */
   readonly isExhausted: boolean;
   /** Set while this member may use its margin. There is no `shortage` then, and every request is admitted. */
-  mayFill: boolean;
+  mayUseReserve: boolean;
   /** Whether the member waits for space: the reserve is used up, or the leader's snapshot does not fit. */
   readonly isWaiting: boolean;
   /** A folder on the disk that it waits for. */

@@ -1,6 +1,6 @@
 /** Formats operating system errors as Go, and therefore etcd, does. */
 
-const words: Readonly<Record<string, string>> = {
+const errnoTexts: Readonly<Record<string, string>> = {
   EACCES: 'permission denied',
   EADDRINUSE: 'address already in use',
   EADDRNOTAVAIL: 'cannot assign requested address',
@@ -20,26 +20,26 @@ const words: Readonly<Record<string, string>> = {
 };
 
 /** Go opens a directory before it reads it. */
-const callOf = (syscall: string, code: string | undefined): string =>
+const goSyscallName = (syscall: string, code: string | undefined): string =>
   syscall === 'scandir' ? (code === 'ENOTDIR' ? 'readdirent' : 'open') : syscall;
 
 /** Formats an error: `listen tcp 127.0.0.1:2379: bind: address already in use`, `mkdir /x: permission denied`. */
-export function faultText(cause: unknown): string {
+export function errorText(cause: unknown): string {
   if (!(cause instanceof Error)) return String(cause);
   // The host name has several addresses, and none of them responds.
-  if (cause instanceof AggregateError && cause.errors.length > 0) return faultText(cause.errors[0]);
+  if (cause instanceof AggregateError && cause.errors.length > 0) return errorText(cause.errors[0]);
   const { code, syscall, path, address, port }: NodeJS.ErrnoException & { address?: string; port?: number } = cause;
-  const why = code === undefined ? undefined : words[code];
-  if (why === undefined || syscall === undefined) return cause.message;
+  const reason = code === undefined ? undefined : errnoTexts[code];
+  if (reason === undefined || syscall === undefined) return cause.message;
   if (syscall === 'uv_cwd') return 'the working directory has been deleted: change to another directory';
   if (syscall === 'listen') {
-    if (port === undefined || port < 0) return `listen unix ${address ?? ''}: bind: ${why}`;
+    if (port === undefined || port < 0) return `listen unix ${address ?? ''}: bind: ${reason}`;
     const host = address?.includes(':') ? `[${address}]` : address;
-    return `listen tcp ${host}:${port}: bind: ${why}`;
+    return `listen tcp ${host}:${port}: bind: ${reason}`;
   }
   if (syscall === 'connect') {
-    if (port === undefined) return `dial unix ${address ?? ''}: connect: ${why}`;
-    return `dial tcp ${address?.includes(':') ? `[${address}]` : address}:${port}: connect: ${why}`;
+    if (port === undefined) return `dial unix ${address ?? ''}: connect: ${reason}`;
+    return `dial tcp ${address?.includes(':') ? `[${address}]` : address}:${port}: connect: ${reason}`;
   }
-  return `${callOf(syscall, code)}${path === undefined ? '' : ` ${path}`}: ${why}`;
+  return `${goSyscallName(syscall, code)}${path === undefined ? '' : ` ${path}`}: ${reason}`;
 }

@@ -3,12 +3,16 @@
  * quoted strings. etcd's flags, environment variables and error texts use these formats.
  */
 
-export type Parsed<T> = { readonly ok: true; readonly value: T } | Refused;
-/** `meant`: what was probably meant, if a name in the text is not known. */
-export type Refused = { readonly ok: false; readonly why: string; readonly meant?: string | undefined };
+export type Parsed<T> = { readonly ok: true; readonly value: T } | ParseFailure;
+/** `suggestion`: what was probably meant, if a name in the text is not known. */
+export type ParseFailure = { readonly ok: false; readonly why: string; readonly suggestion?: string | undefined };
 
 export const parsed = <T>(value: T): Parsed<T> => ({ ok: true, value });
-export const refused = (why: string, meant?: string): Refused => ({ ok: false, why, ...(meant && { meant }) });
+export const parseFailure = (why: string, suggestion?: string): ParseFailure => ({
+  ok: false,
+  why,
+  ...(suggestion && { suggestion }),
+});
 
 const unitNs: Readonly<Record<string, number>> = {
   ns: 1,
@@ -31,16 +35,16 @@ export function parseDurationMs(text: string): number | undefined {
   let totalNs = 0;
   let at = 0;
   for (const match of rest.matchAll(/(\d+\.?\d*|\.\d+)(ns|us|\u00b5s|\u03bcs|ms|s|m|h)/gy)) {
-    const [whole, amount, unit] = match;
+    const [token, amount, unit] = match;
     totalNs += Number(amount) * (unitNs[unit as string] as number);
-    at += whole.length;
+    at += token.length;
   }
   if (at !== rest.length || totalNs >= durationNsMax) return undefined;
   return (sign === '-' ? -totalNs : totalNs) / nsPerMs;
 }
 
 /** Go's error for a text that is not a duration. */
-export function wrongDuration(text: string): string {
+export function durationErrorText(text: string): string {
   let [, rest = ''] = /^[+-]?(.*)$/s.exec(text) ?? [];
   while (rest !== '') {
     const [number = '', unit = ''] = /^(?:\d+\.?\d*|\.\d+)([^\d.]*)/.exec(rest) ?? [];
@@ -77,13 +81,13 @@ const base0 = /^(?:0[xX](?:_?[0-9a-fA-F])+|0[bB](?:_?[01])+|0[oO](?:_?[0-7])+|0(
 export function parseInteger(text: string, range: { readonly min: bigint; readonly max: bigint }): Parsed<number> {
   const negative = text.startsWith('-');
   const signed = negative || text.startsWith('+');
-  if (signed && range.min === 0n) return refused('parse error');
+  if (signed && range.min === 0n) return parseFailure('parse error');
   const digits = signed ? text.slice(1) : text;
-  if (!base0.test(digits)) return refused('parse error');
+  if (!base0.test(digits)) return parseFailure('parse error');
   const plain = digits.replaceAll('_', '');
   const magnitude = BigInt(/^0[0-7]+$/.test(plain) ? `0o${plain.slice(1)}` : plain.toLowerCase());
   const value = negative ? -magnitude : magnitude;
-  if (value < range.min || value > range.max) return refused('value out of range');
+  if (value < range.min || value > range.max) return parseFailure('value out of range');
   return parsed(Number(value));
 }
 
@@ -139,7 +143,7 @@ export const unicodeEscape = (code: number): string => `\\u${code.toString(16).p
 
 const byteEscape = (byte: number): string => `\\x${byte.toString(16).padStart(2, '0')}`;
 
-let strict: InstanceType<typeof TextDecoder> | undefined;
+let strictDecoder: InstanceType<typeof TextDecoder> | undefined;
 
 /** Like Go's `%q` for bytes, of which some may not be UTF-8: `"caf\xe9"`. */
 export function quoteBytes(bytes: Uint8Array): string {
@@ -148,8 +152,8 @@ export function quoteBytes(bytes: Uint8Array): string {
 
 /** Passes what is UTF-8 through `show`, and writes every other byte as `\xe9`. */
 export function withByteEscapes(bytes: Uint8Array, show: (text: string) => string): string {
-  const whole = decoded(bytes);
-  if (whole !== undefined) return show(whole);
+  const text = tryDecodeUtf8(bytes);
+  if (text !== undefined) return show(text);
   let shown = '';
   for (let at = 0; at < bytes.length; ) {
     const [length, char] = characterAt(bytes, at);
@@ -159,24 +163,24 @@ export function withByteEscapes(bytes: Uint8Array, show: (text: string) => strin
   return shown;
 }
 
-let lenient: InstanceType<typeof TextDecoder> | undefined;
+let lenientDecoder: InstanceType<typeof TextDecoder> | undefined;
 
 /** Decodes without exceptions, which would make a binary key of a megabyte take many seconds. */
 function characterAt(bytes: Uint8Array, at: number): readonly [length: number, char: string | undefined] {
   const first = bytes[at] as number;
   if (first < 0x80) return [1, String.fromCharCode(first)];
   const length = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-  lenient ??= new TextDecoder('utf-8', { ignoreBOM: true });
-  const char = lenient.decode(bytes.subarray(at, at + length));
+  lenientDecoder ??= new TextDecoder('utf-8', { ignoreBOM: true });
+  const char = lenientDecoder.decode(bytes.subarray(at, at + length));
   const isReplacementItself = first === 0xef && bytes[at + 1] === 0xbf && bytes[at + 2] === 0xbd;
   return char.startsWith('\ufffd') && !isReplacementItself ? [1, undefined] : [length, char];
 }
 
 /** Returns undefined if the bytes are not UTF-8. */
-export function decoded(bytes: Uint8Array): string | undefined {
-  strict ??= new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+export function tryDecodeUtf8(bytes: Uint8Array): string | undefined {
+  strictDecoder ??= new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
   try {
-    return strict.decode(bytes);
+    return strictDecoder.decode(bytes);
   } catch {
     return undefined;
   }

@@ -31,12 +31,12 @@ export class Histogram {
 }
 
 /** Returns `count` bounds, each twice the previous one. */
-export function doubling(first: number, count: number): number[] {
+export function exponentialBuckets(first: number, count: number): number[] {
   return Array.from({ length: count }, (_, i) => first * 2 ** i);
 }
 
 /** Histograms of one measurement by label. Each is created on first use. */
-export class HistogramsBy<Key extends string> {
+export class HistogramVec<Key extends string> {
   readonly #bounds: readonly number[];
   readonly #byKey = new Map<Key, Histogram>();
 

@@ -1,7 +1,7 @@
 // Proves: addresses and the hosts of URLs are read, compared and printed as in Go.
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { parsed, refused } from './go-text.js';
+import { parsed, parseFailure } from './go-text.js';
 import { canonicalHost, contains, isWildcard, parseIp, parseSubnet } from './ip.js';
 import { parseMemberUrl, urlAddress, urlOf } from './urls.js';
 
@@ -59,16 +59,17 @@ test('the host and port of a URL', () => {
   deepEqual(urlAddress('http://:80'), parsed({ host: '', port: 80 }));
   deepEqual(urlAddress('https://me:secret@[::1]'), parsed({ host: '::1', port: undefined }));
   deepEqual(urlAddress('http://010.0.0.1:1'), parsed({ host: '010.0.0.1', port: 1 }));
-  deepEqual(urlAddress('http://a:65536'), refused('address 65536: invalid port'));
+  deepEqual(urlAddress('http://a:65536'), parseFailure('address 65536: invalid port'));
   for (const zone of ['%eth0', '%25eth0']) equal(urlOf('http', `[fe80::1${zone}]:1`), 'http://[fe80::1%25eth0]:1');
 });
 
 test('only IPv6 addresses stand in brackets', () => {
-  const faults = {
+  const errors = {
     'http://[1.2.3.4]:1': 'invalid IP-literal',
     'http://a[::1]:1': 'invalid IP-literal',
     'http://[fe80::1%eth0]:1': 'invalid URL escape "%et"',
     'http://[name]:1': 'invalid host: ParseAddr("name"): unable to parse IP',
   };
-  for (const [url, why] of Object.entries(faults)) deepEqual(parseMemberUrl(url), refused(`parse "${url}": ${why}`));
+  for (const [url, reason] of Object.entries(errors))
+    deepEqual(parseMemberUrl(url), parseFailure(`parse "${url}": ${reason}`));
 });

@@ -15,8 +15,8 @@ export interface Ip {
 const mapped = 0xffffn << 32n;
 
 export function parseIp(text: string): Ip | undefined {
-  const four = ipv4Bits(text);
-  if (four !== undefined) return { bits: mapped | four, zone: '' };
+  const ipv4 = ipv4Bits(text);
+  if (ipv4 !== undefined) return { bits: mapped | ipv4, zone: '' };
   const [, address = '', zone = ''] = /^([^%]*)(?:%(.+))?$/s.exec(text) ?? [];
   const bits = ipv6Bits(address);
   return bits === undefined ? undefined : { bits, zone };
@@ -30,14 +30,14 @@ function ipv4Bits(text: string): bigint | undefined {
 
 function ipv6Bits(text: string): bigint | undefined {
   const lastAt = text.lastIndexOf(':') + 1;
-  const four = ipv4Bits(text.slice(lastAt));
-  const halves = (four === undefined ? text : `${text.slice(0, lastAt)}0:0`).split('::');
+  const ipv4 = ipv4Bits(text.slice(lastAt));
+  const halves = (ipv4 === undefined ? text : `${text.slice(0, lastAt)}0:0`).split('::');
   const [head = [], tail = []] = halves.map((half) => (half === '' ? [] : half.split(':')));
   const omitted = 8 - head.length - tail.length;
   if (halves.length === 1 ? omitted !== 0 : halves.length > 2 || omitted < 1) return undefined;
   const groups = [...head, ...Array<string>(omitted).fill('0'), ...tail];
   if (!groups.every((group) => /^[0-9a-f]{1,4}$/i.test(group))) return undefined;
-  return BigInt(`0x${groups.map((group) => group.padStart(4, '0')).join('')}`) | (four ?? 0n);
+  return BigInt(`0x${groups.map((group) => group.padStart(4, '0')).join('')}`) | (ipv4 ?? 0n);
 }
 
 export const isIpv4 = ({ bits }: Ip): boolean => bits >> 32n === 0xffffn;

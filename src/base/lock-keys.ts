@@ -1,21 +1,21 @@
 /** Which keys a lock waits for. The locks themselves and the tools that list them share these rules. */
 
-export type KeyTest = (key: string) => boolean;
+export type KeyFilter = (key: string) => boolean;
 
 /** Accepts the keys that begin with `prefix` and have no further slash. */
 export const childOf =
-  (prefix: string): KeyTest =>
+  (prefix: string): KeyFilter =>
   (key) =>
     key.startsWith(prefix) && !key.includes('/', prefix.length);
 
 /** A lock, an election or a semaphore waits for older keys directly under its name. Others belong to a nested name. */
-export const rivalsOfLock = (name: string): KeyTest => childOf(`${name}/`);
+export const blockersOfLock = (name: string): KeyFilter => childOf(`${name}/`);
 
-export const rivalsOfReader = (name: string): KeyTest => childOf(`${name}/write/`);
+export const blockersOfReader = (name: string): KeyFilter => childOf(`${name}/write/`);
 
 /** A writer also waits for a plain lock of the same name, as it does in Go. */
-export function rivalsOfWriter(name: string): KeyTest {
-  const tests = [childOf(`${name}/read/`), rivalsOfReader(name), rivalsOfLock(name)];
+export function blockersOfWriter(name: string): KeyFilter {
+  const tests = [childOf(`${name}/read/`), blockersOfReader(name), blockersOfLock(name)];
   return (key) => tests.some((test) => test(key));
 }
 
@@ -26,7 +26,7 @@ export function rivalsOfWriter(name: string): KeyTest {
 export const permitValue = { ofSize: (size: number) => `size ${size}`, holds: 'holds' } as const;
 
 /** Reads the value of a semaphore's key. Returns undefined for any other value. */
-export function permitIn(value: string): { readonly holds: boolean; readonly size: number | undefined } | undefined {
+export function parsePermit(value: string): { readonly holds: boolean; readonly size: number | undefined } | undefined {
   const [found, size] = /^(?:waits|holds|size (\d+))$/.exec(value) ?? [];
   return found === undefined
     ? undefined

@@ -1,7 +1,7 @@
 // Proves: a typing error leads to the name that was meant, and an unrelated word to none.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { nearest } from './nearest.js';
+import { closestName } from './nearest.js';
 
 const names = ['listen-client-urls', 'listen-peer-urls', 'name', 'data-dir', 'wal-dir', 'LeaseCheckpoint'];
 
@@ -19,4 +19,4 @@ const cases: readonly (readonly [string, string | undefined])[] = [
   ['', undefined],
 ];
 
-for (const [typed, meant] of cases) test(`"${typed}" means ${meant}`, () => equal(nearest(typed, names), meant));
+for (const [typed, meant] of cases) test(`"${typed}" means ${meant}`, () => equal(closestName(typed, names), meant));

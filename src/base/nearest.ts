@@ -1,16 +1,16 @@
 /** Finds the name that a mistyped one was probably meant to be. */
 
 /** Returns the candidate with the fewest typing errors, or undefined if none is similar. */
-export function nearest(name: string, candidates: Iterable<string>): string | undefined {
-  const wanted = plain(name);
+export function closestName(name: string, candidates: Iterable<string>): string | undefined {
+  const typed = normalize(name);
   let best: string | undefined;
   // Longer names may have more typing errors.
-  let errorsMax = Math.floor(wanted.length / 4) + 1;
+  let errorsMax = Math.floor(typed.length / 4) + 1;
   for (const candidate of candidates) {
-    const other = plain(candidate);
+    const other = normalize(candidate);
     // Each letter that one name has more is an error. Counting them all would take seconds for a very long name.
-    if (Math.abs(wanted.length - other.length) >= errorsMax) continue;
-    const errors = typingErrors(wanted, other);
+    if (Math.abs(typed.length - other.length) >= errorsMax) continue;
+    const errors = editDistance(typed, other);
     if (errors >= errorsMax) continue;
     best = candidate;
     errorsMax = errors;
@@ -19,10 +19,10 @@ export function nearest(name: string, candidates: Iterable<string>): string | un
 }
 
 /** `listenClientUrls` and `LISTEN_CLIENT_URLS` are the same name as `listen-client-urls`. */
-const plain = (name: string): string => name.replace(/[-_.\s]/g, '').toLowerCase();
+const normalize = (name: string): string => name.replace(/[-_.\s]/g, '').toLowerCase();
 
 /** Counts the letters to insert, to delete, to replace, and to transpose (Damerau and Levenshtein). */
-export function typingErrors(from: string, to: string): number {
+export function editDistance(from: string, to: string): number {
   let beforeLast: number[] = [];
   let last = Array.from({ length: to.length + 1 }, (_, i) => i);
   for (let i = 1; i <= from.length; i++) {

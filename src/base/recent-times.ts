@@ -8,12 +8,12 @@
  *     microseconds   0 1 2 ... 31 | 32 34 36 ... 62 | 64 68 ... 124 | ...
  */
 const bitsOfStep = 4;
-const stepsEach = 1 << bitsOfStep;
+const bucketsPerDoubling = 1 << bitsOfStep;
 /** The longest duration that fits into a 31-bit number of microseconds: 36 minutes. */
 const microsecondsMax = 2 ** 31 - 1;
-const buckets = stepsEach * (31 - bitsOfStep + 1);
+const buckets = bucketsPerDoubling * (31 - bitsOfStep + 1);
 
-export interface TimesTaken {
+export interface DurationSummary {
   readonly count: number;
   /** `NaN` if there was nothing to measure. */
   readonly p50Ms: number;
@@ -25,8 +25,8 @@ export class RecentTimes {
   #count = 0;
 
   /** Costs a few nanoseconds, and allocates nothing. */
-  observe(tookMs: number): void {
-    const microseconds = Math.min(tookMs * 1000, microsecondsMax) | 0;
+  observe(durationMs: number): void {
+    const microseconds = Math.min(durationMs * 1000, microsecondsMax) | 0;
     const shift = Math.max(0, 31 - bitsOfStep - Math.clz32(microseconds));
     const bucket = (shift << bitsOfStep) + (microseconds >> shift);
     this.#counts[bucket] = (this.#counts[bucket] as number) + 1;
@@ -34,17 +34,17 @@ export class RecentTimes {
   }
 
   /** Returns what was observed since the last call, and starts again. */
-  take(): TimesTaken {
+  take(): DurationSummary {
     const count = this.#count;
     if (count === 0) return { count, p50Ms: Number.NaN, p99Ms: Number.NaN };
-    const taken = { count, p50Ms: this.#at(count * 0.5), p99Ms: this.#at(count * 0.99) };
+    const taken = { count, p50Ms: this.#valueAtRank(count * 0.5), p99Ms: this.#valueAtRank(count * 0.99) };
     this.#counts.fill(0);
     this.#count = 0;
     return taken;
   }
 
   /** The duration that `rank` of the observations do not exceed. */
-  #at(rank: number): number {
+  #valueAtRank(rank: number): number {
     let bucket = 0;
     let seen = this.#counts[0] as number;
     while (seen < rank) seen += this.#counts[++bucket] as number;

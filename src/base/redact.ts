@@ -1,5 +1,5 @@
 /** Arguments, variables and messages as logs and pages show them: without passwords, tokens and the users of URLs. */
-export const hidden = '***';
+export const redacted = '***';
 
 /** The name of a flag or a variable. It may be misspelled, or meant for another program. */
 const secretName = /pass|pwd|secret|credential|jwt|(?:^|[-_])(?:pw|user)$|[-_]auth[-_]token$/i;
@@ -16,25 +16,25 @@ const userOfUrl = /(:\/\/)(?:([^\s/:@[,]*:)(?!\d+[/,\s])(?:(?!:\/\/)\S){0,8192}|
 
 /** Hides the credentials of all URLs in a message. */
 export function withoutCredentials(message: string): string {
-  return message.includes('@') ? message.replace(userOfUrl, `$1$2${hidden}@`) : message;
+  return message.includes('@') ? message.replace(userOfUrl, `$1$2${redacted}@`) : message;
 }
 
 /** The same for a single value. Its password may have spaces, and the address of a proxy needs no scheme. */
 export function withoutPassword(value: string): string {
   return withoutCredentials(value).replace(
     /^((?:\w+:\/\/)?[^\s/:@[,]*:)(?!\/\/|\d+[/,])(?:(?!:\/\/).)*@/s,
-    `$1${hidden}@`,
+    `$1${redacted}@`,
   );
 }
 
 /** The value of the flag or variable with this name. */
 export const redactValue = (name: string, value: string): string =>
-  value !== '' && isSecretName(name) ? hidden : withoutPassword(value);
+  value !== '' && isSecretName(name) ? redacted : withoutPassword(value);
 
 export function redactArguments(argv: readonly string[]): string[] {
   return argv.map((argument, i) => {
     const before = argv[i - 1] ?? '';
-    if (/^-[^=]+$/.test(before) && isSecretName(before)) return hidden;
+    if (/^-[^=]+$/.test(before) && isSecretName(before)) return redacted;
     const [, flag, value] = /^(-[^=]+)=(.*)$/s.exec(argument) ?? [];
     return flag === undefined ? withoutPassword(argument) : `${flag}=${redactValue(flag, value ?? '')}`;
   });

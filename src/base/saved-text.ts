@@ -1,5 +1,5 @@
 /** Text files as editors and shells save them: in UTF-8, or in UTF-16 as Windows PowerShell does. */
-import { type Parsed, parsed, refused } from './go-text.js';
+import { type Parsed, parsed, parseFailure } from './go-text.js';
 
 export type Encoding = 'utf-8' | 'utf-16le' | 'utf-16be';
 
@@ -10,15 +10,15 @@ export function encodingOf([first, second]: Uint8Array): Encoding {
 }
 
 /** Decodes a text file and strips its byte order mark. Invalid text is refused with its line number. */
-export function savedText(bytes: Uint8Array, firstLine = 1): Parsed<string> {
+export function decodeTextFile(bytes: Uint8Array, firstLine = 1): Parsed<string> {
   const encoding = encodingOf(bytes);
   const lenient = new TextDecoder(encoding).decode(bytes);
   const lineOf = (char: string) => firstLine - 1 + lineAt(lenient, lenient.indexOf(char));
-  if (lenient.includes('\0')) return refused(`line ${lineOf('\0')}: a zero byte; save the file as UTF-8`);
+  if (lenient.includes('\0')) return parseFailure(`line ${lineOf('\0')}: a zero byte; save the file as UTF-8`);
   try {
     return parsed(new TextDecoder(encoding, { fatal: true }).decode(bytes));
   } catch {
-    return refused(`line ${lineOf('\ufffd')}: invalid ${encoding.toUpperCase()}; save the file as UTF-8`);
+    return parseFailure(`line ${lineOf('\ufffd')}: invalid ${encoding.toUpperCase()}; save the file as UTF-8`);
   }
 }
 

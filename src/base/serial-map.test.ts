@@ -14,10 +14,10 @@ test('it agrees with a map', () => {
       const entry = { key: random.below(50) === 0 ? -next : 2 ** 40 + next };
       serial.add(entry.key, entry);
       plain.set(entry.key, entry);
-      const asked = 2 ** 40 + next + 1 - random.below(2 * inFlight);
-      equal(serial.get(asked), plain.get(asked));
+      const queried = 2 ** 40 + next + 1 - random.below(2 * inFlight);
+      equal(serial.get(queried), plain.get(queried));
       if (plain.size < inFlight) continue;
-      for (const key of [...plain.keys(), asked].filter(() => random.below(10) > 0)) {
+      for (const key of [...plain.keys(), queried].filter(() => random.below(10) > 0)) {
         equal(serial.take(key), plain.get(key));
         plain.delete(key);
       }

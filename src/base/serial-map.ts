@@ -78,9 +78,9 @@ export class SerialMap<Value extends object> {
   }
 
   #closeGaps(): void {
-    let kept = 0;
-    for (let at = 0; at < this.#end; at++) if (this.#values[at] !== undefined) this.#move(at, kept++);
-    this.#end = this.#keys.length = this.#values.length = kept;
+    let live = 0;
+    for (let at = 0; at < this.#end; at++) if (this.#values[at] !== undefined) this.#move(at, live++);
+    this.#end = this.#keys.length = this.#values.length = live;
   }
 
   #move(from: number, to: number): void {

@@ -37,10 +37,10 @@ export class Slab {
   utf8(text: string): Bytes {
     const length = text.length * charBytesMax;
     if (length > this.sizeBytes / 8) return utf8(text);
-    const room = this.allocate(length);
-    const written = utf8Into(text, room);
+    const target = this.allocate(length);
+    const written = utf8Into(text, target);
     this.#at -= length - written;
-    return room.subarray(0, written);
+    return target.subarray(0, written);
   }
 
   /** Returns a copy of `bytes[start, end)`. */

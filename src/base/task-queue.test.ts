@@ -27,8 +27,8 @@ test('a task rests as long as it asked', () => {
 test('a task that asks for Infinity runs again only when woken', () => {
   const taskQueue = new TaskQueue();
   let runs = 0;
-  let told = 0;
-  taskQueue.onWake(() => told++);
+  let wakeUps = 0;
+  taskQueue.onWake(() => wakeUps++);
   const task = repeat(taskQueue, () => {
     runs++;
     return untilWoken;
@@ -39,7 +39,7 @@ test('a task that asks for Infinity runs again only when woken', () => {
   task.wake();
   runTasks(taskQueue, 1001);
   equal(runs, 2);
-  equal(told, 2);
+  equal(wakeUps, 2);
 });
 
 test('many tasks alternate, one slice at a time', () => {

@@ -8,7 +8,7 @@
  */
 
 import type { Usage } from './usage.js';
-import { type Budget, restarting, type Work, withBudget } from './work.js';
+import { type Budget, restartIfStale, type Work, withBudget } from './work.js';
 import { workSizes } from './work-sizes.js';
 
 /** The slices of a long task, about 2 ms each. It may yield how many milliseconds it rests, and is told the time when it continues. */
@@ -69,11 +69,11 @@ export class TaskQueue {
   /** How often the data that tasks work on was replaced. */
   pauses = 0;
   readonly #nowMs: () => number;
-  readonly #own: Tasks = new Map();
+  readonly #ownTasks: Tasks = new Map();
   /** The client that has waited longest is first. */
-  readonly #ofClients = new Map<Usage, Tasks>();
+  readonly #clientTasks = new Map<Usage, Tasks>();
   #paused = false;
-  /** Called when a task wants to run sooner than `restMs` has announced. */
+  /** Called when a task wants to run sooner than `sleepMs` has announced. */
   #onWake: () => void = () => {};
 
   constructor(nowMs: () => number = () => 0) {
@@ -91,33 +91,33 @@ export class TaskQueue {
   start(slices: Slices, usage?: Usage): Task {
     const task = new Task(this, slices, usage);
     const nowMs = this.#nowMs();
-    const restMs = task.step(nowMs);
-    if (restMs !== untilWoken) this.wake(task, restMs === 0 ? 0 : nowMs + restMs);
+    const sleepMs = task.step(nowMs);
+    if (sleepMs !== untilWoken) this.wake(task, sleepMs === 0 ? 0 : nowMs + sleepMs);
     return task;
   }
 
   /**
-   * Runs work that a caller waits for. Short work completes at once, longer work runs in slices. After a
-   * `pause` it begins again, so `begin` must look up whatever it needs.
+   * Runs work that a caller waits for. Short work completes at once, longer work runs in slices. After a `pause` it
+   * begins again, so `createWork` must look up whatever it needs.
    */
-  compute<T>(begin: (budget: Budget) => Work<T>, done: (result: T) => void, usage?: Usage): void {
-    this.start(this.#computed(begin, done), usage);
+  compute<T>(createWork: (budget: Budget) => Work<T>, done: (result: T) => void, usage?: Usage): void {
+    this.start(this.#computeSlices(createWork, done), usage);
   }
 
-  *#computed<T>(begin: (budget: Budget) => Work<T>, done: (result: T) => void): Slices {
+  *#computeSlices<T>(createWork: (budget: Budget) => Work<T>, done: (result: T) => void): Slices {
     if (this.#paused) yield;
     let { pauses } = this;
     const attempt = () => {
       pauses = this.pauses;
-      return withBudget(workSizes.readCost, begin);
+      return withBudget(workSizes.readCost, createWork);
     };
-    done(yield* restarting(attempt, () => this.pauses !== pauses));
+    done(yield* restartIfStale(attempt, () => this.pauses !== pauses));
   }
 
   /** `wake`, `has` and `remove` are for `Task`. */
   wake(task: Task, dueMs = 0): void {
     const { usage } = task;
-    if (usage !== undefined && !this.#ofClients.has(usage)) this.#ofClients.set(usage, new Map());
+    if (usage !== undefined && !this.#clientTasks.has(usage)) this.#clientTasks.set(usage, new Map());
     this.#tasksOf(usage)?.set(task, dueMs);
     this.#onWake();
   }
@@ -131,16 +131,16 @@ export class TaskQueue {
     const { usage } = task;
     const tasks = this.#tasksOf(usage);
     tasks?.delete(task);
-    if (usage !== undefined && tasks?.size === 0) this.#ofClients.delete(usage);
+    if (usage !== undefined && tasks?.size === 0) this.#clientTasks.delete(usage);
   }
 
   #tasksOf(usage: Usage | undefined): Tasks | undefined {
-    return usage === undefined ? this.#own : this.#ofClients.get(usage);
+    return usage === undefined ? this.#ownTasks : this.#clientTasks.get(usage);
   }
 
   /** Whether there is any task, running or resting, and tasks are not paused. */
   get busy(): boolean {
-    return this.#own.size + this.#ofClients.size > 0 && !this.#paused;
+    return this.#ownTasks.size + this.#clientTasks.size > 0 && !this.#paused;
   }
 
   /** Stops all tasks until `resume`, because the data that they work on is being replaced. */
@@ -155,28 +155,28 @@ export class TaskQueue {
   }
 
   get isOwnTaskDue(): boolean {
-    return this.#own.size > 0 && !this.#paused && isAnyDue(this.#own, this.#nowMs());
+    return this.#ownTasks.size > 0 && !this.#paused && isAnyDue(this.#ownTasks, this.#nowMs());
   }
 
   get isClientTaskDue(): boolean {
-    if (this.#ofClients.size === 0 || this.#paused) return false;
+    if (this.#clientTasks.size === 0 || this.#paused) return false;
     const nowMs = this.#nowMs();
-    for (const tasks of this.#ofClients.values()) if (isAnyDue(tasks, nowMs)) return true;
+    for (const tasks of this.#clientTasks.values()) if (isAnyDue(tasks, nowMs)) return true;
     return false;
   }
 
   /** Runs a slice of the member's task that has waited longest, if any is due. */
   stepOwnTask(nowMs = this.#nowMs()): void {
-    this.#stepOne(this.#own, nowMs);
+    this.#stepOne(this.#ownTasks, nowMs);
   }
 
   /** Runs a slice for the client that has waited longest, if any has a task that is due. */
   stepClientTask(nowMs = this.#nowMs()): void {
-    for (const [usage, tasks] of this.#ofClients) {
+    for (const [usage, tasks] of this.#clientTasks) {
       if (!this.#stepOne(tasks, nowMs)) continue;
       usage.workMs += Math.max(0, this.#nowMs() - nowMs);
-      const left = this.#ofClients.get(usage);
-      if (this.#ofClients.delete(usage) && left !== undefined) this.#ofClients.set(usage, left);
+      const left = this.#clientTasks.get(usage);
+      if (this.#clientTasks.delete(usage) && left !== undefined) this.#clientTasks.set(usage, left);
       return;
     }
   }
@@ -188,21 +188,21 @@ export class TaskQueue {
       if (due > nowMs) continue;
       tasks.delete(task);
       tasks.set(task, stepping);
-      const restMs = task.step(nowMs);
+      const sleepMs = task.step(nowMs);
       // The step may have removed or woken its own task. In that case the rest that it asked for no longer applies.
       if (tasks.get(task) !== stepping) return true;
-      if (restMs === untilWoken) this.remove(task);
-      else tasks.set(task, nowMs + restMs);
+      if (sleepMs === untilWoken) this.remove(task);
+      else tasks.set(task, nowMs + sleepMs);
       return true;
     }
     return false;
   }
 
   /** The milliseconds until a task is due, or `Infinity` if one must be woken first. */
-  restMs(nowMs = this.#nowMs()): number {
+  sleepMs(nowMs = this.#nowMs()): number {
     if (this.#paused) return Number.POSITIVE_INFINITY;
-    let dueMs = firstDueMs(this.#own, nowMs);
-    for (const tasks of this.#ofClients.values()) {
+    let dueMs = firstDueMs(this.#ownTasks, nowMs);
+    for (const tasks of this.#clientTasks.values()) {
       if (dueMs <= nowMs) break;
       dueMs = Math.min(dueMs, firstDueMs(tasks, nowMs));
     }

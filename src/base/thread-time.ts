@@ -51,7 +51,7 @@ export class RecentShares {
   readonly #totalMs: Readonly<Record<WorkClass, number>>;
   readonly #shares: Record<WorkClass, number>;
   /** Earlier totals, oldest first. */
-  readonly #marks: { readonly atMs: number; readonly totalMs: Record<WorkClass, number> }[] = [];
+  readonly #samples: { readonly atMs: number; readonly totalMs: Record<WorkClass, number> }[] = [];
 
   constructor({ threadMs, threadShares }: Record<'threadMs' | 'threadShares', Record<WorkClass, number>>) {
     this.#totalMs = threadMs;
@@ -60,10 +60,10 @@ export class RecentShares {
 
   /** Must be called about once a second. */
   update(nowMs: number): void {
-    const mark = { atMs: nowMs, totalMs: { ...this.#totalMs } };
-    const first = (this.#marks.length === recentSeconds ? this.#marks.shift() : this.#marks[0]) ?? mark;
-    this.#marks.push(mark);
+    const sample = { atMs: nowMs, totalMs: { ...this.#totalMs } };
+    const first = (this.#samples.length === recentSeconds ? this.#samples.shift() : this.#samples[0]) ?? sample;
+    this.#samples.push(sample);
     const spanMs = Math.max(1000 * recentSeconds, nowMs - first.atMs);
-    for (const name of workClasses) this.#shares[name] = (mark.totalMs[name] - first.totalMs[name]) / spanMs;
+    for (const name of workClasses) this.#shares[name] = (sample.totalMs[name] - first.totalMs[name]) / spanMs;
   }
 }

@@ -6,9 +6,9 @@ export class Unservable extends Error {
   override readonly name = 'Unservable';
 
   constructor(
-    why: string,
+    reason: string,
     readonly whatToDo: string,
   ) {
-    super(why);
+    super(reason);
   }
 }

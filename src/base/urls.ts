@@ -3,7 +3,7 @@
  *
  * Errors are worded as in Go's `net/url` and etcd, because scripts and operators know those texts.
  */
-import { type Parsed, parsed, quote, refused } from './go-text.js';
+import { type Parsed, parsed, parseFailure, quote } from './go-text.js';
 import { parseIp } from './ip.js';
 
 export type Url = {
@@ -30,7 +30,7 @@ export function parseUrls(list: string): Parsed<readonly string[]> {
 
 /** Parses and sorts the URLs of one member, of which there must be at least one. Like etcd, it keeps duplicates. */
 export function parseMemberUrls(texts: readonly string[]): Parsed<readonly string[]> {
-  if (texts.length === 0) return refused('no valid URLs given');
+  if (texts.length === 0) return parseFailure('no valid URLs given');
   const urls: string[] = [];
   for (const text of texts) {
     const url = parseMemberUrl(text.trim());
@@ -48,14 +48,14 @@ export function parseMemberUrl(text: string): Parsed<Url> {
     case 'http':
     case 'https':
       if (splitHostPort(url.value.host) === undefined)
-        return refused(`URL address does not have the form "host:port": ${text}`);
-      if (url.value.path !== '') return refused(`URL must not contain a path: ${text}`);
+        return parseFailure(`URL address does not have the form "host:port": ${text}`);
+      if (url.value.path !== '') return parseFailure(`URL must not contain a path: ${text}`);
       return url;
     case 'unix':
     case 'unixs':
       return url;
     default:
-      return refused(`URL scheme must be http, https, unix, or unixs: ${text}`);
+      return parseFailure(`URL scheme must be http, https, unix, or unixs: ${text}`);
   }
 }
 
@@ -82,7 +82,7 @@ export function urlAddress(text: string): Parsed<{ readonly host: string; readon
   const url = parseUrl(text);
   if (!url.ok) return url;
   const { host = '', port = '' } = splitHostPort(url.value.host) ?? splitHostPort(`${url.value.host}:`) ?? {};
-  if (Number(port) > portMax) return refused(`address ${port}: invalid port`);
+  if (Number(port) > portMax) return parseFailure(`address ${port}: invalid port`);
   return parsed({ host: unescapeHost(host), port: port === '' ? undefined : Number(port) });
 }
 
@@ -99,13 +99,13 @@ export const urlOf = (scheme: string, hostAndPort: string): string =>
   `${scheme}://${hostAndPort.replace(/^(\[[^%\]]*)%(?!25.+\])/, '$1%25')}`;
 
 function parseUrl(text: string): Parsed<Url> {
-  const wrong = (why: string) => refused(`parse ${quote(text)}: ${why}`);
+  const fail = (reason: string) => parseFailure(`parse ${quote(text)}: ${reason}`);
   // biome-ignore lint/suspicious/noControlCharactersInRegex: Go refuses exactly these.
-  if (/[\u0000-\u001f\u007f]/.test(text)) return wrong('net/url: invalid control character in URL');
+  if (/[\u0000-\u001f\u007f]/.test(text)) return fail('net/url: invalid control character in URL');
   const [, scheme = '', rest = ''] = /^(?:([a-zA-Z][a-zA-Z0-9+.-]*):)?(.*)$/s.exec(text.replace(/#.*$/s, '')) ?? [];
-  if (scheme === '' && rest.startsWith(':')) return wrong('missing protocol scheme');
+  if (scheme === '' && rest.startsWith(':')) return fail('missing protocol scheme');
   const [beforeQuery = ''] = rest.split('?', 1);
-  if (scheme === '' && /^[^/]*:/.test(beforeQuery)) return wrong('first path segment in URL cannot contain colon');
+  if (scheme === '' && /^[^/]*:/.test(beforeQuery)) return fail('first path segment in URL cannot contain colon');
   const printed = scheme.toLowerCase() + text.slice(scheme.length);
   if (!beforeQuery.startsWith('//')) {
     // `localhost:2379` has the scheme `localhost`, which etcd refuses as unknown.
@@ -114,29 +114,29 @@ function parseUrl(text: string): Parsed<Url> {
   }
   const [, authority = '', path = ''] = /^\/\/([^/]*)(.*)$/s.exec(beforeQuery) ?? [];
   const host = authority.slice(authority.lastIndexOf('@') + 1);
-  const badHost = hostFault(host);
-  if (badHost !== undefined) return wrong(badHost);
+  const hostError = checkHost(host);
+  if (hostError !== undefined) return fail(hostError);
   return parsed({ scheme: scheme.toLowerCase(), host, path, text: printed });
 }
 
-function hostFault(host: string): string | undefined {
+function checkHost(host: string): string | undefined {
   if (host.lastIndexOf('[') > 0) return 'invalid IP-literal';
   if (host.startsWith('[')) {
     const end = host.lastIndexOf(']');
     if (end < 0) return "missing ']' in host";
-    return portFault(host.slice(end + 1)) ?? literalFault(host.slice(1, end));
+    return checkPort(host.slice(end + 1)) ?? checkIpLiteral(host.slice(1, end));
   }
-  const strange = /[\s"<>\\^`{|}]/.exec(host);
-  if (strange !== null) return `invalid character ${quote(strange[0])} in host name`;
+  const invalid = /[\s"<>\\^`{|}]/.exec(host);
+  if (invalid !== null) return `invalid character ${quote(invalid[0])} in host name`;
   // In a host, only letters beyond ASCII and the percent sign may be escaped.
   const escaped = /%(?!25|[89a-f][0-9a-f]).{0,2}/i.exec(host);
   if (escaped !== null) return `invalid URL escape ${quote(escaped[0])}`;
   const colon = host.indexOf(':');
-  return colon < 0 ? undefined : portFault(host.slice(colon));
+  return colon < 0 ? undefined : checkPort(host.slice(colon));
 }
 
 /** Only an IPv6 address may stand in brackets. */
-function literalFault(literal: string): string | undefined {
+function checkIpLiteral(literal: string): string | undefined {
   const escaped = /^[^%]*(%(?!25).{0,2})/.exec(literal)?.[1];
   if (escaped !== undefined) return `invalid URL escape ${quote(escaped)}`;
   const address = unescapeHost(literal);
@@ -145,6 +145,6 @@ function literalFault(literal: string): string | undefined {
   return address.includes(':') ? undefined : 'invalid IP-literal';
 }
 
-function portFault(colonAndPort: string): string | undefined {
+function checkPort(colonAndPort: string): string | undefined {
   return /^(?::\d*)?$/.test(colonAndPort) ? undefined : `invalid port ${quote(colonAndPort)} after host`;
 }

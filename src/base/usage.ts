@@ -36,9 +36,9 @@ export class Usage implements UsageCounts {
   turn = -1;
   round = -1;
   /** False once the table has dropped it. Whoever still has it must look it up again. */
-  isListed = true;
+  isTracked = true;
   /** The counts when the previous period began, and when the current one did. */
-  marks: readonly [UsageCounts, UsageCounts] = [zero, zero];
+  baselines: readonly [UsageCounts, UsageCounts] = [zero, zero];
 
   /** `name` is such as `user:root`, `cert:kube-apiserver` or `ip:10.0.0.1`, or a prefix. */
   constructor(readonly name: string) {}
@@ -51,10 +51,10 @@ const periodMs = 5000;
 /** A bounded table. When it is full, the less busy half is dropped. */
 export class UsageTable {
   readonly #entries = new Map<string, Usage>();
-  #marksMs: readonly [number, number];
+  #baselinesMs: readonly [number, number];
 
   constructor(nowMs: number) {
-    this.#marksMs = [nowMs, nowMs];
+    this.#baselinesMs = [nowMs, nowMs];
   }
 
   get size(): number {
@@ -66,7 +66,7 @@ export class UsageTable {
     if (known !== undefined) return known;
     if (this.#entries.size >= entriesMax) {
       for (const dropped of this.busiest().slice(entriesMax / 2)) {
-        dropped.isListed = false;
+        dropped.isTracked = false;
         this.#entries.delete(dropped.name);
       }
     }
@@ -76,19 +76,19 @@ export class UsageTable {
   }
 
   busiest(): Usage[] {
-    const recent = (usage: Usage) => loadOf(usage) - loadOf(usage.marks[0]);
+    const recent = (usage: Usage) => loadOf(usage) - loadOf(usage.baselines[0]);
     return [...this.#entries.values()].sort((a, b) => recent(b) - recent(a));
   }
 
   perSecond(usage: Usage, nowMs: number): UsageCounts {
-    const seconds = Math.max(1, (nowMs - this.#marksMs[0]) / 1000);
-    return countsFrom((name) => Math.round((100 * (usage[name] - usage.marks[0][name])) / seconds) / 100);
+    const seconds = Math.max(1, (nowMs - this.#baselinesMs[0]) / 1000);
+    return countsFrom((name) => Math.round((100 * (usage[name] - usage.baselines[0][name])) / seconds) / 100);
   }
 
   tick(nowMs: number): void {
-    if (nowMs - this.#marksMs[1] < periodMs) return;
-    this.#marksMs = [this.#marksMs[1], nowMs];
-    for (const usage of this.#entries.values()) usage.marks = [usage.marks[1], totalsOf(usage)];
+    if (nowMs - this.#baselinesMs[1] < periodMs) return;
+    this.#baselinesMs = [this.#baselinesMs[1], nowMs];
+    for (const usage of this.#entries.values()) usage.baselines = [usage.baselines[1], totalsOf(usage)];
   }
 }
 

@@ -10,5 +10,5 @@ export const minClusterVersion = '3.0.0';
  * The lowest cluster version that a member of this version joins. Older members stop for good when they see what later
  * ones write to the log.
  */
-export const joinedVersionMin = '3.5.0';
+export const joinableVersionMin = '3.5.0';
 export const productVersion = '0.7.0';

@@ -13,8 +13,8 @@ export const workSizes = {
   /** Keys that one scan of the index looks at, including dead ones. */
   scannedKeys: 1024,
   /** A range is answered within its turn if it exceeds neither of these limits. */
-  wholeRangeKeys: 4000,
-  wholeRangeBytes: 1 << 17,
+  inlineRangeKeys: 4000,
+  inlineRangeBytes: 1 << 17,
   /** Keys that a range remembers at a time, unless it needs all of them. */
   windowKeys: 1024,
   /** Extra entries that may accumulate before the selection of a sorted range is sorted and cut. */
@@ -27,7 +27,7 @@ export const workSizes = {
   /** A range in a transaction is answered at once if its response is no longer than this. */
   smallTxnRangeBytes: 4096,
   /** A read-only transaction holds this much of its response. Further ranges are read as the response is sent. */
-  heldTxnBytes: 256 * 1024,
+  bufferedTxnBytes: 256 * 1024,
   /** Operations of a transaction that are checked before the budget is looked at again. */
   checkedOps: 1000,
 
@@ -45,7 +45,7 @@ export const workSizes = {
   /** Revisions or leases that one slice loads from a leader's snapshot. */
   loadedRevisions: 4000,
   /** How long a leader keeps the entries after a snapshot that has arrived. Source: etcd `releaseDelayAfterSnapshot`. */
-  keptAfterSnapshotMs: 30_000,
+  retainAfterSnapshotMs: 30_000,
   /** Interval of automatic compactions in revision mode. */
   revisionCompactionMs: 300_000,
 

@@ -46,10 +46,10 @@ export function finish<T>(work: Work<T>): T {
 }
 
 /** Gives work a budget of its own, and renews it for each slice. */
-export function* withBudget<T>(slice: number, begin: (budget: Budget) => Work<T>): Work<T> {
+export function* withBudget<T>(slice: number, createWork: (budget: Budget) => Work<T>): Work<T> {
   const budget = new Budget(slice);
   budget.renew();
-  const work: Iterator<undefined, T> = begin(budget);
+  const work: Iterator<undefined, T> = createWork(budget);
   try {
     for (;;) {
       const step = work.next();
@@ -63,27 +63,28 @@ export function* withBudget<T>(slice: number, begin: (budget: Budget) => Work<T>
 }
 
 /**
- * Abandons the work and returns undefined if `isLost` holds after a pause. The work must need no cleanup of its own.
+ * Abandons the work and returns undefined if `shouldAbandon` holds after a pause. The work must need no cleanup of its
+ * own.
  */
-export function* unlessLost<T>(isLost: () => boolean, work: Work<T>): Work<T | undefined> {
+export function* abandonIf<T>(shouldAbandon: () => boolean, work: Work<T>): Work<T | undefined> {
   do {
     const step = work.next();
     if (step.done === true) return step.value;
     yield;
-  } while (!isLost());
+  } while (!shouldAbandon());
   return undefined;
 }
 
-/** Runs work, and begins it again if `isSpoiled` holds after a pause. */
-export function* restarting<T>(begin: () => Work<T>, isSpoiled: () => boolean): Work<T> {
+/** Runs work, and begins it again if `isStale` holds after a pause. */
+export function* restartIfStale<T>(createWork: () => Work<T>, isStale: () => boolean): Work<T> {
   for (;;) {
-    const work: Iterator<undefined, T> = begin();
+    const work: Iterator<undefined, T> = createWork();
     try {
       do {
         const step = work.next();
         if (step.done === true) return step.value;
         yield;
-      } while (!isSpoiled());
+      } while (!isStale());
     } finally {
       work.return?.();
     }

@@ -1,7 +1,7 @@
 // Proves: restore points are parsed exactly, and ambiguous ones are rejected.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { choiceOf, parseTime } from './backup-flags.js';
+import { parsePointFlags, parseTime } from './backup-flags.js';
 import { localTimeNote } from './backup-time.js';
 
 const nowMs = Date.UTC(2026, 5, 1);
@@ -41,8 +41,8 @@ test('times have a zone, or are local', () => {
 
 test('an empty or zero revision does not mean the newest state', () => {
   for (const value of ['', '0', '-1', '1e3'])
-    equal(choiceOf(new Map([['revision', value]]), new Set(['revision'])).ok, false);
-  equal(choiceOf(new Map([['revision', '5']]), new Set(['revision', 'time'])).ok, false);
+    equal(parsePointFlags(new Map([['revision', value]]), new Set(['revision'])).ok, false);
+  equal(parsePointFlags(new Map([['revision', '5']]), new Set(['revision', 'time'])).ok, false);
 });
 
 test('a date is its local midnight, and a local time must occur exactly once', (t) => {

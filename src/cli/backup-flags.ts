@@ -1,7 +1,7 @@
 /** The flags that select a backup and a restore point, shared by `quorateutl` and `quoratectl`. */
 import { addressingStyles, type S3Options, sseAlgorithms } from '../backup/options.js';
-import type { Choice, Target } from '../backup/restore/restore-point.js';
-import { type Parsed, parsed, quote, refused } from '../base/go-text.js';
+import type { RestoreChoice, Target } from '../backup/restore/restore-point.js';
+import { type Parsed, parsed, parseFailure, quote } from '../base/go-text.js';
 import { parseTimeMs } from './backup-time.js';
 import type { CommandFlag, FlagValues } from './command-tree.js';
 import { text } from './flags.js';
@@ -43,10 +43,10 @@ export function sourceOf(place: string, flags: FlagValues): Parsed<BackupSource>
   const style = flags.get('s3-addressing-style') ?? '';
   const addressingStyle = addressingStyles.find((each) => each === style);
   if (addressingStyle === undefined)
-    return refused(`--s3-addressing-style: ${quote(style)} is not one of ${addressingStyles.join(', ')}`);
+    return parseFailure(`--s3-addressing-style: ${quote(style)} is not one of ${addressingStyles.join(', ')}`);
   const sse = flags.get('s3-sse') ?? '';
   if (sse !== '' && !sseAlgorithms.some((each) => each === sse))
-    return refused(`--s3-sse: ${quote(sse)} is not one of ${sseAlgorithms.join(', ')}`);
+    return parseFailure(`--s3-sse: ${quote(sse)} is not one of ${sseAlgorithms.join(', ')}`);
   const s3 = {
     endpoint: flags.get('s3-endpoint'),
     region: flags.get('s3-region'),
@@ -63,21 +63,22 @@ export function sourceOf(place: string, flags: FlagValues): Parsed<BackupSource>
  * Parses `--revision` and `--time`, whose names start with `prefix`. An empty value is rejected rather than treated as
  * "latest", because it usually comes from an unset shell variable.
  */
-export function choiceOf(flags: FlagValues, given: ReadonlySet<string>, prefix = ''): Parsed<Choice> {
+export function parsePointFlags(flags: FlagValues, given: ReadonlySet<string>, prefix = ''): Parsed<RestoreChoice> {
   const [revision, time] = [`${prefix}revision`, `${prefix}time`];
-  if (given.has(revision) && given.has(time)) return refused(`--${revision} and --${time} cannot be used together`);
+  if (given.has(revision) && given.has(time))
+    return parseFailure(`--${revision} and --${time} cannot be used together`);
   const flag = [revision, time].find((name) => given.has(name));
   const chain = flags.get('chain');
   if (flag === undefined) return parsed({ target: { kind: 'latest' }, chain });
   const value = flags.get(flag)?.trim() ?? '';
   const target = flag === revision ? parseRevision(value) : parseTime(value, Date.now());
-  return target.ok ? parsed({ target: target.value, chain }) : refused(`--${flag}: ${target.why}`);
+  return target.ok ? parsed({ target: target.value, chain }) : parseFailure(`--${flag}: ${target.why}`);
 }
 
 function parseRevision(value: string): Parsed<Target> {
   const revision = /^\d+$/.test(value) ? Number(value) : 0;
   if (revision >= 1 && Number.isSafeInteger(revision)) return parsed({ kind: 'revision', revision });
-  return refused(`${quote(value)} is not a revision`);
+  return parseFailure(`${quote(value)} is not a revision`);
 }
 
 export function parseTime(value: string, nowMs: number): Parsed<Target> {

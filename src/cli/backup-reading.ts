@@ -5,14 +5,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import type { Chain } from '../backup/chain.js';
 import { BackupError } from '../backup/errors.js';
 import { readKeyFile } from '../backup/format/key-file.js';
-import { clusterOf, type Mark, markText } from '../backup/format/names.js';
+import { clusterOf, type HistoryMark, markText } from '../backup/format/names.js';
 import { requireChains } from '../backup/nearby-locations.js';
 import { openRepository, type Repository } from '../backup/repository.js';
 import { withRestored } from '../backup/restore/replay.js';
-import { type Choice, choosePoint, NotSavedYet, type RestorePoint } from '../backup/restore/restore-point.js';
+import { choosePoint, NotSavedYet, type RestoreChoice, type RestorePoint } from '../backup/restore/restore-point.js';
 import type { RestoredState } from '../backup/restore/restored-state.js';
 import { requestSave, saveRequestPollMs } from '../backup/save-request.js';
-import { faultText } from '../base/fault.js';
+import { errorText } from '../base/fault.js';
 import { writeFailure } from '../disk/offline/tool-failure.js';
 import { outlivesHangup } from '../host/process/signals.js';
 import type { BackupSource } from './backup-flags.js';
@@ -34,19 +34,19 @@ export async function withRepository<T>(source: BackupSource, use: (repository: 
 export async function withTempDirectory<T>(parent: string, use: (folder: string) => Promise<T>): Promise<T> {
   removeAbandonedFolders(parent);
   const { path: folder, remove } = makeScratch(parent);
-  const interrupted = (signal: NodeJS.Signals) => {
+  const onSignal = (signal: NodeJS.Signals) => {
     remove();
     process.exit(128 + constants.signals[signal]);
   };
   const signals = ['SIGINT', 'SIGTERM', ...(outlivesHangup ? [] : ['SIGHUP'])];
-  for (const signal of signals) process.on(signal, interrupted);
+  for (const signal of signals) process.on(signal, onSignal);
   process.on('exit', remove);
   try {
     return await use(folder);
   } catch (cause) {
     throw writeFailure(parent, cause) ?? cause;
   } finally {
-    for (const signal of signals) process.off(signal, interrupted);
+    for (const signal of signals) process.off(signal, onSignal);
     process.off('exit', remove);
     remove();
   }
@@ -57,55 +57,55 @@ function makeScratch(parent: string): ScratchFolder {
     return makeScratchFolder(parent);
   } catch (cause) {
     const advice = parent === tmpdir() ? '; set TMPDIR to another directory' : '';
-    throw new BackupError(`cannot unpack the backup in ${parent}: ${faultText(cause).replace(/.*: /, '')}${advice}`);
+    throw new BackupError(`cannot unpack the backup in ${parent}: ${errorText(cause).replace(/.*: /, '')}${advice}`);
   }
 }
 
 /** How long to wait for a running cluster to save the present. */
-const savingMs = 4 * saveRequestPollMs;
+const saveTimeoutMs = 4 * saveRequestPollMs;
 
 /** Finds the chosen restore point. Also returns all chains at the backup location. */
 export async function findPoint(
   repository: Repository,
-  choice: Choice,
+  choice: RestoreChoice,
 ): Promise<{ point: RestorePoint; chains: Chain[] }> {
   const { store } = repository;
-  const untilMs = performance.now() + savingMs;
-  const asked = new Set<string>();
+  const deadlineMs = performance.now() + saveTimeoutMs;
+  const requestPaths = new Set<string>();
   try {
-    for (let askedMs = -Infinity; ; await sleep(500)) {
+    for (let requestedMs = -Infinity; ; await sleep(500)) {
       const chains = await requireChains(repository);
       try {
         const point = await choosePoint(repository, chains, choice);
         // An uploader that may not delete remembers the numbers that it has answered, so they must stay taken.
-        for (const path of asked) if (/-\d+$/.test(path)) asked.delete(path);
+        for (const path of requestPaths) if (/-\d+$/.test(path)) requestPaths.delete(path);
         return { chains, point };
       } catch (cause) {
-        if (!(cause instanceof NotSavedYet) || performance.now() >= untilMs) throw cause;
+        if (!(cause instanceof NotSavedYet) || performance.now() >= deadlineMs) throw cause;
         // The request is repeated, because the uploader's clock may not have reached the time yet.
-        if (performance.now() - askedMs < saveRequestPollMs) continue;
-        askedMs = performance.now();
+        if (performance.now() - requestedMs < saveRequestPollMs) continue;
+        requestedMs = performance.now();
         for (const chain of cause.chains) {
           const path = await requestSave(store, chain);
-          if (path !== undefined) asked.add(path);
+          if (path !== undefined) requestPaths.add(path);
         }
       }
     }
   } finally {
-    for (const path of asked) await store.remove(path).catch(() => {});
+    for (const path of requestPaths) await store.remove(path).catch(() => {});
   }
 }
 
 /** Describes a restored state by its revision and, if known, its time. */
-export function stateText({ chain: { coverage, snapshots }, timeMs }: RestorePoint, state: Mark): string {
+export function stateText({ chain: { coverage, snapshots }, timeMs }: RestorePoint, state: HistoryMark): string {
   const { index, revision } = state;
-  const isDated = coverage?.some(({ from, to }) => from.index <= index && index <= to.index) ?? true;
-  if (timeMs === undefined && !isDated && snapshots.every((each) => each.index !== index))
+  const hasTime = coverage?.some(({ from, to }) => from.index <= index && index <= to.index) ?? true;
+  if (timeMs === undefined && !hasTime && snapshots.every((each) => each.index !== index))
     return `revision ${revision} (time unknown)`;
   return markText({ index, revision, timeMs: timeMs ?? state.timeMs });
 }
 
-export const pointText = (point: RestorePoint, state: Mark): string =>
+export const pointText = (point: RestorePoint, state: HistoryMark): string =>
   `${stateText(point, state)} of cluster ${clusterOf(point.chain.name)}, chain ${point.chain.name}`;
 
 export interface ReadOptions {
@@ -135,7 +135,12 @@ export function withPoint<T>(
     return use(state);
   };
   return withTempDirectory(scratchIn, (folder) =>
-    withRestored(repository, point, { scratch: join(folder, 'state'), progress: line.report, avoided }, restored),
+    withRestored(
+      repository,
+      point,
+      { scratch: join(folder, 'state'), progress: line.report, onFallback: avoided },
+      restored,
+    ),
   ).finally(() => line.end());
 }
 
@@ -145,7 +150,7 @@ export function withPoint<T>(
  */
 export function withBackup<T>(
   source: BackupSource,
-  choice: Choice,
+  choice: RestoreChoice,
   output: Output,
   use: (state: RestoredState, description: string) => Promise<T>,
 ): Promise<T> {

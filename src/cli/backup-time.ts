@@ -1,5 +1,5 @@
 /** Parses the value of `--time`. Ambiguous times are rejected. */
-import { type Parsed, parsed, quote, refused } from '../base/go-text.js';
+import { type Parsed, parsed, parseFailure, quote } from '../base/go-text.js';
 
 const calendar = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d)(:\d\d(?:[.,]\d+)?)?)? ?(Z|UTC|[+-]\d\d(?::?\d\d)?)?$/i;
 /** The timestamp format used in backup file names. */
@@ -29,7 +29,7 @@ export function localTimeNote(value = ''): string {
 
 export function parseTimeMs(value: string, nowMs: number): Parsed<number> {
   if (/^\d{13}$/.test(value))
-    return refused(`${value} looks like milliseconds: in Unix seconds, it is ${Number(value) / 1000}`);
+    return parseFailure(`${value} looks like milliseconds: in Unix seconds, it is ${Number(value) / 1000}`);
   const [, seconds] = unixSeconds.exec(value) ?? [];
   const time = isRelativeTime(value)
     ? parsed(nowMs - agoMs(value))
@@ -38,8 +38,10 @@ export function parseTimeMs(value: string, nowMs: number): Parsed<number> {
       : calendarMs(value);
   if (!time.ok) return time;
   if (!(time.value >= 0))
-    return refused(`${quote(value)} is not a time such as 2026-03-01T14:30:00Z, 2026-03-01, "10m ago" or Unix seconds`);
-  if (time.value > nowMs + futureMsMax) return refused(`${new Date(time.value).toISOString()} is in the future`);
+    return parseFailure(
+      `${quote(value)} is not a time such as 2026-03-01T14:30:00Z, 2026-03-01, "10m ago" or Unix seconds`,
+    );
+  if (time.value > nowMs + futureMsMax) return parseFailure(`${new Date(time.value).toISOString()} is in the future`);
   return parsed(Math.round(time.value));
 }
 
@@ -58,8 +60,8 @@ function calendarMs(value: string): Parsed<number> {
   const [, day = '', minute, seconds = '', zone = ''] = calendar.exec(value.replace(compact, '$1-$2-$3T$4:$5:')) ?? [];
   const isOffset = /^[+-]/.test(zone);
   const offset = isOffset ? `${zone.slice(0, 3)}:${zone.slice(3).replace(':', '') || '00'}` : zone && 'Z';
-  const written = `${day}T${minute ?? '00:00'}${seconds.replace(',', '.')}`;
-  const timeMs = Date.parse(written + offset);
+  const dateTime = `${day}T${minute ?? '00:00'}${seconds.replace(',', '.')}`;
+  const timeMs = Date.parse(dateTime + offset);
   // `Date.parse` is too lenient: it would treat the end of "2026-03-01-14:30" as a zone, and roll February 30 into
   // March.
   if (
@@ -70,10 +72,10 @@ function calendarMs(value: string): Parsed<number> {
   )
     return parsed(Number.NaN);
   if (zone !== '') return parsed(timeMs);
-  const isWritten = (ms: number) => ms - 60_000 * new Date(ms).getTimezoneOffset() === Date.parse(`${written}Z`);
-  const moments = [0, 0.5, 1, 2].filter((hours) => isWritten(timeMs + hours * hourMs));
-  if (moments.length === 1 || timeMs < 0) return parsed(timeMs);
-  return refused(
+  const isSameTime = (ms: number) => ms - 60_000 * new Date(ms).getTimezoneOffset() === Date.parse(`${dateTime}Z`);
+  const matches = [0, 0.5, 1, 2].filter((hours) => isSameTime(timeMs + hours * hourMs));
+  if (matches.length === 1 || timeMs < 0) return parsed(timeMs);
+  return parseFailure(
     `${quote(value)} is ambiguous because of a daylight saving time change: add a zone, such as Z or +01:00`,
   );
 }

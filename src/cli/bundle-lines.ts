@@ -25,7 +25,7 @@ const tables = new Map<string, LineTable>();
 /** Rewrites all future stack traces of this process to refer to the source files. */
 export function mapStackTraces(folder: string): void {
   Error.prepareStackTrace = (error, frames) =>
-    [headOf(error), ...frames.map((frame) => `    at ${sourceOf(`${frame}`, folder)}`)].join('\n');
+    [headerOf(error), ...frames.map((frame) => `    at ${sourceOf(`${frame}`, folder)}`)].join('\n');
 }
 
 /** Maps a line of a bundle in `folder` to its source file and line. Other locations are returned unchanged. */
@@ -35,7 +35,7 @@ export function sourceLine(url: string, line: number, folder: string): { readonl
   return { url: source.slice(0, colon), line: Number(source.slice(colon + 1)) };
 }
 
-function headOf(error: Error): string {
+function headerOf(error: Error): string {
   try {
     return Error.prototype.toString.call(error);
   } catch {
@@ -47,10 +47,10 @@ function headOf(error: Error): string {
 function sourceOf(frame: string, folder: string): string {
   const start = frame.indexOf(prefix);
   if (start < 0) return frame;
-  const [place = '', name = '', line = ''] = /^([\w-]+)\.cjs:(\d+)/.exec(frame.slice(start + prefix.length)) ?? [];
+  const [location = '', name = '', line = ''] = /^([\w-]+)\.cjs:(\d+)/.exec(frame.slice(start + prefix.length)) ?? [];
   const source = name === '' ? undefined : lookUp(tableOf(folder, name), Number(line));
   if (source === undefined) return frame;
-  return `${frame.slice(0, start)}${source}${frame.slice(start + prefix.length + place.length)}`;
+  return `${frame.slice(0, start)}${source}${frame.slice(start + prefix.length + location.length)}`;
 }
 
 function tableOf(folder: string, name: string): LineTable {

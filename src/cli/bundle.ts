@@ -26,9 +26,9 @@ export interface Bundle {
 /** Returns undefined if there is no current bundle. The caller then loads the modules. */
 export function openBundle(name: string, folder = builtFolder): Bundle | undefined {
   const path = join(folder, `${name}.cjs`);
-  const made = statSync(path, { throwIfNoEntry: false });
+  const bundle = statSync(path, { throwIfNoEntry: false });
   const modules = statSync(join(folder, '..', '.tsbuildinfo'), { throwIfNoEntry: false });
-  if (made === undefined || (modules !== undefined && modules.mtimeMs > made.mtimeMs)) return undefined;
+  if (bundle === undefined || (modules !== undefined && modules.mtimeMs > bundle.mtimeMs)) return undefined;
   const cachedData = compiledCode(compiledCodePath(name, folder));
   const script = new Script(wrapper.join(readFileSync(path, 'latin1')), {
     // V8's compiled code keeps the name it was built under, wherever the package is installed.

@@ -1,10 +1,10 @@
 /** Parses command-line flags like cobra, with the same error messages. */
-import { parseBoolean, parseDurationMs, parseInteger, quote, wrongDuration } from '../base/go-text.js';
-import { nearest } from '../base/nearest.js';
+import { durationErrorText, parseBoolean, parseDurationMs, parseInteger, quote } from '../base/go-text.js';
+import { closestName } from '../base/nearest.js';
 import type { CommandFlag, FlagValues } from './command-tree.js';
 import { valueHint } from './value-hints.js';
 
-export interface GivenFlags {
+export interface ParsedFlags {
   readonly args: readonly string[];
   readonly values: FlagValues;
   readonly given: ReadonlySet<string>;
@@ -22,7 +22,7 @@ export function readFlags(
   words: readonly string[],
   flags: readonly CommandFlag[],
   hint = (_text: string) => {},
-): GivenFlags | string {
+): ParsedFlags | string {
   const values = new Map(flags.map(({ name, fallback }) => [name, fallback]));
   const given = new Set<string>();
   const args: string[] = [];
@@ -31,26 +31,26 @@ export function readFlags(
     if (word === '--') args.push(...rest.splice(0));
     else if (word === '-' || !word.startsWith('-')) args.push(word);
     else {
-      const refusal = word.startsWith('--') ? readLong(word) : readLetters(word);
-      if (refusal !== undefined) return refusal;
+      const error = word.startsWith('--') ? readLong(word) : readShort(word);
+      if (error !== undefined) return error;
     }
   }
   return { args, values, given };
 
   function readLong(word: string): string | undefined {
-    const [, name, attached] = /^--([^=]*)(?:=(.*))?$/s.exec(word) ?? [];
+    const [, name, inlineValue] = /^--([^=]*)(?:=(.*))?$/s.exec(word) ?? [];
     if (name === undefined || name === '' || name.startsWith('-')) return `bad flag syntax: ${word}`;
     const flag = flags.find((each) => each.name === name);
     if (flag === undefined) {
       suggest(name);
       return `unknown flag: --${name}`;
     }
-    const value = attached ?? (flag.type === 'bool' ? 'true' : rest.shift());
+    const value = inlineValue ?? (flag.type === 'bool' ? 'true' : rest.shift());
     return value === undefined ? `flag needs an argument: --${name}` : set(flag, value);
   }
 
   /** In `-iwjson`, `i` is a boolean flag, and `json` is the value of `w`. */
-  function readLetters(word: string): string | undefined {
+  function readShort(word: string): string | undefined {
     for (let letters = word.slice(1); letters !== ''; letters = letters.slice(1)) {
       const letter = letters[0] as string;
       const flag = flags.find(({ short }) => short === letter);
@@ -62,8 +62,8 @@ export function readFlags(
         set(flag, 'true');
         continue;
       }
-      const attached = letters.length > 1 ? letters.slice(letters[1] === '=' ? 2 : 1) : undefined;
-      const value = attached ?? rest.shift();
+      const inlineValue = letters.length > 1 ? letters.slice(letters[1] === '=' ? 2 : 1) : undefined;
+      const value = inlineValue ?? rest.shift();
       return value === undefined ? `flag needs an argument: '${letter}' in -${letters}` : set(flag, value);
     }
     return undefined;
@@ -71,19 +71,19 @@ export function readFlags(
 
   function suggest(name: string): void {
     const names = flags.map((flag) => flag.name);
-    const [begun, ...others] = names.filter((each) => name.length > 2 && each.startsWith(name));
-    const meant = nearest(name, names) ?? (others.length === 0 ? begun : undefined);
-    if (meant !== undefined) hint(`did you mean --${meant}?`);
+    const [prefixMatch, ...others] = names.filter((each) => name.length > 2 && each.startsWith(name));
+    const suggestion = closestName(name, names) ?? (others.length === 0 ? prefixMatch : undefined);
+    if (suggestion !== undefined) hint(`did you mean --${suggestion}?`);
   }
 
   function set(flag: CommandFlag, value: string): string | undefined {
-    const why = valueError(flag, value);
-    const shown = flag.short === undefined ? `--${flag.name}` : `-${flag.short}, --${flag.name}`;
-    if (why !== undefined) {
+    const reason = valueError(flag, value);
+    const label = flag.short === undefined ? `--${flag.name}` : `-${flag.short}, --${flag.name}`;
+    if (reason !== undefined) {
       hint(
         `${valueHint(flag.type === 'bool' ? 'boolean' : flag.type === 'duration' ? 'duration' : 'integer', flag.name, value)}.`,
       );
-      return `invalid argument ${quote(value)} for ${quote(shown)} flag: ${why}`;
+      return `invalid argument ${quote(value)} for ${quote(label)} flag: ${reason}`;
     }
     const before = flag.type === 'strings' && given.has(flag.name) ? `${values.get(flag.name)},` : '';
     values.set(flag.name, before + normalizeValue(flag, value));
@@ -114,10 +114,10 @@ export function valueError({ type }: CommandFlag, value: string): string | undef
     case 'uint32': {
       const number = parseInteger(value, integers[type]);
       if (number.ok) return undefined;
-      const why = number.why === 'parse error' ? 'invalid syntax' : number.why;
-      return `strconv.${integers[type].parser}: parsing ${quote(value)}: ${why}`;
+      const reason = number.why === 'parse error' ? 'invalid syntax' : number.why;
+      return `strconv.${integers[type].parser}: parsing ${quote(value)}: ${reason}`;
     }
     case 'duration':
-      return parseDurationMs(value) === undefined ? wrongDuration(value) : undefined;
+      return parseDurationMs(value) === undefined ? durationErrorText(value) : undefined;
   }
 }

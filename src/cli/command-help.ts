@@ -14,11 +14,11 @@ export const helpFlag = (name: string): CommandFlag => ({
 
 /** What `--help` prints. */
 export function helpText(path: readonly Command[]): string {
-  const { wording, isLikeServer } = path[0] as Command;
+  const { helpLayout, mimicsServer } = path[0] as Command;
   const { long, short } = path.at(-1) as Command;
-  if (isLikeServer) return `${short}\n\n${usage(path)}`;
-  if (wording === undefined) return usage(path);
-  return `${(long ?? short).trimEnd()}\n\n${usage(path)}${wording.helpEnd}\n`;
+  if (mimicsServer) return `${short}\n\n${usage(path)}`;
+  if (helpLayout === undefined) return usage(path);
+  return `${(long ?? short).trimEnd()}\n\n${usage(path)}${helpLayout.footer}\n`;
 }
 
 export function usage(path: readonly Command[]): string {
@@ -26,19 +26,22 @@ export function usage(path: readonly Command[]): string {
   const name = path.map(nameOf).join(' ');
   const { flags, example, run } = command;
   const commands = (command.commands ?? []).filter(({ isHidden }) => isHidden !== true);
-  const takes = [...path.slice(0, -1).map(nameOf), command.use].join(' ');
+  const synopsis = [...path.slice(0, -1).map(nameOf), command.use].join(' ');
   const lines = [
     'Usage:',
-    run === undefined ? `  ${name} [command]` : `  ${takes}${command.takesNoFlags ? '' : ' [flags]'}`,
+    run === undefined ? `  ${name} [command]` : `  ${synopsis}${command.takesNoFlags ? '' : ' [flags]'}`,
   ];
   if (example !== undefined) lines.push('', 'Examples:', example);
-  if (commands.length > 0) lines.push(...commandLines(commands, path[0]?.wording?.groups));
-  const own = [...flags, ...(path.length === 1 && path[0]?.wording !== undefined ? [] : [helpFlag(nameOf(command))])];
+  if (commands.length > 0) lines.push(...commandLines(commands, path[0]?.helpLayout?.groups));
+  const own = [
+    ...flags,
+    ...(path.length === 1 && path[0]?.helpLayout !== undefined ? [] : [helpFlag(nameOf(command))]),
+  ];
   lines.push(...flagLines('Flags:', own));
   lines.push(
     ...flagLines(
       'Global Flags:',
-      path.slice(0, -1).flatMap((above) => above.flags),
+      path.slice(0, -1).flatMap((parent) => parent.flags),
     ),
   );
   if (commands.length > 0) lines.push('', `Use "${name} [command] --help" for more information about a command.`);
@@ -48,25 +51,25 @@ export function usage(path: readonly Command[]): string {
 function commandLines(commands: readonly Command[], groups: readonly string[] = []): string[] {
   const width = Math.max(11, ...commands.map((each) => nameOf(each).length));
   const sorted = [...commands].sort((a, b) => (nameOf(a) < nameOf(b) ? -1 : 1));
-  const under = (heading: string, group: string | undefined) => {
+  const section = (heading: string, group: string | undefined) => {
     const rows = sorted.filter((each) => each.group === group);
     return rows.length === 0
       ? []
       : ['', heading, ...rows.map((each) => `  ${nameOf(each).padEnd(width)} ${each.short}`)];
   };
-  return [...groups.flatMap((group) => under(group, group)), ...under('Available Commands:', undefined)];
+  return [...groups.flatMap((group) => section(group, group)), ...section('Available Commands:', undefined)];
 }
 
 function flagLines(heading: string, flags: readonly CommandFlag[]): string[] {
-  const shown = flags.filter(({ hidden }) => hidden !== true);
-  return shown.length === 0 ? [] : ['', heading, ...flagTable(shown)];
+  const visible = flags.filter(({ hidden }) => hidden !== true);
+  return visible.length === 0 ? [] : ['', heading, ...flagTable(visible)];
 }
 
 export function flagTable(flags: readonly CommandFlag[]): string[] {
   const sorted = [...flags].sort((a, b) => (a.name < b.name ? -1 : 1));
   const heads = sorted.map(({ name, short, type }) => {
-    const spelled = short === undefined ? `      --${name}` : `  -${short}, --${name}`;
-    return type === 'bool' ? spelled : `${spelled} ${type}`;
+    const label = short === undefined ? `      --${name}` : `  -${short}, --${name}`;
+    return type === 'bool' ? label : `${label} ${type}`;
   });
   const width = Math.max(...heads.map((head) => head.length)) + 3;
   return sorted.map((flag, i) => `${(heads[i] as string).padEnd(width)}${flag.help}${defaultOf(flag)}`);

@@ -27,11 +27,11 @@ const leaf = (use: string, flags: readonly CommandFlag[] = [], more: Partial<Com
 const root: Command = {
   use: 'tool',
   short: 'A tool.',
-  wording: { groups: ['First'], helpEnd: 'The end.' },
+  helpLayout: { groups: ['First'], footer: 'The end.' },
   flags: [{ ...flag('format', 'string', 'w'), hidden: true }, flag('verbose', 'bool', 'v'), flag('hosts', 'strings')],
   commands: [
     leaf('put', [flag('number', 'int'), flag('size', 'uint'), flag('wait', 'duration')], { group: 'First' }),
-    leaf('purge', [], { group: 'First', isOwn: true }),
+    leaf('purge', [], { group: 'First', isExtension: true }),
     { use: 'list <what>', short: 'lists', flags: [], commands: [leaf('all'), leaf('any')] },
   ],
 };

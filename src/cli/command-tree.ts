@@ -3,8 +3,8 @@
  * Spellings, help texts and errors are the same. A command may be shortened to any unambiguous prefix.
  */
 import { quote } from '../base/go-text.js';
-import { nearest, typingErrors } from '../base/nearest.js';
-import { type GivenFlags, readFlags } from './command-flags.js';
+import { closestName, editDistance } from '../base/nearest.js';
+import { type ParsedFlags, readFlags } from './command-flags.js';
 import { helpFlag, helpText, nameOf, usage } from './command-help.js';
 
 export interface CommandFlag {
@@ -39,16 +39,16 @@ export interface Command {
   /** Arguments for shell completion. */
   readonly choices?: readonly string[];
   /** Marks a Quorate extension. It cannot be abbreviated, so etcd's abbreviations stay unambiguous. */
-  readonly isOwn?: boolean;
+  readonly isExtension?: boolean;
   /** Omits the command from help texts. */
   readonly isHidden?: boolean;
   /** Overrides the help layout. Set only on the root command. */
-  readonly wording?: HelpLayout;
+  readonly helpLayout?: HelpLayout;
   /**
    * Set on the root command to mimic `etcd gateway`: help starts with `short`, errors are repeated without `Error:`,
    * and commands cannot be abbreviated.
    */
-  readonly isLikeServer?: boolean;
+  readonly mimicsServer?: boolean;
   /** Returns the exit code. */
   readonly run?: (args: readonly string[], flags: FlagValues, output: Output, line: CommandLine) => Promise<number>;
 }
@@ -56,7 +56,7 @@ export interface Command {
 /** The help layout of a program that differs from `etcdutl`. */
 export interface HelpLayout {
   /** The last line of every help text. */
-  readonly helpEnd: string;
+  readonly footer: string;
   /** The command group headings, in display order. */
   readonly groups: readonly string[];
 }
@@ -78,12 +78,12 @@ export interface Output {
 }
 
 export async function runCommand(root: Command, argv: readonly string[], output: Output): Promise<number> {
-  const { path, words, stray } = findCommand(root, argv);
-  const hints = stray === undefined ? [] : commandHints(path, stray);
+  const { path, words, firstArg } = findCommand(root, argv);
+  const hints = firstArg === undefined ? [] : commandHints(path, firstArg);
   const flags = readFlags(words, flagsOf(path), (hint) => hints.push(hint));
   const code =
-    path.length === 1 && stray !== undefined && stray !== 'help'
-      ? unknownCommand(root, stray, output)
+    path.length === 1 && firstArg !== undefined && firstArg !== 'help'
+      ? unknownCommand(root, firstArg, output)
       : typeof flags === 'string'
         ? reportUsageError(path, flags, output)
         : await start(path, flags, argv, output);
@@ -96,14 +96,15 @@ export async function runCommand(root: Command, argv: readonly string[], output:
 function commandHints(path: readonly Command[], word: string): string[] {
   const { commands = [], run } = path.at(-1) as Command;
   const names = commands.filter(({ isHidden }) => isHidden !== true).map(nameOf);
-  const meant =
-    nearest(word, names) ?? names.find((name) => name.startsWith(word) || typingErrors(word.slice(0, 40), name) === 1);
-  const isOwn = commands.some((each) => each.isOwn && nameOf(each) === meant);
-  if (meant === undefined || run !== undefined || (path.length === 1 && !isOwn)) return [];
-  return [`did you mean "${[...path.map(nameOf), meant].join(' ')}"?`];
+  const suggestion =
+    closestName(word, names) ??
+    names.find((name) => name.startsWith(word) || editDistance(word.slice(0, 40), name) === 1);
+  const isExtension = commands.some((each) => each.isExtension && nameOf(each) === suggestion);
+  if (suggestion === undefined || run !== undefined || (path.length === 1 && !isExtension)) return [];
+  return [`did you mean "${[...path.map(nameOf), suggestion].join(' ')}"?`];
 }
 
-async function start(path: readonly Command[], flags: GivenFlags, argv: readonly string[], output: Output) {
+async function start(path: readonly Command[], flags: ParsedFlags, argv: readonly string[], output: Output) {
   const command = path.at(-1) as Command;
   const { args, values, given } = flags;
   if (values.get('help') === 'true' || command.run === undefined) {
@@ -113,25 +114,25 @@ async function start(path: readonly Command[], flags: GivenFlags, argv: readonly
   return command.run(args, values, output, { argv, path, given });
 }
 
-interface Found {
+interface CommandMatch {
   readonly path: readonly Command[];
   /** The command line without the names of the commands. */
   readonly words: readonly string[];
   /** The first positional argument, if any. */
-  readonly stray: string | undefined;
+  readonly firstArg: string | undefined;
 }
 
 /** Finds the subcommand that `argv` selects, skipping words that may be flag values. */
-export function findCommand(root: Command, argv: readonly string[]): Found {
+export function findCommand(root: Command, argv: readonly string[]): CommandMatch {
   const path = [root];
   const words = [...argv];
   for (;;) {
     const at = firstArgument(words, flagsOf(path));
-    const stray = at === undefined ? undefined : words[at];
-    const below = stray === undefined ? undefined : find(path.at(-1)?.commands ?? [], stray, root);
-    if (at === undefined || below === undefined) return { path, words, stray };
+    const firstArg = at === undefined ? undefined : words[at];
+    const child = firstArg === undefined ? undefined : find(path.at(-1)?.commands ?? [], firstArg, root);
+    if (at === undefined || child === undefined) return { path, words, firstArg };
     words.splice(at, 1);
-    path.push(below);
+    path.push(child);
   }
 }
 
@@ -152,11 +153,11 @@ function takesNext(word: string, flags: readonly CommandFlag[]): boolean {
   return flags.find(({ name, short }) => word === (isLong ? `--${name}` : `-${short}`))?.type !== 'bool';
 }
 
-function find(commands: readonly Command[], word: string, { isLikeServer }: Command): Command | undefined {
+function find(commands: readonly Command[], word: string, { mimicsServer }: Command): Command | undefined {
   const exact = commands.find((command) => nameOf(command) === word);
-  if (isLikeServer) return exact;
-  const begun = commands.filter((command) => command.isOwn !== true && nameOf(command).startsWith(word));
-  return exact ?? (begun.length === 1 ? begun[0] : undefined);
+  if (mimicsServer) return exact;
+  const prefixMatches = commands.filter((command) => command.isExtension !== true && nameOf(command).startsWith(word));
+  return exact ?? (prefixMatches.length === 1 ? prefixMatches[0] : undefined);
 }
 
 /** All flags that a command accepts. It inherits those of the commands above it. */
@@ -165,26 +166,26 @@ export function flagsOf(path: readonly Command[]): readonly CommandFlag[] {
 }
 
 /** The maximum edit distance for a "Did you mean" suggestion. */
-const errorsMax = 2;
+const editDistanceMax = 2;
 
 function unknownCommand(root: Command, word: string, output: Output): number {
   const error = `Error: unknown command ${quote(word)} for ${quote(nameOf(root))}${suggestions(root, word)}\n`;
-  output.err(`${error}Run '${nameOf(root)} --help' for usage.\n${root.wording === undefined ? error : ''}`);
+  output.err(`${error}Run '${nameOf(root)} --help' for usage.\n${root.helpLayout === undefined ? error : ''}`);
   return 1;
 }
 
 function suggestions({ commands = [] }: Command, word: string): string {
   const typed = word.toLowerCase();
-  const names = commands.filter(({ isOwn }) => isOwn !== true).map(nameOf);
-  const near = names.filter((name) => name.startsWith(typed) || typingErrors(typed, name) <= errorsMax);
+  const names = commands.filter(({ isExtension }) => isExtension !== true).map(nameOf);
+  const near = names.filter((name) => name.startsWith(typed) || editDistance(typed, name) <= editDistanceMax);
   return near.length === 0 ? '' : `\n\nDid you mean this?\n${near.map((name) => `\t${name}\n`).join('')}`;
 }
 
 /** Prints a usage error and returns the exit code. */
-export function reportUsageError(path: readonly Command[], refusal: string, output: Output): number {
-  const error = `Error: ${refusal}\n`;
-  const { wording, isLikeServer } = path[0] as Command;
-  const again = isLikeServer ? `${refusal}\n` : wording === undefined ? error : '';
-  output.err(`${error}${usage(path)}\n${again}`);
+export function reportUsageError(path: readonly Command[], message: string, output: Output): number {
+  const error = `Error: ${message}\n`;
+  const { helpLayout, mimicsServer } = path[0] as Command;
+  const repeated = mimicsServer ? `${message}\n` : helpLayout === undefined ? error : '';
+  output.err(`${error}${usage(path)}\n${repeated}`);
   return 1;
 }

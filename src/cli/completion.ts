@@ -7,7 +7,7 @@ import { nameOf } from './command-help.js';
 import { type Command, type CommandFlag, findCommand, flagsOf, type Output, reportUsageError } from './command-tree.js';
 import { shellScripts } from './shell-scripts.js';
 
-const question = '__complete';
+const completeCommand = '__complete';
 
 interface Completions {
   readonly candidates: readonly string[];
@@ -17,7 +17,7 @@ interface Completions {
 /** Handles a `__complete` request and returns the exit code. Returns undefined for any other command line. */
 export function handleCompletion(root: Command, argv: readonly string[], output: Output): number | undefined {
   const [first, ...words] = argv;
-  if (first !== question || words.length === 0) return undefined;
+  if (first !== completeCommand || words.length === 0) return undefined;
   // bash splits `--order=D` into three words.
   const joined = [...words.slice(0, -1).filter((word) => word !== '='), (words.at(-1) as string).replace(/^=$/, '')];
   const { candidates, allowsFiles } = completionsOf(root, joined);
@@ -28,24 +28,24 @@ export function handleCompletion(root: Command, argv: readonly string[], output:
 /** The last word is the one to complete. */
 function completionsOf(root: Command, words: readonly string[]): Completions {
   const typed = words.at(-1) as string;
-  const { path, words: before, stray } = findCommand(root, words.slice(0, -1));
-  if (path.length === 1 && stray !== undefined) return { candidates: [], allowsFiles: true };
+  const { path, words: before, firstArg } = findCommand(root, words.slice(0, -1));
+  if (path.length === 1 && firstArg !== undefined) return { candidates: [], allowsFiles: true };
   const command = path.at(-1) as Command;
   const flags = flagsOf(path);
-  const open = openFlag(flags, before.at(-1) ?? '', typed);
-  if (open !== undefined) return { candidates: open.choices ?? [], allowsFiles: true };
+  const pending = pendingFlag(flags, before.at(-1) ?? '', typed);
+  if (pending !== undefined) return { candidates: pending.choices ?? [], allowsFiles: true };
   const read = readFlags(before, flags);
   if (typeof read === 'string') return { candidates: [], allowsFiles: true };
   if (typed.startsWith('-')) return { candidates: flagNames(flags, read.given, typed), allowsFiles: false };
   if (read.args.length > 0) return { candidates: [], allowsFiles: true };
   const listed = (command.commands ?? []).filter(({ isHidden }) => isHidden !== true);
-  const below = listed.map((each) => [nameOf(each), each.short].join('\t')).sort();
-  const candidates = [...below, ...(command.choices ?? [])].filter((line) => line.startsWith(typed));
+  const subcommands = listed.map((each) => [nameOf(each), each.short].join('\t')).sort();
+  const candidates = [...subcommands, ...(command.choices ?? [])].filter((line) => line.startsWith(typed));
   return { candidates, allowsFiles: command.commands === undefined && command.choices === undefined };
 }
 
 /** The flag whose value is being typed: `-w js`, `--write-out=js`. */
-function openFlag(flags: readonly CommandFlag[], last: string, typed: string): CommandFlag | undefined {
+function pendingFlag(flags: readonly CommandFlag[], last: string, typed: string): CommandFlag | undefined {
   const word = typed.startsWith('-') && typed.includes('=') ? typed.slice(0, typed.indexOf('=')) : last;
   const flag = flags.find(({ name, short }) => word === `--${name}` || word === `-${short}`);
   return flag?.type === 'bool' ? undefined : flag;
@@ -61,7 +61,7 @@ function flagNames(flags: readonly CommandFlag[], given: ReadonlySet<string>, ty
 
 /** Creates the `completion` command for a program. */
 export function completionCommand(name: string, group?: string): Command {
-  const scripts = shellScripts(name, question);
+  const scripts = shellScripts(name, completeCommand);
   const shells = Object.keys(scripts);
   return {
     use: `completion [${shells.join('|')}]`,

@@ -7,7 +7,7 @@ const flagOf =
   (type: CommandFlag['type'], zero: string): Flag =>
   (name, help, fallback = zero) => ({ name, type, fallback, help });
 
-export const on = flagOf('bool', 'false');
+export const bool = flagOf('bool', 'false');
 export const int = flagOf('int', '0');
 export const uint = flagOf('uint', '0');
 export const uint32 = flagOf('uint32', '0');

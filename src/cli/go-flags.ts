@@ -41,7 +41,7 @@ export function splitFlag(word: string): { readonly name: string; readonly inlin
   return { name, inline };
 }
 
-export function invalidValueText(name: string, value: string, why: string, isBoolean: boolean): string {
-  if (isBoolean) return `invalid boolean value ${quote(value)} for -${name}: ${why}`;
-  return `invalid value ${quote(redactValue(name, value))} for flag -${name}: ${why}`;
+export function invalidValueText(name: string, value: string, reason: string, isBoolean: boolean): string {
+  if (isBoolean) return `invalid boolean value ${quote(value)} for -${name}: ${reason}`;
+  return `invalid value ${quote(redactValue(name, value))} for flag -${name}: ${reason}`;
 }

@@ -58,21 +58,21 @@ const commands = sources.flatMap(({ file, text }) =>
 
 test('every suggested command exists, and has the flags that are given to it', () => {
   ok(commands.length > 100, `only ${commands.length} commands were found`);
-  const faults = commands.flatMap(({ file, words: [name = '', ...argv], names, isProse }) => {
-    const { path, words, stray } = findCommand(programs[name] as Command, argv);
+  const problems = commands.flatMap(({ file, words: [name = '', ...argv], names, isProse }) => {
+    const { path, words, firstArg } = findCommand(programs[name] as Command, argv);
     const flags = flagsOf(path);
     // A sentence may speak of the program itself, and a command that is passed on is not known here.
-    if ((path.length === 1 && isProse) || stray?.startsWith('1\\')) return [];
+    if ((path.length === 1 && isProse) || firstArg?.startsWith('1\\')) return [];
     const read = readFlags(words, flags);
-    const fault =
-      stray !== undefined && path.at(-1)?.run === undefined
-        ? `no command ${stray}`
+    const problem =
+      firstArg !== undefined && path.at(-1)?.run === undefined
+        ? `no command ${firstArg}`
         : typeof read === 'string' && !read.startsWith('flag needs an argument')
           ? read
           : names.find((each) => !flags.some((flag) => flag.name === each));
-    return fault === undefined ? [] : [`${file}: ${name} ${argv.join(' ')}: ${fault}`];
+    return problem === undefined ? [] : [`${file}: ${name} ${argv.join(' ')}: ${problem}`];
   });
-  deepEqual(faults, []);
+  deepEqual(problems, []);
 });
 
 const flagsIn = ({ flags, commands = [] }: Command): CommandFlag[] => [...flags, ...commands.flatMap(flagsIn)];
@@ -87,14 +87,14 @@ test('every suggested value is accepted, and a duration has its unit', () => {
     })),
   );
   ok(values.length > 5);
-  const faults = values.filter(({ flag, value }) => {
+  const problems = values.filter(({ flag, value }) => {
     const ofServer = optionNames.map(anyOption).find((option) => option.flag === flag);
     // The retention is a string, in which a bare number would mean hours or revisions, depending on the mode.
     if (flag === 'auto-compaction-retention') return !(parseDurationMs(value) ?? 0);
     if (ofServer !== undefined) return !ofServer.type.parse(value, undefined).ok;
     return !ofTools.some((each) => each.name === flag && valueError(each, value) === undefined);
   });
-  deepEqual(faults, []);
+  deepEqual(problems, []);
 });
 
 test('a size is converted only for a flag that counts bytes', () => {

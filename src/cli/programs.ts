@@ -19,15 +19,14 @@ export async function quorate(argv: readonly string[], imageDefaults?: ImageDefa
 }
 
 export async function quorateutl(argv: readonly string[]): Promise<void> {
-  const { main } =
-    (openBundle('quorateutl')?.run() as Utility | undefined) ?? (await import('../cli/utl/quorateutl.js'));
+  const { main } = (openBundle('quorateutl')?.run() as Utl | undefined) ?? (await import('../cli/utl/quorateutl.js'));
   await main(argv);
 }
 
 export async function quoratectl(argv: readonly string[]): Promise<void> {
   if (process.env.ETCDCTL_API === '2') return quoratectlV2(argv);
   const { main, forUtility } =
-    (openBundle('quoratectl')?.run() as Control | undefined) ?? (await import('../cli/ctl/quoratectl.js'));
+    (openBundle('quoratectl')?.run() as Ctl | undefined) ?? (await import('../cli/ctl/quoratectl.js'));
   const offline = forUtility(argv);
   if (offline === undefined) return main(argv);
   const use = offline[0] === 'defrag' ? 'defrag' : `snapshot ${offline[1]}`;
@@ -36,12 +35,12 @@ export async function quoratectl(argv: readonly string[]): Promise<void> {
 }
 
 async function quoratectlV2(argv: readonly string[]): Promise<void> {
-  const bundle = openBundle('quoratectl-v2')?.run() as ControlV2 | undefined;
+  const bundle = openBundle('quoratectl-v2')?.run() as CtlV2 | undefined;
   await (bundle ?? (await import('../cli/ctl-v2/quoratectl-v2.js'))).main(argv);
 }
 
 type Options = typeof import('../cli/server/read-options.js');
 type Server = typeof import('../cli/server/serve.js');
-type Utility = typeof import('../cli/utl/quorateutl.js');
-type Control = typeof import('../cli/ctl/quoratectl.js');
-type ControlV2 = typeof import('../cli/ctl-v2/quoratectl-v2.js');
+type Utl = typeof import('../cli/utl/quorateutl.js');
+type Ctl = typeof import('../cli/ctl/quoratectl.js');
+type CtlV2 = typeof import('../cli/ctl-v2/quoratectl-v2.js');

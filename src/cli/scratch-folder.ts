@@ -6,7 +6,7 @@
  */
 import { closeSync, lstatSync, mkdtempSync, openSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { renameNow, tryLock, whyNoLocks } from '../disk/platform.js';
+import { checkLockSupport, renameNow, tryLock } from '../disk/platform.js';
 
 const prefix = '.quorate-restore-';
 const lockName = 'lock';
@@ -16,14 +16,14 @@ export interface ScratchFolder {
   remove(): void;
 }
 
-export interface FoundFolder {
+export interface FolderState {
   /** A real directory of this user, and not a link. */
   readonly isOwn: boolean;
   /** `unknown` if there is no lock file, or if it cannot be tested. */
   readonly lock: 'held' | 'free' | 'unknown';
 }
 
-export const isAbandoned = ({ isOwn, lock }: FoundFolder): boolean => isOwn && lock === 'free';
+export const isAbandoned = ({ isOwn, lock }: FolderState): boolean => isOwn && lock === 'free';
 
 export function makeScratchFolder(parent: string): ScratchFolder {
   const path = mkdtempSync(join(parent, prefix));
@@ -41,7 +41,7 @@ export function makeScratchFolder(parent: string): ScratchFolder {
 
 /** Returns undefined where files cannot be locked. The folder then has no lock file, so no other command removes it. */
 function takeLock(folder: string): number | undefined {
-  if (whyNoLocks() !== undefined) return undefined;
+  if (checkLockSupport() !== undefined) return undefined;
   const unlocked = join(folder, `${lockName}.new`);
   let file: number | undefined;
   try {
@@ -57,17 +57,20 @@ function takeLock(folder: string): number | undefined {
 export function removeAbandonedFolders(parent: string): void {
   for (const name of orElse(() => readdirSync(parent), [])) {
     const path = join(parent, name);
-    if (name.startsWith(prefix)) orElse(() => isAbandoned(examine(path)) && removeFolder(path), undefined);
+    if (name.startsWith(prefix)) orElse(() => isAbandoned(stateOf(path)) && removeFolder(path), undefined);
   }
 }
 
-function examine(path: string): FoundFolder {
+function stateOf(path: string): FolderState {
   const stats = lstatSync(path);
   const isOwn = stats.isDirectory() && stats.uid === (process.geteuid?.() ?? stats.uid);
-  return { isOwn, lock: isOwn && whyNoLocks() === undefined ? orElse(() => testLock(path), 'unknown') : 'unknown' };
+  return {
+    isOwn,
+    lock: isOwn && checkLockSupport() === undefined ? orElse(() => testLock(path), 'unknown') : 'unknown',
+  };
 }
 
-function testLock(folder: string): FoundFolder['lock'] {
+function testLock(folder: string): FolderState['lock'] {
   const file = openSync(join(folder, lockName), 'r+');
   try {
     return tryLock(file, 'exclusive') ? 'free' : 'held';
@@ -82,9 +85,9 @@ function removeFolder(folder: string): void {
   for (const name of [...contents, '']) rmSync(join(folder, name), { recursive: true, force: true, maxRetries: 3 });
 }
 
-function orElse<T>(act: () => T, fallback: T): T {
+function orElse<T>(action: () => T, fallback: T): T {
   try {
-    return act();
+    return action();
   } catch {
     return fallback;
   }

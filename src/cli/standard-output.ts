@@ -12,14 +12,14 @@ let isLog = false;
 
 export function standardOutput(): Output {
   reopenOutputPipes();
-  process.stdout.on('error', exitFor);
+  process.stdout.on('error', onWriteError);
   return {
     out: fstatSync(1).isFile() ? writeToFile : (text) => void process.stdout.write(text),
     becomeLog() {
       isLog = true;
     },
     err(text) {
-      if (isLog) process.stderr.off('error', exitFor).on('error', exitFor);
+      if (isLog) process.stderr.off('error', onWriteError).on('error', onWriteError);
       // Sanitize errors, because they may quote stored data or credentials.
       process.stderr.write(visibleLines(withoutCredentials(text)));
     },
@@ -31,11 +31,11 @@ function writeToFile(text: string | Uint8Array): void {
   try {
     writeFileSync(1, text);
   } catch (cause) {
-    exitFor(cause as NodeJS.ErrnoException);
+    onWriteError(cause as NodeJS.ErrnoException);
   }
 }
 
-function exitFor({ code }: NodeJS.ErrnoException): void {
+function onWriteError({ code }: NodeJS.ErrnoException): void {
   if (code === 'EPIPE') process.exit(brokenPipe);
   if (isLog) return;
   process.stderr.write(`Error: write stdout: ${code}\n`);

@@ -3,11 +3,11 @@ import { apiVersion } from '../base/version.js';
 import type { Command } from './command-tree.js';
 
 /** Scripts look for `etcdctl version:`, so a program that is called by etcd's name for it prints that name. */
-export function calledName(name: string): string {
-  const ofEtcd = name.replace('quorate', 'etcd');
+export function invokedName(name: string): string {
+  const etcdName = name.replace('quorate', 'etcd');
   // The dashboard's console has no process.
   const file = globalThis.process?.argv?.[1]?.replace(/.*[/\\]/, '');
-  return file?.startsWith(ofEtcd) ? ofEtcd : name;
+  return file?.startsWith(etcdName) ? etcdName : name;
 }
 
 export const versionCommand = (name: string, group?: string): Command => ({
@@ -16,7 +16,7 @@ export const versionCommand = (name: string, group?: string): Command => ({
   ...(group !== undefined && { group }),
   flags: [],
   async run(_args, _flags, output) {
-    output.out(`${calledName(name)} version: ${apiVersion}\nAPI version: ${apiVersion.split('.', 2).join('.')}\n`);
+    output.out(`${invokedName(name)} version: ${apiVersion}\nAPI version: ${apiVersion.split('.', 2).join('.')}\n`);
     return 0;
   },
 });

@@ -1,4 +1,4 @@
-import { anyOf } from '../base/any-of.js';
+import { anySignal } from '../base/any-of.js';
 import { isClientClosed } from './errors.js';
 
 /**
@@ -11,53 +11,54 @@ import { isClientClosed } from './errors.js';
  */
 export class AbortableIterator<Item> implements AsyncGenerator<Item, undefined, undefined> {
   readonly #generator: AsyncGenerator<Item, void, undefined>;
-  readonly #left: AbortController;
-  readonly #isQuiet: (cause: unknown) => boolean;
-  #hasBegun = false;
-  #waiting = 0;
+  readonly #controller: AbortController;
+  readonly #isNormalEnd: (cause: unknown) => boolean;
+  #hasStarted = false;
+  #pendingReads = 0;
 
   /**
-   * The generator must reject as soon as `left` aborts. An error that `isQuiet` accepts ends the iteration normally.
+   * The generator must reject as soon as `controller` aborts. An error that `isNormalEnd` accepts ends the iteration
+   * normally.
    */
   constructor(
-    left: AbortController,
+    controller: AbortController,
     generator: AsyncGenerator<Item, void, undefined>,
-    isQuiet: (cause: unknown) => boolean = () => false,
+    isNormalEnd: (cause: unknown) => boolean = () => false,
   ) {
-    this.#left = left;
+    this.#controller = controller;
     this.#generator = generator;
-    this.#isQuiet = isQuiet;
+    this.#isNormalEnd = isNormalEnd;
   }
 
   async next(): Promise<IteratorResult<Item, undefined>> {
-    this.#hasBegun = true;
-    this.#waiting++;
+    this.#hasStarted = true;
+    this.#pendingReads++;
     try {
       const { value, done } = await this.#generator.next();
-      return done === true ? over : { value: value as Item, done: false };
+      return done === true ? doneResult : { value: value as Item, done: false };
     } catch (cause) {
-      if (this.#left.signal.aborted || this.#isQuiet(cause)) return over;
+      if (this.#controller.signal.aborted || this.#isNormalEnd(cause)) return doneResult;
       throw cause;
     } finally {
-      this.#waiting--;
+      this.#pendingReads--;
     }
   }
 
   async return(): Promise<IteratorResult<Item, undefined>> {
-    this.#leave();
+    this.#abort();
     await this.#generator.return();
-    return over;
+    return doneResult;
   }
 
   async throw(cause: unknown): Promise<IteratorResult<Item, undefined>> {
-    this.#leave();
+    this.#abort();
     await this.#generator.throw(cause);
-    return over;
+    return doneResult;
   }
 
   /** Aborts a generator that is running or has not started. One that is suspended at a `yield` cleans up by itself. */
-  #leave(): void {
-    if (this.#waiting > 0 || !this.#hasBegun) this.#left.abort(new Error('the iterator was closed'));
+  #abort(): void {
+    if (this.#pendingReads > 0 || !this.#hasStarted) this.#controller.abort(new Error('the iterator was closed'));
   }
 
   [Symbol.asyncIterator](): this {
@@ -69,13 +70,13 @@ export class AbortableIterator<Item> implements AsyncGenerator<Item, undefined, 
   }
 }
 
-const over = { value: undefined, done: true } as const;
+const doneResult = { value: undefined, done: true } as const;
 
 /** Wraps an async generator so that it ends as soon as its consumer stops iterating or the client is closed. */
 export function abortableGenerator<Item>(
   generate: (signal: AbortSignal) => AsyncGenerator<Item, void, undefined>,
   signal?: AbortSignal,
 ): AsyncIterableIterator<Item, undefined> {
-  const left = new AbortController();
-  return new AbortableIterator(left, generate(anyOf(left.signal, signal)), isClientClosed);
+  const controller = new AbortController();
+  return new AbortableIterator(controller, generate(anySignal(controller.signal, signal)), isClientClosed);
 }

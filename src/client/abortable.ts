@@ -22,8 +22,8 @@ export function abortable<Result>(
     };
     if (signal.aborted) return abort();
     listenForAbort(signal, abort);
-    const forget = () => signal.removeEventListener('abort', abort);
-    work.then(forget, forget);
+    const removeListener = () => signal.removeEventListener('abort', abort);
+    work.then(removeListener, removeListener);
     work.then(resolve, reject);
   });
 }

@@ -68,7 +68,7 @@ export interface Stream<Request> {
   /** Tells the server that no more messages will be sent. */
   halfClose(): void;
   /** Cancels the stream. With `unanswered`, the client also avoids this member until it responds again. */
-  cancel(why?: 'unanswered'): void;
+  cancel(reason?: 'unanswered'): void;
   /** While a response is overdue, the client looks for a better member, and then calls `silent`. @internal */
   overdue?(isOverdue: boolean): void;
   /** Stops delivering messages until `resume`. Flow control then stops the server from sending. */

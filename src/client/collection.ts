@@ -177,15 +177,15 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
     return this.#follow(keys, limits, () => {});
   }
 
-  #follow(keys: Keys, { signal, timeoutMs }: Limits, begun: (watch: Watch<Read>) => void) {
+  #follow(keys: Keys, { signal, timeoutMs }: Limits, onOpen: (watch: Watch<Read>) => void) {
     const { space, parts } = this;
     const watch = (options: WatchOptions) => {
       const watch = this.watch(keys, options);
-      begun(watch);
+      onOpen(watch);
       return watch;
     };
-    const followed = { caller: parts.caller, space, keys, watch, lastReset: () => parts.watches.lastReset };
-    return abortableGenerator((signal) => follow(followed, signal, timeoutMs), signal);
+    const target = { caller: parts.caller, space, keys, watch, lastReset: () => parts.watches.lastReset };
+    return abortableGenerator((signal) => follow(target, signal, timeoutMs), signal);
   }
 
   /**
@@ -199,6 +199,6 @@ export class Collection<Written = string | Uint8Array, Read = Uint8Array> {
    */
   mirror(keys: Keys, options: MirrorOptions = {}): Mirror<Read> {
     const lastError = () => this.parts.monitor.lastError;
-    return new Mirror((begun) => this.#follow(keys, options, begun), options.signal, lastError, options.keepLastGood);
+    return new Mirror((onOpen) => this.#follow(keys, options, onOpen), options.signal, lastError, options.keepLastGood);
   }
 }

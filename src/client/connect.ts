@@ -39,9 +39,9 @@ export interface ConnectOptions
 export function connect(endpoints: Endpoints, { auth, ...options }: ConnectOptions = {}): Etcd {
   checkConnectOptions(options);
   const credentials = auth === undefined ? {} : credentialsOf(auth);
-  const found = typeof endpoints === 'object' && 'srv' in endpoints ? endpoints : { endpoints };
+  const source = typeof endpoints === 'object' && 'srv' in endpoints ? endpoints : { endpoints };
   const log = options.log && loggerOf(options.log);
-  const channel = new Channel({ ...options, ...credentials, ...found, detectsHistoryReset: true });
+  const channel = new Channel({ ...options, ...credentials, ...source, detectsHistoryReset: true });
   if (log) logEvents(channel.monitor, log);
   return new Etcd(channel, options);
 }

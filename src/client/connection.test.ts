@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { createServer as createSecureServer } from 'node:tls';
 import { dial } from '../net/dial.js';
 import { server as certificate, trusting } from '../net/fixtures/tls-files.js';
-import { unansweredPing } from '../wire/http2/connection.js';
+import { pingTimeoutReason } from '../wire/http2/connection.js';
 import { errorCode } from '../wire/http2/protocol.js';
 import { Dialer } from './connection.js';
 
@@ -35,9 +35,9 @@ for (const isSecure of [false, true])
     t.after(() => socket.destroy());
     socket.resume().write(settings);
     const gone = once(server, 'gone');
-    (await dialing).http2.fail(errorCode.noError, unansweredPing);
+    (await dialing).http2.fail(errorCode.noError, pingTimeoutReason);
     equal(await ended, 'reset');
-    equal((await gone)[0], unansweredPing);
+    equal((await gone)[0], pingTimeoutReason);
   });
 
 test('the TCP socket is closed if Node rejects the TLS settings', async (t) => {

@@ -15,7 +15,7 @@ import type { ConnectionOptions } from 'node:tls';
 import type { Bytes } from '../base/bytes.js';
 import { dial } from '../net/dial.js';
 import { proxyFor } from '../net/proxy-rules.js';
-import { MachineSocket } from '../net/sockets.js';
+import { Http2Socket } from '../net/sockets.js';
 import { Turn } from '../net/turn.js';
 import { ClientConnection, type ClientLimits } from '../wire/grpc/client.js';
 import type { ClientCall } from '../wire/grpc/client-call.js';
@@ -46,93 +46,95 @@ const readBytes = 65_536;
 /** Resetting a connection is tested only on Node. */
 const isNode = !('bun' in process.versions || 'deno' in process.versions);
 
-const tooLate = 'context deadline exceeded';
-const closedEarly = 'the server closed the connection before responding';
-const perhapsTls = '; it may require TLS: try https://';
+const timeoutText = 'context deadline exceeded';
+const closedEarlyText = 'the server closed the connection before responding';
+const tlsHint = '; it may require TLS: try https://';
 /** A hint for error messages, because the server's TLS alert can be lost and some servers send none. */
-const perhapsCertificate = '; it may have rejected the client certificate';
+const certificateHint = '; it may have rejected the client certificate';
 
 export class Dialer {
   readonly turn: Turn;
   readonly #pool = new ChunkPool();
   /** All sockets read into this buffer, one at a time. It is not a `Buffer`, because `slice` must return a copy. */
   readonly #inbound = new Uint8Array(readBytes);
-  readonly #machines = new Set<MachineSocket<ClientCall>>();
+  readonly #machines = new Set<Http2Socket<ClientCall>>();
   readonly #sockets = new Set<Socket>();
   /** Connections that are being made. */
   readonly #dials = new Set<AbortController>();
-  readonly #ticksItself: boolean;
+  readonly #ownsTimer: boolean;
   #timer: NodeJS.Timeout | undefined;
 
-  /** A caller that passes false for `ticksItself` calls `tick` while there are calls. Idle connections then cost nothing. */
-  constructor(turn = new Turn(), ticksItself = true) {
+  /**
+   * A caller that passes false for `ownsTimer` calls `tick` while there are calls. Idle connections then cost nothing.
+   */
+  constructor(turn = new Turn(), ownsTimer = true) {
     this.turn = turn;
-    this.#ticksItself = ticksItself;
+    this.#ownsTimer = ownsTimer;
   }
 
   nowMs = (): number => performance.now();
 
   /** Resolves to a connection on which the server has answered, and rejects with the reason why there is none. */
   async dial(target: Target): Promise<ClientConnection> {
-    const dialing = new AbortController();
-    const late = setTimeout(() => dialing.abort(new Error(tooLate)), target.dialTimeoutMs ?? timeoutMs);
-    if (target.isBackground) late.unref();
-    this.#dials.add(dialing);
+    const controller = new AbortController();
+    const timer = setTimeout(() => controller.abort(new Error(timeoutText)), target.dialTimeoutMs ?? timeoutMs);
+    if (target.isBackground) timer.unref();
+    this.#dials.add(controller);
     try {
-      let machine: MachineSocket<ClientCall> | undefined;
-      const { socket, tcp } = await this.#connect(target, dialing.signal, (chunk) => machine?.received(chunk));
+      let machine: Http2Socket<ClientCall> | undefined;
+      const { socket, tcp } = await this.#connect(target, controller.signal, (chunk) => machine?.received(chunk));
       return await new Promise((resolve, reject) => {
         let isReady = false;
         const ready = () => {
           isReady = true;
           resolve(connection);
         };
-        machine = new MachineSocket<ClientCall>(socket, this.turn, this.nowMs, (closed) => {
+        machine = new Http2Socket<ClientCall>(socket, this.turn, this.nowMs, (closed) => {
           this.#machines.delete(closed);
           this.#sockets.delete(socket);
           if (isReady) target.onGone?.(connection.http2.failure);
-          else reject(new Error(`${closedEarly}${target.tls === undefined ? perhapsTls : perhapsCertificate}`));
+          else reject(new Error(`${closedEarlyText}${target.tls === undefined ? tlsHint : certificateHint}`));
         });
         machine.resettable = tcp;
         const connection = this.#clientOn(machine, target, ready);
         socket.once('error', reject);
         this.#attach(machine, connection);
-        const giveUp = () => socket.destroy(dialing.signal.reason);
-        if (dialing.signal.aborted) giveUp();
-        else dialing.signal.addEventListener('abort', giveUp);
+        const abort = () => socket.destroy(controller.signal.reason);
+        if (controller.signal.aborted) abort();
+        else controller.signal.addEventListener('abort', abort);
       });
     } finally {
-      clearTimeout(late);
-      this.#dials.delete(dialing);
+      clearTimeout(timer);
+      this.#dials.delete(controller);
     }
   }
 
-  #clientOn(machine: MachineSocket<ClientCall>, { onGone, limits }: Target, ready: () => void): ClientConnection {
+  #clientOn(machine: Http2Socket<ClientCall>, { onGone, limits }: Target, ready: () => void): ClientConnection {
     const wake = () => this.turn.markDirty(machine);
-    const host = { pool: this.#pool, nowMs: this.nowMs(), wake, ready, ...(onGone && { goneAway: onGone }) };
+    const host = { pool: this.#pool, nowMs: this.nowMs(), wake, ready, ...(onGone && { goAwayReceived: onGone }) };
     return new ClientConnection(host, limits);
   }
 
   /** Attaches the HTTP/2 connection to its connected socket. */
-  #attach(machine: MachineSocket<ClientCall>, connection: ClientConnection): void {
+  #attach(machine: Http2Socket<ClientCall>, connection: ClientConnection): void {
     this.#machines.add(machine);
     this.#sockets.add(machine.socket);
     machine.attach(connection);
     // Flush the HTTP/2 preface, which was queued before the socket existed.
     this.turn.markDirty(machine);
-    if (this.#ticksItself) this.#timer ??= setInterval(() => this.tick(this.nowMs()), tickMs).unref();
+    if (this.#ownsTimer) this.#timer ??= setInterval(() => this.tick(this.nowMs()), tickMs).unref();
   }
 
   async #connect(
     target: Target,
     signal: AbortSignal,
-    hear: (chunk: Bytes) => void,
+    onData: (chunk: Bytes) => void,
   ): Promise<{ socket: Socket; tcp: Socket | undefined }> {
     const { host = '127.0.0.1', port = 2379, path, isBackground = false } = target;
     const onread: OnReadOpts = {
       buffer: this.#inbound,
       callback: (length) => {
-        hear(this.#inbound.subarray(0, length));
+        onData(this.#inbound.subarray(0, length));
         return true;
       },
     };
@@ -165,7 +167,7 @@ export class Dialer {
 
   /** Closes all connections. Calls in flight end with `unavailable`. */
   close(): void {
-    for (const dialing of this.#dials) dialing.abort(new Error('the client is closed'));
+    for (const controller of this.#dials) controller.abort(new Error('the client is closed'));
     for (const socket of this.#sockets) socket.destroy();
     clearInterval(this.#timer);
     this.#timer = undefined;

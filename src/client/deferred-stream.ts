@@ -1,5 +1,5 @@
 /** A stream that can be used before it is opened, because asynchronous interceptors run first. */
-import { faultText } from '../base/fault.js';
+import { errorText } from '../base/fault.js';
 import type { Init } from '../base/message-table.js';
 import { grpcCode } from '../wire/grpc/service.js';
 import type { Stream, StreamEvents } from './caller.js';
@@ -32,7 +32,7 @@ export class DeferredStream<Request, Response> implements Stream<Request> {
         },
       });
       this.#stream = stream;
-      for (const act of this.#pending.splice(0)) act(stream);
+      for (const operation of this.#pending.splice(0)) operation(stream);
     });
   }
 
@@ -44,26 +44,26 @@ export class DeferredStream<Request, Response> implements Stream<Request> {
     if (cause instanceof EtcdError) this.#events.ended(cause);
     else
       this.#events.ended(
-        new EtcdError(grpcCode.failedPrecondition, `an interceptor failed: ${faultText(cause)}`, { cause }),
+        new EtcdError(grpcCode.failedPrecondition, `an interceptor failed: ${errorText(cause)}`, { cause }),
       );
   }
 
-  #do(act: (stream: Stream<Request>) => void): void {
-    if (this.#stream !== undefined) act(this.#stream);
-    else if (!this.#isAbandoned) this.#pending.push(act);
+  #whenOpen(operation: (stream: Stream<Request>) => void): void {
+    if (this.#stream !== undefined) operation(this.#stream);
+    else if (!this.#isAbandoned) this.#pending.push(operation);
   }
 
   send(request: Init<Request>): void {
-    this.#do((stream) => stream.send(request));
+    this.#whenOpen((stream) => stream.send(request));
   }
 
   halfClose(): void {
-    this.#do((stream) => stream.halfClose());
+    this.#whenOpen((stream) => stream.halfClose());
   }
 
-  cancel(why?: 'unanswered'): void {
+  cancel(reason?: 'unanswered'): void {
     this.#isCanceled = true;
-    if (this.#stream !== undefined) this.#stream.cancel(why);
+    if (this.#stream !== undefined) this.#stream.cancel(reason);
     else this.abandon(EtcdError.of('contextCanceled'));
   }
 
@@ -72,10 +72,10 @@ export class DeferredStream<Request, Response> implements Stream<Request> {
   }
 
   pause(): void {
-    this.#do((stream) => stream.pause());
+    this.#whenOpen((stream) => stream.pause());
   }
 
   resume(): void {
-    this.#do((stream) => stream.resume());
+    this.#whenOpen((stream) => stream.resume());
   }
 }

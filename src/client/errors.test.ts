@@ -30,10 +30,10 @@ test('a write whose answer does not come has an unknown outcome, and all else ha
   const client = connect(relay.url);
   await client.put('a', '1');
   relay.mute();
-  const late = { timeoutMs: 50 };
-  const put = await failure(client.put('a', '2', late));
-  const read = await failure(client.get('a', late));
-  const readInTxn = await failure(client.txn().then(client.at('a').get()).commit(late));
+  const timeout = { timeoutMs: 50 };
+  const put = await failure(client.put('a', '2', timeout));
+  const read = await failure(client.get('a', timeout));
+  const readInTxn = await failure(client.txn().then(client.at('a').get()).commit(timeout));
   const closed = failure(client.put('a', '3'));
   await new Promise(setImmediate);
   await client.close();

@@ -1,5 +1,5 @@
 /** The errors that a cluster returns. `wire/errors.ts` defines their names, codes and texts. */
-import { faultText } from '../base/fault.js';
+import { errorText } from '../base/fault.js';
 import { quoteBytes } from '../base/go-text.js';
 import { codeNames, errors } from '../wire/errors.js';
 import { type GrpcCode, grpcCode } from '../wire/grpc/service.js';
@@ -77,8 +77,8 @@ export class EtcdError extends Error {
    *
    *     if (cause instanceof EtcdError && cause.is('outcomeUnknown')) await checkOutcome();
    */
-  is(...wanted: readonly (ErrorName | ClientErrorName)[]): boolean {
-    return wanted.some((name) => name === this.error || this.#isClientError(name));
+  is(...candidates: readonly (ErrorName | ClientErrorName)[]): boolean {
+    return candidates.some((name) => name === this.error || this.#isClientError(name));
   }
 
   #isClientError(name: ErrorName | ClientErrorName): boolean {
@@ -125,13 +125,13 @@ export const isClientClosed = (cause: unknown): boolean => cause instanceof Etcd
 
 const unreachableText = 'no endpoint can be reached';
 
-/** The error for when no endpoint can be reached. `faults` lists the reason for each. */
-export const unreachable = (faults: string, context: ErrorContext): EtcdError =>
-  new EtcdError(grpcCode.unavailable, `${unreachableText}: ${faults}`, context);
+/** The error for when no endpoint can be reached. `reasons` lists the reason for each. */
+export const unreachable = (reasons: string, context: ErrorContext): EtcdError =>
+  new EtcdError(grpcCode.unavailable, `${unreachableText}: ${reasons}`, context);
 
 /** The error for an option's callback that threw. It is transient, because the next call may succeed. */
 export const callbackFailed = (option: string, cause: unknown): EtcdError =>
-  new EtcdError(grpcCode.unavailable, `the ${option} callback failed: ${faultText(cause)}`, { cause });
+  new EtcdError(grpcCode.unavailable, `the ${option} callback failed: ${errorText(cause)}`, { cause });
 
 /** Long keys are cut in messages. */
 const keyLengthMax = 100;
@@ -140,14 +140,14 @@ const keyLengthMax = 100;
 function messageOf(code: GrpcCode, text: string, context: ErrorContext): string {
   const { purpose, method, endpoint, attempts = 1, key, cause } = context;
   const name = method?.slice(method.lastIndexOf('/') + 1);
-  const about = key === undefined || key.length === 0 ? '' : ` ${quoteBytes(key.subarray(0, keyLengthMax))}`;
-  const call = name && `${name}${about}`;
+  const keyText = key === undefined || key.length === 0 ? '' : ` ${quoteBytes(key.subarray(0, keyLengthMax))}`;
+  const call = name && `${name}${keyText}`;
   const where = endpoint === undefined ? call : `${call ?? 'call'} at ${endpoint}`;
-  const facts = [where, attempts > 1 ? `${attempts} attempts` : undefined].filter((fact) => fact !== undefined);
+  const details = [where, attempts > 1 ? `${attempts} attempts` : undefined].filter((detail) => detail !== undefined);
   const reason = cause instanceof EtcdError ? cause.text : cause instanceof Error ? cause.message : text;
-  const why = text.includes(reason) ? '' : `: ${reason}`;
-  const before = purpose === undefined ? '' : `${purpose}: `;
-  return `${before}${text || codeNames[code]}${facts.length === 0 ? '' : ` (${facts.join(', ')})`}${why}`;
+  const suffix = text.includes(reason) ? '' : `: ${reason}`;
+  const prefix = purpose === undefined ? '' : `${purpose}: `;
+  return `${prefix}${text || codeNames[code]}${details.length === 0 ? '' : ` (${details.join(', ')})`}${suffix}`;
 }
 
 /** Whether a request or response exceeded a size limit of the server or of gRPC. */

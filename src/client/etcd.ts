@@ -6,10 +6,10 @@ import { Maintenance } from './admin/maintenance.js';
 import { CallSites } from './call-sites.js';
 import type { Caller, CallOptions } from './caller.js';
 import { Monitor } from './channel/monitor.js';
-import { Intercepted, type Interceptor } from './interceptors.js';
+import { InterceptingCaller, type Interceptor } from './interceptors.js';
 import type { Key } from './kv/keys.js';
 import { revisionOf } from './kv/requests.js';
-import { wholeSpace } from './kv/space.js';
+import { rootSpace } from './kv/space.js';
 import { LeaseKeeper } from './lease/keeper.js';
 import { Namespace } from './namespace.js';
 import { OrderedReads } from './ordered-reads.js';
@@ -45,7 +45,7 @@ export class Etcd extends Namespace implements AsyncDisposable {
   readonly #channel: ClosableCaller;
 
   constructor(channel: ClosableCaller, { namespace = '', ordered = false, interceptors }: EtcdOptions = {}) {
-    const intercepted = new Intercepted(channel, interceptors);
+    const intercepted = new InterceptingCaller(channel, interceptors);
     const caller = new CallSites(ordered ? new OrderedReads(intercepted) : intercepted);
     const { monitor = new Monitor() } = channel;
     const parts = { caller, monitor, watches: new WatchHub(caller, monitor), keeper: new LeaseKeeper(caller, monitor) };
@@ -53,7 +53,7 @@ export class Etcd extends Namespace implements AsyncDisposable {
       parts.keeper.reset(error);
       parts.watches.reset(error);
     });
-    super(parts, wholeSpace.inner(namespace, wholeSpace.codec));
+    super(parts, rootSpace.inner(namespace, rootSpace.codec));
     this.#channel = channel;
   }
 

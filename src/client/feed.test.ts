@@ -19,7 +19,7 @@ test('each item is read once, in order', async () => {
       feed.push({ number });
     }
     while (read.length < count) read.push(feed.next());
-    const late = feed.next();
+    const timeout = feed.next();
     feed.end();
     const expected = Array.from({ length: count }, (_, number) => number);
     readings.push(
@@ -28,7 +28,7 @@ test('each item is read once, in order', async () => {
           items.map((item) => item?.number),
           expected,
         );
-        equal(await late, undefined);
+        equal(await timeout, undefined);
       }),
     );
   });

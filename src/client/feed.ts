@@ -6,18 +6,18 @@ interface Reader<Item> {
 }
 
 /** Consumed items are removed in batches of this size, because each removal shifts the rest. */
-const run = 1024;
+const removalBatchSize = 1024;
 
 export class Feed<Item extends object> {
   #items: Item[] = [];
-  #read = 0;
+  #readIndex = 0;
   #readers: Reader<Item>[] = [];
   #hasEnded = false;
   #cause: unknown;
 
   /** The number of unread items. */
   get size(): number {
-    return this.#items.length - this.#read;
+    return this.#items.length - this.#readIndex;
   }
 
   get hasEnded(): boolean {
@@ -26,11 +26,11 @@ export class Feed<Item extends object> {
 
   /** Peeks at the next item. */
   get first(): Item | undefined {
-    return this.#items[this.#read];
+    return this.#items[this.#readIndex];
   }
 
   /** Whether a consumer is waiting for the next item. */
-  get isAwaited(): boolean {
+  get hasReader(): boolean {
     return this.#readers.length > 0;
   }
 
@@ -43,11 +43,11 @@ export class Feed<Item extends object> {
 
   /** Resolves to undefined after the end. */
   async next(): Promise<Item | undefined> {
-    const item = this.#items[this.#read];
+    const item = this.#items[this.#readIndex];
     if (item !== undefined) {
-      if (++this.#read >= run || this.size === 0) {
-        this.#items.splice(0, this.#read);
-        this.#read = 0;
+      if (++this.#readIndex >= removalBatchSize || this.size === 0) {
+        this.#items.splice(0, this.#readIndex);
+        this.#readIndex = 0;
       }
       return item;
     }
@@ -62,7 +62,7 @@ export class Feed<Item extends object> {
   /** Discards all unread items. */
   clear(): void {
     this.#items = [];
-    this.#read = 0;
+    this.#readIndex = 0;
   }
 
   /** Ends the feed. The consumer gets the remaining items, and then the error, if there is one. */

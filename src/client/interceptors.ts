@@ -73,14 +73,14 @@ const isTraced = (): boolean =>
   asyncEnd.hasSubscribers ||
   error.hasSubscribers;
 
-function wrapped(next: Send, interceptor: Interceptor): Send {
+function wrap(next: Send, interceptor: Interceptor): Send {
   const send = interceptor(next);
   if (typeof send !== 'function')
     throw new TypeError('an interceptor must have the form (next) => (request) => next(request)');
   return send;
 }
 
-export class Intercepted implements Caller {
+export class InterceptingCaller implements Caller {
   readonly #inner: Caller;
   readonly #intercept: Send | undefined;
 
@@ -89,7 +89,7 @@ export class Intercepted implements Caller {
       throw new TypeError('interceptors must be an array of functions');
     this.#inner = inner;
     // Build the chain only once. As in Connect, an interceptor may keep state in its outer function.
-    if (interceptors.length > 0) this.#intercept = interceptors.reduceRight<Send>(wrapped, sendTraced);
+    if (interceptors.length > 0) this.#intercept = interceptors.reduceRight<Send>(wrap, sendTraced);
   }
 
   call<Request, Response>(

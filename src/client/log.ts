@@ -40,11 +40,11 @@ export function loggerOf(log: ClientLogger | undefined): Logger {
 
 export function logEvents(monitor: Monitor, log: Logger): void {
   const loggedMs = new Map<string, number>();
-  const warn = (message: string, fields: Fields, kind: string) => {
+  const warn = (message: string, fields: Fields, dedupKey: string) => {
     const nowMs = performance.now();
-    if (nowMs - (loggedMs.get(message + kind) ?? Number.NEGATIVE_INFINITY) < repeatIntervalMs) return;
+    if (nowMs - (loggedMs.get(message + dedupKey) ?? Number.NEGATIVE_INFINITY) < repeatIntervalMs) return;
     if (loggedMs.size >= failuresMax) loggedMs.clear();
-    loggedMs.set(message + kind, nowMs);
+    loggedMs.set(message + dedupKey, nowMs);
     log.warn(message, fields);
   };
   monitor.on('connect', ({ endpoint }) => {

@@ -101,14 +101,14 @@ test('a listener that throws neither ends a mirror nor holds up the others', asy
   using mirror = etcd.mirror({ prefix: 'thrown/' });
   await mirror.ready;
   mirror.on('change', ({ pair }) => JSON.parse(pair?.text() ?? ''));
-  const faults = await unhandledDuring(async () => {
+  const errors = await unhandledDuring(async () => {
     for (const value of ['1', 'not json', '3']) {
       const { revision } = await etcd.put('thrown/a', value);
       await mirror.reached(revision);
       equal(mirror.get('thrown/a')?.text(), value);
     }
   });
-  equal(faults.length, 1);
+  equal(errors.length, 1);
 });
 
 test('a collection is mirrored by its own keys, with its own values', async () => {
@@ -153,13 +153,13 @@ test('a bad value names its key, and can be ignored in favor of the last good on
   await using behind = connect(relay.url);
   using plain = rates.mirror({ prefix: '' });
   using careful = behind.collection<number>('rates/').mirror({ prefix: '' }, { keepLastGood: true });
-  const told: string[] = [];
-  careful.on('invalid', (cause, pair) => told.push(`${(cause as Error).name} ${pair.key}`));
-  careful.on('change', ({ type, key, isLast }) => told.push(`${type} ${key} ${isLast}`));
+  const events: string[] = [];
+  careful.on('invalid', (cause, pair) => events.push(`${(cause as Error).name} ${pair.key}`));
+  careful.on('change', ({ type, key, isLast }) => events.push(`${type} ${key} ${isLast}`));
   await Promise.all([plain.ready, careful.ready]);
   await rejects(async () => plain.get('never')?.value, { name: 'SyntaxError', message: /^the value of 'never': / });
   const values = () => Object.fromEntries([...careful].map(([key, pair]) => [key, pair.value]));
-  deepEqual(told.splice(0), ['put kept true', 'put recreated true', 'SyntaxError never']);
+  deepEqual(events.splice(0), ['put kept true', 'put recreated true', 'SyntaxError never']);
 
   const writes = [etcd.at('rates/new').put('3'), etcd.at('rates/kept').put('oops'), etcd.at('rates/never').delete()];
   await careful.reached(
@@ -171,7 +171,7 @@ test('a bad value names its key, and can be ignored in favor of the last good on
     ).revision,
   );
   deepEqual(values(), { kept: 1, recreated: 2, new: 3 });
-  deepEqual(told.splice(0), ['put new true', 'SyntaxError kept']);
+  deepEqual(events.splice(0), ['put new true', 'SyntaxError kept']);
 
   relay.stick();
   await etcd.delete('rates/recreated');

@@ -11,10 +11,10 @@ import { RevisionWaiters } from './watch/revision-waiters.js';
 import type { Watch } from './watch/watch.js';
 
 /** The timeout for a progress notification. Old servers and proxies do not provide one. */
-const progressMsMax = 2_000;
+const progressTimeoutMs = 2_000;
 
 /** Yields the steps of `follow`, and reports each underlying watch as it is opened. */
-export type StepSource<Value> = (begun: (watch: Watch<Value>) => void) => AsyncIterator<Step<Value>, undefined>;
+export type StepSource<Value> = (onOpen: (watch: Watch<Value>) => void) => AsyncIterator<Step<Value>, undefined>;
 
 /** Options for `mirror`. */
 export interface MirrorOptions extends Limits {
@@ -68,22 +68,22 @@ export class Mirror<Value = Uint8Array>
   /** Buffers a transaction's changes until the last one arrives. */
   #incoming: Change<Value>[] = [];
   #watch: Watch<Value> | undefined;
-  readonly #goals = new RevisionWaiters();
+  readonly #waiters = new RevisionWaiters();
   /** The last revision for which a missing progress notification forced a reload. */
-  #listedFor = 0;
+  #reloadedFor = 0;
   /** True if `close` was called on the mirror itself, as opposed to the client. */
   #isClosed = false;
 
   /** Aborting `signal` closes the mirror. */
-  constructor(following: StepSource<Value>, signal?: AbortSignal, lastError?: () => unknown, keepLastGood = false) {
+  constructor(source: StepSource<Value>, signal?: AbortSignal, lastError?: () => unknown, keepLastGood = false) {
     super();
     this.#keepsLastGood = keepLastGood;
     this.#lastError = lastError;
     this.#signal = signal;
-    this.#steps = following((watch) => this.#watches(watch));
-    this.ready = this.#begin();
+    this.#steps = source((watch) => this.#setWatch(watch));
+    this.ready = this.#start();
     // Callers need not await `ready`. If it rejects, the map stays empty.
-    this.ready.catch((cause: unknown) => this.#goals.end(cause));
+    this.ready.catch((cause: unknown) => this.#waiters.end(cause));
   }
 
   /**
@@ -96,8 +96,8 @@ export class Mirror<Value = Uint8Array>
     return Math.max(this.#revision, this.#watch?.revision ?? 0);
   }
 
-  async #begin(): Promise<void> {
-    if (!(await this.#list())) throw this.#ending();
+  async #start(): Promise<void> {
+    if (!(await this.#list())) throw this.#closedError();
     void this.#follow();
   }
 
@@ -118,8 +118,8 @@ export class Mirror<Value = Uint8Array>
 
   #replace(listed: Map<string, Pair<Value>>, revision: number): void {
     const old = this.#pairs;
-    const faults = [...listed.values()].flatMap((pair) => this.#faultsOf(pair));
-    for (const [, { key, createRevision }] of faults) {
+    const invalid = [...listed.values()].flatMap((pair) => this.#invalidEventsOf(pair));
+    for (const [, { key, createRevision }] of invalid) {
       const good = old.get(key);
       // A key that was deleted in the meantime has no last good value.
       if (good?.createRevision === createRevision) listed.set(key, good);
@@ -127,25 +127,25 @@ export class Mirror<Value = Uint8Array>
     }
     this.#pairs = listed;
     this.#incoming = [];
-    if (this.#watch?.wasReset === true) this.#listedFor = 0;
+    if (this.#watch?.wasReset === true) this.#reloadedFor = 0;
     this.#watch = undefined;
-    this.#reach(revision);
+    this.#advanceTo(revision);
     const isLast = true;
     for (const [key, pair] of listed) {
       const previous = old.get(key);
       if (previous !== undefined && isSame(previous, pair)) continue;
       const { keyBytes, modRevision } = pair;
-      this.#tell({ type: 'put', key, keyBytes, revision: modRevision, isLast, pair, previous });
+      this.#notify({ type: 'put', key, keyBytes, revision: modRevision, isLast, pair, previous });
     }
     for (const [key, previous] of old) {
       if (listed.has(key)) continue;
-      this.#tell({ type: 'delete', key, keyBytes: previous.keyBytes, revision, isLast, pair: undefined, previous });
+      this.#notify({ type: 'delete', key, keyBytes: previous.keyBytes, revision, isLast, pair: undefined, previous });
     }
-    this.#tellFaults(faults);
+    this.#emitInvalid(invalid);
   }
 
   /** Returns the `invalid` event of a pair that must be ignored, or nothing. */
-  #faultsOf(pair: Pair<Value>): MirrorEvents<Value>['invalid'][] {
+  #invalidEventsOf(pair: Pair<Value>): MirrorEvents<Value>['invalid'][] {
     try {
       if (this.#keepsLastGood) void pair.value;
       return [];
@@ -154,25 +154,25 @@ export class Mirror<Value = Uint8Array>
     }
   }
 
-  #tellFaults(faults: readonly MirrorEvents<Value>['invalid'][]): void {
-    for (const [cause, pair] of faults) isolated(() => this.emit('invalid', cause, pair));
+  #emitInvalid(invalid: readonly MirrorEvents<Value>['invalid'][]): void {
+    for (const [cause, pair] of invalid) emitSafely(() => this.emit('invalid', cause, pair));
   }
 
-  #reach(revision: number): void {
+  #advanceTo(revision: number): void {
     this.#revision = revision;
-    if (this.#watch?.wasReset !== true) this.#goals.reached(revision);
+    if (this.#watch?.wasReset !== true) this.#waiters.reached(revision);
   }
 
-  #tell(change: Change<Value>): void {
-    isolated(() => this.emit('change', change));
+  #notify(change: Change<Value>): void {
+    emitSafely(() => this.emit('change', change));
   }
 
   async #follow(): Promise<void> {
     try {
       while (await this.#step());
-      this.#goals.end(this.#ending());
+      this.#waiters.end(this.#closedError());
     } catch (cause) {
-      this.#goals.end(cause);
+      this.#waiters.end(cause);
       if (this.#signal?.aborted !== true) {
         this.emit('error', cause);
         return;
@@ -195,21 +195,21 @@ export class Mirror<Value = Uint8Array>
 
   /** Applies all changes to the map before notifying any listener. */
   #apply(changes: readonly Change<Value>[]): void {
-    const faults: MirrorEvents<Value>['invalid'][] = [];
-    const told = changes.flatMap((change) => {
+    const invalid: MirrorEvents<Value>['invalid'][] = [];
+    const applied = changes.flatMap((change) => {
       const previous = this.#pairs.get(change.key);
       if (change.type === 'put') {
         const pair = change.pair.detached();
-        const found = this.#faultsOf(pair);
-        faults.push(...found);
+        const found = this.#invalidEventsOf(pair);
+        invalid.push(...found);
         if (found.length > 0) return [];
         this.#pairs.set(change.key, pair);
       } else if (!this.#pairs.delete(change.key) && this.#keepsLastGood) return [];
       return [{ ...change, previous }];
     });
-    this.#reach(changes.at(-1)?.revision ?? this.#revision);
-    for (const [at, change] of told.entries()) this.#tell({ ...change, isLast: at === told.length - 1 });
-    this.#tellFaults(faults);
+    this.#advanceTo(changes.at(-1)?.revision ?? this.#revision);
+    for (const [at, change] of applied.entries()) this.#notify({ ...change, isLast: at === applied.length - 1 });
+    this.#emitInvalid(invalid);
   }
 
   get size(): number {
@@ -255,8 +255,8 @@ export class Mirror<Value = Uint8Array>
    */
   async reached(revision: number, limits: Limits = {}): Promise<void> {
     if (this.revision >= revision) return;
-    const reached = this.#goals.wait(revision, signalOf(limits));
-    this.#askProgress(revision);
+    const reached = this.#waiters.wait(revision, signalOf(limits));
+    this.#requestProgress(revision);
     await reached.catch((cause: unknown) => {
       explainTimeout(cause, this.#lastError?.());
       throw cause;
@@ -264,30 +264,30 @@ export class Mirror<Value = Uint8Array>
   }
 
   /** Records the watch that now supplies the changes. */
-  #watches(watch: Watch<Value>): void {
+  #setWatch(watch: Watch<Value>): void {
     this.#watch = watch;
-    if (this.#goals.areOpen) this.#askProgress(this.#goals.furthest);
+    if (this.#waiters.hasWaiters) this.#requestProgress(this.#waiters.revisionMax);
   }
 
-  #askProgress(revision: number): void {
+  #requestProgress(revision: number): void {
     const watch = this.#watch;
     if (watch === undefined) return;
-    const isListed = revision <= this.#listedFor;
-    watch.reached(revision, isListed ? {} : { timeoutMs: progressMsMax }).then(
-      () => this.#goals.reached(this.revision),
+    const wasReloaded = revision <= this.#reloadedFor;
+    watch.reached(revision, wasReloaded ? {} : { timeoutMs: progressTimeoutMs }).then(
+      () => this.#waiters.reached(this.revision),
       (cause: unknown) => {
         // If the watch has ended, its replacement requests progress again.
-        const isLate = cause instanceof EtcdError && cause.is('contextDeadlineExceeded');
-        if (!isLate || !this.#goals.areOpen) return;
+        const isTimeout = cause instanceof EtcdError && cause.is('contextDeadlineExceeded');
+        if (!isTimeout || !this.#waiters.hasWaiters) return;
         // Force a reload of all keys, which also yields the current revision.
-        this.#listedFor = revision;
+        this.#reloadedFor = revision;
         watch.fail(new WatchCompactedError(0));
       },
     );
   }
 
   /** Returns the error for pending waits after the mirror or the client was closed. */
-  #ending(): Error {
+  #closedError(): Error {
     const closed = new Error('the mirror was closed');
     return this.#isClosed || this.#signal?.aborted === true ? closed : clientClosed({ cause: closed });
   }
@@ -304,7 +304,7 @@ export class Mirror<Value = Uint8Array>
 }
 
 /** Reports a listener's error as an unhandled rejection, so that the remaining events are still delivered. */
-function isolated(emit: () => void): void {
+function emitSafely(emit: () => void): void {
   try {
     emit();
   } catch (cause) {

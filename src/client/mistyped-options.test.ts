@@ -13,13 +13,13 @@ const untyped = (value: unknown) => value as never;
 
 test('a range has only prefix, from and to', async () => {
   const range = untyped({ from: 'a', end: 'c' });
-  const refusal = /^TypeError: a range has no property 'end'/;
-  await rejects(etcd.delete(range), refusal);
-  await rejects(etcd.list(range), refusal);
-  await rejects(etcd.auth.grantPermission('role', 'readwrite', range), refusal);
-  await rejects(etcd.mirror(range).ready, refusal);
-  throws(() => etcd.watch(range), refusal);
-  throws(() => etcd.at(range), refusal);
+  const rejection = /^TypeError: a range has no property 'end'/;
+  await rejects(etcd.delete(range), rejection);
+  await rejects(etcd.list(range), rejection);
+  await rejects(etcd.auth.grantPermission('role', 'readwrite', range), rejection);
+  await rejects(etcd.mirror(range).ready, rejection);
+  throws(() => etcd.watch(range), rejection);
+  throws(() => etcd.at(range), rejection);
   await rejects(etcd.delete(untyped(['a', 'b'])), /not an array/);
 });
 

@@ -4,19 +4,19 @@
  * JavaScript has no compiler to find them. Other unknown properties are accepted, because programs pass one object of
  * options to several calls.
  */
-import { checkOf } from '../base/option-checks.js';
+import { optionsChecker } from '../base/option-checks.js';
 
 const ttlSeconds = ['ttl', 'ttlMs', 'ttlSec', 'ttlSecs', 'expire', 'expires', 'expiresIn'];
 const lease = ['leaseId'];
 
-export const checkPutOptions = checkOf('put', {
+export const checkPutOptions = optionsChecker('put', {
   names: { ttlSeconds, lease, ignoreLease: ['keepLease'], ignoreValue: ['keepValue'] },
   absent: {
     'use a transaction for conditional writes': ['ifNotExists', 'ifAbsent', 'prevExist', 'prevValue', 'prevIndex'],
   },
 });
 
-export const checkDeleteOptions = checkOf('delete', {
+export const checkDeleteOptions = optionsChecker('delete', {
   names: { previous: ['prevKv'] },
   absent: {
     'it deletes the whole range': [
@@ -27,15 +27,17 @@ export const checkDeleteOptions = checkOf('delete', {
   },
 });
 
-export const checkWatchOptions = checkOf('watch', { names: { revision: ['rev', 'startRevision', 'fromRevision'] } });
+export const checkWatchOptions = optionsChecker('watch', {
+  names: { revision: ['rev', 'startRevision', 'fromRevision'] },
+});
 
-export const checkLockOptions = checkOf('a lock or an election', {
+export const checkLockOptions = optionsChecker('a lock or an election', {
   names: { ttlSeconds, lease, timeoutMs: ['timeout'] },
 });
 
-export const checkMemberOptions = checkOf('cluster.add', { names: { isLearner: ['learner', 'asLearner'] } });
+export const checkMemberOptions = optionsChecker('cluster.add', { names: { isLearner: ['learner', 'asLearner'] } });
 
-export const checkConnectOptions = checkOf('connect', {
+export const checkConnectOptions = optionsChecker('connect', {
   names: { namespace: ['keyPrefix'], auth: ['username', 'credentials'], tls: ['ssl', 'ca', 'cacert', 'cert'] },
 });
 
@@ -43,7 +45,7 @@ export const checkConnectOptions = checkOf('connect', {
  * Rejects the `{ prefix: true }` option of other clients. A string is allowed, because the object may double as a
  * range.
  */
-export function refusePrefixOption(what: string, options: object): void {
+export function rejectPrefixOption(what: string, options: object): void {
   if ((options as { readonly prefix?: unknown }).prefix === true)
     throw new TypeError(`${what} has no option 'prefix': pass a range such as { prefix: 'a/' } instead of the key`);
 }

@@ -12,9 +12,9 @@ const key = new Uint8Array([1]);
 
 /** Answers with these revisions, one after the other. 0 stands for a member that does not know a wanted revision yet. */
 function readsFrom(revisions: number[]) {
-  const asked: string[] = [];
+  const requested: string[] = [];
   const call = async <Request, Response>(method: Method<Request, Response>, request: Init<Request>) => {
-    asked.push(JSON.stringify(request).includes('"serializable":true') ? 'any member' : 'the cluster');
+    requested.push(JSON.stringify(request).includes('"serializable":true') ? 'any member' : 'the cluster');
     const revision = revisions.shift();
     if (revision === 0) throw EtcdError.of('futureRevision');
     return decode(method.response, encode(method.response, { header: { revision } } as Init<Response>));
@@ -29,19 +29,19 @@ function readsFrom(revisions: number[]) {
     const { header } = await reads.call(kvService.txn, { success: [operation] });
     return header?.revision;
   };
-  return { reads, read, readInTxn, asked };
+  return { reads, read, readInTxn, requested };
 }
 
 test('an answer that is older than the last one is not believed', async () => {
-  const { reads, read, readInTxn, asked } = readsFrom([5, 5, 4, 6, 3, 7, 0, 8]);
+  const { reads, read, readInTxn, requested } = readsFrom([5, 5, 4, 6, 3, 7, 0, 8]);
   await reads.call(kvService.put, { key });
   deepEqual([await read(), await read(), await readInTxn(), await read()], [5, 6, 7, 8]);
   const twice = ['any member', 'the cluster'];
-  deepEqual(asked, ['the cluster', 'any member', ...twice, ...twice, ...twice]);
+  deepEqual(requested, ['the cluster', 'any member', ...twice, ...twice, ...twice]);
 });
 
 test('a cluster that was restored from a backup is believed after one question', async () => {
-  const { read, asked } = readsFrom([9, 2, 2, 3]);
+  const { read, requested } = readsFrom([9, 2, 2, 3]);
   deepEqual([await read(), await read(), await read()], [9, 2, 3]);
-  equal(asked.length, 4);
+  equal(requested.length, 4);
 });

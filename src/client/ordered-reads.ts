@@ -24,21 +24,21 @@ export class OrderedReads implements Caller {
     request: Init<Request>,
     options?: CallOptions,
   ): Promise<Response> {
-    const seen = this.#revision;
+    const seenRevision = this.#revision;
     const strict = linearizable(request as object) as Init<Request> | undefined;
     try {
       const response = await this.#inner.call(method, request, options);
-      const revision = this.#see(response as object);
+      const revision = this.#observe(response as object);
       // Only serializable reads can be stale. Other responses may just have arrived out of order.
-      if (strict === undefined || revision >= seen) return response;
+      if (strict === undefined || revision >= seenRevision) return response;
     } catch (cause) {
       const isBehind = strict !== undefined && cause instanceof EtcdError && cause.is('futureRevision');
       if (!isBehind) throw cause;
     }
     const response = await this.#inner.call(method, strict, options);
-    const revision = this.#see(response as object);
+    const revision = this.#observe(response as object);
     // A linearizable read returns a lower revision only after a restore.
-    if (revision < seen) this.#revision = revision;
+    if (revision < seenRevision) this.#revision = revision;
     return response;
   }
 
@@ -47,15 +47,15 @@ export class OrderedReads implements Caller {
     events: StreamEvents<Response>,
     options?: CallOptions,
   ): Stream<Request> {
-    const seen = (response: Response) => {
-      this.#see(response as object);
+    const observe = (response: Response) => {
+      this.#observe(response as object);
       return response;
     };
-    return this.#inner.open(method, mappedEvents(events, seen), options);
+    return this.#inner.open(method, mappedEvents(events, observe), options);
   }
 
   /** Returns the revision of the response. */
-  #see(response: { readonly header?: ResponseHeader }): number {
+  #observe(response: { readonly header?: ResponseHeader }): number {
     const revision = response.header?.revision ?? 0;
     this.#revision = Math.max(this.#revision, revision);
     return revision;
@@ -68,12 +68,12 @@ function linearizable(request: Init<RangeRequest> | Init<TxnRequest>): object | 
   if (!('success' in request)) return undefined;
   const { success = [], failure = [] } = request;
   if (![...success, ...failure].some(isSerializable)) return undefined;
-  return { ...request, success: success.map(strictly), failure: failure.map(strictly) };
+  return { ...request, success: success.map(linearizableOp), failure: failure.map(linearizableOp) };
 }
 
 const isSerializable = ({ requestRange }: Init<RequestOp>): boolean => requestRange?.serializable === true;
 
-const strictly = (operation: Init<RequestOp>): Init<RequestOp> =>
+const linearizableOp = (operation: Init<RequestOp>): Init<RequestOp> =>
   operation.requestRange === undefined
     ? operation
     : { requestRange: { ...operation.requestRange, serializable: false } };

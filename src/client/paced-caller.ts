@@ -3,7 +3,7 @@ import type { Caller } from './caller.js';
 import { EtcdError } from './errors.js';
 import { Backoff } from './retry.js';
 
-export const isAboveRate = (cause: unknown): boolean => cause instanceof EtcdError && cause.is('rateExceeded');
+export const isRateLimited = (cause: unknown): boolean => cause instanceof EtcdError && cause.is('rateExceeded');
 
 /** A call that a rate has refused had no effect, so it is repeated until it passes, or until its signal or `timeoutMs` ends it. */
 export function paced(caller: Pick<Caller, 'call'>, interrupted?: AbortSignal): Pick<Caller, 'call'> {
@@ -14,7 +14,7 @@ export function paced(caller: Pick<Caller, 'call'>, interrupted?: AbortSignal): 
         try {
           return await caller.call(method, request, options);
         } catch (cause) {
-          if (!isAboveRate(cause) || performance.now() >= deadlineMs) throw cause;
+          if (!isRateLimited(cause) || performance.now() >= deadlineMs) throw cause;
         }
       }
     },

@@ -20,12 +20,12 @@ export async function* responsesTo<Request, Response extends object>(
   options: CallOptions,
 ): AsyncGenerator<Response, void, undefined> {
   const unread = new Feed<Response>();
-  let isAnswered = false;
+  let hasResponded = false;
   const stream = caller.open(
     method,
     {
       message(response) {
-        isAnswered = true;
+        hasResponded = true;
         unread.push(response);
         if (unread.size >= unreadMax) stream.pause();
       },
@@ -42,7 +42,7 @@ export async function* responsesTo<Request, Response extends object>(
     }
   } catch (cause) {
     // The next attempt should go to another member.
-    if (!isAnswered && isTimeout(cause)) stream.cancel('unanswered');
+    if (!hasResponded && isTimeout(cause)) stream.cancel('unanswered');
     throw cause;
   } finally {
     stream.cancel();

@@ -28,7 +28,7 @@ export class Backoff {
 }
 
 const { unavailable, deadlineExceeded, resourceExhausted, aborted, unknown, internal } = grpcCode;
-const passing = new Set<number>([unavailable, deadlineExceeded, resourceExhausted, aborted, unknown, internal]);
+const transientCodes = new Set<number>([unavailable, deadlineExceeded, resourceExhausted, aborted, unknown, internal]);
 
 /** Errors that are permanent, although others with their status code are not. */
 const permanentErrors = ['noPasswordUser', 'passwordTooLong', 'quotaExceeded'] as const;
@@ -37,7 +37,7 @@ const permanentErrors = ['noPasswordUser', 'passwordTooLong', 'quotaExceeded'] a
 export function isTransient(cause: unknown): boolean {
   if (!(cause instanceof EtcdError) || cause.is(...permanentErrors)) return false;
   // An oversized message has the same status code as an overloaded server, but retrying cannot help.
-  return passing.has(cause.code) && !isTooLarge(cause);
+  return transientCodes.has(cause.code) && !isTooLarge(cause);
 }
 
 /**
@@ -53,24 +53,24 @@ export async function retry<Result>(
   call: (signal: AbortSignal | undefined) => Promise<Result>,
   limits?: AbortSignal | Limits,
 ): Promise<Result> {
-  const given = limitsOf(limits);
-  const signal = signalOf(given);
+  const options = limitsOf(limits);
+  const signal = signalOf(options);
   const backoff = new Backoff();
-  let last: unknown;
+  let lastError: unknown;
   let isOutcomeUnknown = false;
-  const explain = () => explainTimeout(signal?.reason, last);
+  const explain = () => explainTimeout(signal?.reason, lastError);
   try {
     for (;;) {
       try {
         // Without a timeout, wait for the attempt even after an abort, because the caller may have to undo it.
-        return await (given.timeoutMs ? abortable(call(signal), signal) : call(signal));
+        return await (options.timeoutMs ? abortable(call(signal), signal) : call(signal));
       } catch (cause) {
         signal?.throwIfAborted();
         if (!(cause instanceof EtcdError)) throw cause;
         if (!isTransient(cause)) throw isOutcomeUnknown ? withUnknownOutcome(cause) : cause;
         isOutcomeUnknown ||= cause.is('outcomeUnknown');
-        if (last === undefined && signal !== undefined) listenForAbort(signal, explain);
-        last = cause;
+        if (lastError === undefined && signal !== undefined) listenForAbort(signal, explain);
+        lastError = cause;
         await backoff.pause(signal);
       }
     }

@@ -1,5 +1,5 @@
 /** Finds the endpoints of a cluster in DNS, through the services `etcd-client-ssl` and `etcd-client` of a domain. */
-import { faultText } from '../base/fault.js';
+import { errorText } from '../base/fault.js';
 import { type SrvResolver, type SrvScheme, srvRecords, srvSchemes, srvService } from '../net/srv-records.js';
 
 export interface SrvEndpoint {
@@ -15,18 +15,18 @@ export interface SrvEndpoint {
  * so the certificates of the servers must be valid for the domain.
  */
 export async function srvEndpoints(domain: string, suffix = '', dns?: SrvResolver): Promise<readonly SrvEndpoint[]> {
-  const { endpoints, faults } = await lookUpBoth('etcd-client', domain, suffix, dns);
-  if (endpoints.length === 0) throw new Error(`dns lookup errors: ${faults}`);
+  const { endpoints, failures } = await lookUpBoth('etcd-client', domain, suffix, dns);
+  if (endpoints.length === 0) throw new Error(`dns lookup errors: ${failures}`);
   return endpoints;
 }
 
-/** Looks up the TLS and plaintext variants of a service. `faults` describes any failed lookups. */
+/** Looks up the TLS and plaintext variants of a service. `failures` describes any failed lookups. */
 export async function lookUpBoth(
   kind: Parameters<typeof srvService>[0],
   domain: string,
   suffix: string,
   dns?: SrvResolver,
-): Promise<{ readonly endpoints: readonly SrvEndpoint[]; readonly faults: string }> {
+): Promise<{ readonly endpoints: readonly SrvEndpoint[]; readonly failures: string }> {
   const lookUp = async (scheme: SrvScheme) => {
     const records = await srvRecords(srvService(kind, scheme, suffix), domain, dns);
     return records.map(({ name, port, priority, weight }) => ({
@@ -37,6 +37,6 @@ export async function lookUpBoth(
   };
   const results = await Promise.allSettled(srvSchemes.map(lookUp));
   const endpoints = results.flatMap((result) => (result.status === 'fulfilled' ? result.value : []));
-  const faults = results.flatMap((result) => (result.status === 'rejected' ? faultText(result.reason) : []));
-  return { endpoints, faults: faults.join(' and ') };
+  const failures = results.flatMap((result) => (result.status === 'rejected' ? errorText(result.reason) : []));
+  return { endpoints, failures: failures.join(' and ') };
 }

@@ -1,5 +1,5 @@
 /** Timeouts for operations that span several calls. */
-import { anyOf } from '../base/any-of.js';
+import { anySignal } from '../base/any-of.js';
 import { checkMilliseconds } from '../base/option-checks.js';
 import { timerMsMax } from '../base/timer-limit.js';
 import { EtcdError } from './errors.js';
@@ -22,13 +22,13 @@ const unexplained = new WeakSet<object>();
 export function signalOf({ signal, timeoutMs = 0 }: Limits): AbortSignal | undefined {
   if (timeoutMs === 0 || timeoutMs > timerMsMax) return signal;
   checkMilliseconds('timeoutMs', timeoutMs);
-  const late = new AbortController();
+  const timeout = new AbortController();
   setTimeout(() => {
     const error = EtcdError.of('contextDeadlineExceeded');
     unexplained.add(error);
-    late.abort(error);
+    timeout.abort(error);
   }, timeoutMs).unref();
-  return anyOf(late.signal, signal);
+  return anySignal(timeout.signal, signal);
 }
 
 /** Returns a function that gives the options for each of several calls, which share one `timeoutMs`. */
@@ -37,14 +37,15 @@ export function sharedLimit<Options extends Limits>(options: Options): () => Opt
   if (timeoutMs === 0 || timeoutMs > timerMsMax) return () => options;
   const deadlineMs = performance.now() + timeoutMs;
   return () => {
-    const leftMs = Math.ceil(deadlineMs - performance.now());
-    if (leftMs <= 0) throw EtcdError.of('contextDeadlineExceeded');
-    return { ...options, timeoutMs: leftMs };
+    const remainingMs = Math.ceil(deadlineMs - performance.now());
+    if (remainingMs <= 0) throw EtcdError.of('contextDeadlineExceeded');
+    return { ...options, timeoutMs: remainingMs };
   };
 }
 
 /** Normalizes an argument that is either a signal or `Limits`. */
-export const limitsOf = (given: AbortSignal | Limits = {}): Limits => ('aborted' in given ? { signal: given } : given);
+export const limitsOf = (limits: AbortSignal | Limits = {}): Limits =>
+  'aborted' in limits ? { signal: limits } : limits;
 
 /**
  * If `reason` is one of our timeout errors, adds the failure that caused the timeout. The error is modified in place,

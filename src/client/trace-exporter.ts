@@ -10,13 +10,13 @@
  */
 import { fromBinary } from '@bufbuild/protobuf';
 import type { Bytes } from '../base/bytes.js';
-import { faultText } from '../base/fault.js';
+import { errorText } from '../base/fault.js';
 import type { Logger } from '../base/logger.js';
 import { urlOf } from '../base/urls.js';
 import { ExportTraceServiceResponseSchema } from '../gen/otlp/trace_pb.js';
 import { type GrpcCode, grpcCode } from '../wire/grpc/service.js';
 import type { Span } from '../wire/traces/span.js';
-import { type SpanBatch, sendSpans } from '../wire/traces/span-batch.js';
+import { flushSpans, type SpanBatch } from '../wire/traces/span-batch.js';
 import { CallFailed, UnaryClient } from './unary.js';
 
 export interface TraceExporterOptions {
@@ -32,13 +32,13 @@ const path = '/opentelemetry.proto.collector.trace.v1.TraceService/Export';
 /** The default of OpenTelemetry's libraries. */
 const defaultSendIntervalMs = 5_000;
 const dialTimeoutMs = 5_000;
-const answerTimeoutMs = 10_000;
+const responseTimeoutMs = 10_000;
 /** How long shutdown waits for the collector. */
 const closeTimeoutMs = 1_000;
 const reportIntervalMs = 60_000;
 
 /** Whether a collector's error is transient, so that the same spans can be sent again. */
-const isPassing = (code: GrpcCode) => code === grpcCode.unavailable || code === grpcCode.deadlineExceeded;
+const isTransient = (code: GrpcCode) => code === grpcCode.unavailable || code === grpcCode.deadlineExceeded;
 
 interface SpanRequest {
   readonly message: Bytes;
@@ -55,7 +55,7 @@ export class TraceExporter {
   #request: SpanRequest | undefined;
   #sending: Promise<void> | undefined;
   /** A request is sent at once if the batch has this many spans. */
-  #enough = sendSpans;
+  #flushThreshold = flushSpans;
   #reportedMs = Number.NEGATIVE_INFINITY;
 
   constructor({ address, batch, log, sendIntervalMs = defaultSendIntervalMs }: TraceExporterOptions) {
@@ -68,13 +68,13 @@ export class TraceExporter {
   add(span: Span): void {
     this.#batch.add(span);
     // After a failure, only the timer tries again.
-    if (this.#batch.count >= this.#enough && this.#request === undefined) this.#send();
+    if (this.#batch.count >= this.#flushThreshold && this.#request === undefined) this.#send();
   }
 
   /** Flushes the remaining spans, with a short timeout. */
   async close(): Promise<void> {
     clearInterval(this.#timer);
-    this.#enough = 1;
+    this.#flushThreshold = 1;
     this.#send();
     const timeout = new Promise((resolve) => setTimeout(resolve, closeTimeoutMs).unref());
     await Promise.race([this.#sending, timeout]);
@@ -92,37 +92,37 @@ export class TraceExporter {
     do {
       if (batch.count > 0) this.#request ??= { spans: batch.count, message: batch.take() };
       if (this.#request === undefined) return;
-      const fault = await this.#offer(this.#request);
-      if (fault !== undefined || batch.dropped > 0) this.#report(fault);
-    } while (this.#request === undefined && batch.count >= this.#enough);
+      const error = await this.#export(this.#request);
+      if (error !== undefined || batch.dropped > 0) this.#report(error);
+    } while (this.#request === undefined && batch.count >= this.#flushThreshold);
   }
 
   /** Sends spans to the collector. Returns the reason if it did not accept all of them. */
-  async #offer({ message, spans }: SpanRequest): Promise<string | undefined> {
+  async #export({ message, spans }: SpanRequest): Promise<string | undefined> {
     try {
       this.#client ??= await UnaryClient.dial(urlOf('http', this.#address), {}, { dialTimeoutMs });
-      const answer = await this.#client.call(path, message, answerTimeoutMs);
+      const response = await this.#client.call(path, message, responseTimeoutMs);
       this.#request = undefined;
-      const { partialSuccess } = fromBinary(ExportTraceServiceResponseSchema, answer);
+      const { partialSuccess } = fromBinary(ExportTraceServiceResponseSchema, response);
       this.#batch.dropped += Number(partialSuccess?.rejectedSpans ?? 0);
       return partialSuccess?.errorMessage || undefined;
     } catch (cause) {
       this.#client?.close();
       this.#client = undefined;
-      if (cause instanceof CallFailed && !isPassing(cause.code)) {
+      if (cause instanceof CallFailed && !isTransient(cause.code)) {
         this.#request = undefined;
         this.#batch.dropped += spans;
       }
-      return faultText(cause);
+      return errorText(cause);
     }
   }
 
-  #report(fault: string | undefined): void {
+  #report(error: string | undefined): void {
     const nowMs = performance.now();
     if (nowMs - this.#reportedMs < reportIntervalMs) return;
     this.#reportedMs = nowMs;
     const { dropped } = this.#batch;
     this.#batch.dropped = 0;
-    this.#log.warn('failed to send traces', { address: this.#address, 'dropped-spans': dropped, error: fault });
+    this.#log.warn('failed to send traces', { address: this.#address, 'dropped-spans': dropped, error });
   }
 }

@@ -21,22 +21,22 @@ export class CallFailed extends Error {
   }
 }
 
-class OneAnswer implements ClientEvents {
-  #answer: Bytes | undefined;
+class UnaryResponse implements ClientEvents {
+  #response: Bytes | undefined;
 
   constructor(
-    readonly resolve: (answer: Bytes) => void,
+    readonly resolve: (response: Bytes) => void,
     readonly reject: (cause: CallFailed) => void,
   ) {}
 
   message(_call: ClientCall, bytes: Bytes, start: number, end: number): void {
-    this.#answer = bytes.slice(start, end);
+    this.#response = bytes.slice(start, end);
   }
 
   ended(_call: ClientCall, code: GrpcCode, text: string): void {
     if (code !== grpcCode.ok) this.reject(new CallFailed(code, text));
-    else if (this.#answer === undefined) this.reject(new CallFailed(grpcCode.internal, 'no answer'));
-    else this.resolve(this.#answer);
+    else if (this.#response === undefined) this.reject(new CallFailed(grpcCode.internal, 'no answer'));
+    else this.resolve(this.#response);
   }
 }
 
@@ -73,7 +73,7 @@ export class UnaryClient implements Disposable {
       this.#heads.set(path, head);
     }
     return new Promise((resolve, reject) => {
-      this.connection.call(head, request, new OneAnswer(resolve, reject), timeoutMs);
+      this.connection.call(head, request, new UnaryResponse(resolve, reject), timeoutMs);
     });
   }
 

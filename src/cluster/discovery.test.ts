@@ -34,7 +34,7 @@ class Starting {
   ) {}
 
   get isDone(): boolean {
-    return this.step?.kind === 'joined' || this.step?.kind === 'refused';
+    return this.step?.kind === 'joined' || this.step?.kind === 'rejected';
   }
 
   /** Reads the registry or acts on what it has read. Others may act in between. */
@@ -66,7 +66,7 @@ function play(random: Random): void {
   equal(new Set(clusters).size, 1);
   for (const { own, step } of all) {
     equal(clusters[0]?.split(',').includes(own.urls), step?.kind === 'joined');
-    if (step?.kind === 'refused') equal(step.why, 'discovery: cluster is full');
+    if (step?.kind === 'rejected') equal(step.reason, 'discovery: cluster is full');
   }
 }
 
@@ -91,9 +91,9 @@ const cases: readonly (readonly [string, string | undefined, readonly Registrant
   ],
   ['an invalid URL', '2', [a, named('1', 'b=foo')], 'invalid peer URL'],
 ];
-for (const [what, size, registrants, why] of cases)
+for (const [what, size, registrants, reason] of cases)
   test(`refused: ${what}`, () =>
-    deepEqual(nextStep(a, true, { size, registrants }), { kind: 'refused', why: `discovery: ${why}` }));
+    deepEqual(nextStep(a, true, { size, registrants }), { kind: 'rejected', reason: `discovery: ${reason}` }));
 
 test('values that name no member are ignored', () => {
   const registrants = [named('1', 'nonsense'), a];

@@ -9,7 +9,7 @@
  */
 
 import { exponentialMs } from '../base/backoff.js';
-import { cleanPath, type Parsed, parsed, quote, refused } from '../base/go-text.js';
+import { cleanPath, type Parsed, parsed, parseFailure, quote } from '../base/go-text.js';
 import { idToHex } from '../base/ids.js';
 import { memberIdOf } from './ids.js';
 import { initialMembers } from './initial.js';
@@ -49,27 +49,27 @@ export type Step =
   /** Wait for a change, then read again. */
   | { readonly kind: 'wait'; readonly size: number; readonly found: number }
   | { readonly kind: 'joined'; readonly initialCluster: string }
-  | { readonly kind: 'refused'; readonly why: string };
+  | { readonly kind: 'rejected'; readonly reason: string };
 
-const refuse = (why: string): Step => ({ kind: 'refused', why: `discovery: ${why}` });
+const reject = (reason: string): Step => ({ kind: 'rejected', reason: `discovery: ${reason}` });
 export const clusterIsFull = 'discovery: cluster is full';
 
 /** Decides what a member does after it has read the keys. `hasRegistered` means that it has written its own. */
 export function nextStep(own: Registrant, hasRegistered: boolean, registry: Registry): Step {
   const size = sizeOf(registry.size);
-  if (!size.ok) return refuse(size.why);
-  const registrants = registry.registrants.filter(isSound);
-  const place = registrants.findIndex(({ id }) => id === own.id);
-  if ((place < 0 ? registrants.length : place) >= size.value) return { kind: 'refused', why: clusterIsFull };
+  if (!size.ok) return reject(size.why);
+  const registrants = registry.registrants.filter(isValid);
+  const index = registrants.findIndex(({ id }) => id === own.id);
+  if ((index < 0 ? registrants.length : index) >= size.value) return { kind: 'rejected', reason: clusterIsFull };
   const cluster = registrants.slice(0, size.value);
-  const name = repeatedName([own, ...cluster.filter(({ id }) => id !== own.id)]);
-  if (name !== undefined) return refuse(`found duplicate name ${quote(name)}`);
-  if (!hasRegistered || place < 0) return { kind: 'register' };
+  const name = duplicateName([own, ...cluster.filter(({ id }) => id !== own.id)]);
+  if (name !== undefined) return reject(`found duplicate name ${quote(name)}`);
+  if (!hasRegistered || index < 0) return { kind: 'register' };
   // The id is derived from the URLs.
-  if (cluster[place]?.urls !== own.urls) return refuse('found duplicate id: another member has the same peer URLs');
+  if (cluster[index]?.urls !== own.urls) return reject('found duplicate id: another member has the same peer URLs');
   if (cluster.length < size.value) return { kind: 'wait', size: size.value, found: cluster.length };
   const initialCluster = cluster.map(({ urls }) => urls).join();
-  return initialMembers(initialCluster, '').ok ? { kind: 'joined', initialCluster } : refuse('invalid peer URL');
+  return initialMembers(initialCluster, '').ok ? { kind: 'joined', initialCluster } : reject('invalid peer URL');
 }
 
 /**
@@ -77,20 +77,20 @@ export function nextStep(own: Registrant, hasRegistered: boolean, registry: Regi
  * data. We refuse only this one, because any other learns from its peers whether the cluster exists.
  */
 export function hasFoundedAlone(own: Registrant, { size, registrants }: Registry): boolean {
-  return Number(size) === 1 && registrants.find(isSound)?.id === own.id;
+  return Number(size) === 1 && registrants.find(isValid)?.id === own.id;
 }
 
 /** Other values are ignored, as in etcd. */
-export const isSound = ({ urls }: Registrant): boolean => urls.includes('=');
+export const isValid = ({ urls }: Registrant): boolean => urls.includes('=');
 
 /** Reads the value of the size key. */
 export function sizeOf(text: string | undefined): Parsed<number> {
-  if (text === undefined) return refused('size key not found');
+  if (text === undefined) return parseFailure('size key not found');
   const size = /^\+?\d+$/.test(text) ? Number(text) : 0;
-  return size > 0 && Number.isSafeInteger(size) ? parsed(size) : refused('size key is bad');
+  return size > 0 && Number.isSafeInteger(size) ? parsed(size) : parseFailure('size key is bad');
 }
 
-function repeatedName(registrants: readonly Registrant[]): string | undefined {
+function duplicateName(registrants: readonly Registrant[]): string | undefined {
   const names = registrants.map(({ urls }) => urls.slice(0, urls.indexOf('=')));
   return names.find((name, i) => names.indexOf(name) < i);
 }

@@ -14,7 +14,7 @@ function namedAs(names: string, token = 't') {
 }
 
 const three = namedAs('abc');
-const empty: PeerState = { kind: 'empty', founds: clusterIdFrom(three) };
+const empty: PeerState = { kind: 'empty', plannedId: clusterIdFrom(three) };
 const started = (member: Member): Member => ({ ...member, clientUrls: [`http://${member.name}:2379`] });
 
 /** A member of the cluster of three, which has seen `names` run. */
@@ -24,13 +24,15 @@ function knowing(names: string, isCurrent = false, change = (member: Member) => 
 }
 
 /** The verdicts for member `a`, without and with `--replace-lost-member`. */
-function verdicts(said: Record<string, PeerState>, named = three, mayCreate = true, hasOwnToken = true): string[] {
-  const answers = new Map<Member, PeerState>();
+function decisions(states: Record<string, PeerState>, named = three, mayCreate = true, hasOwnToken = true): string[] {
+  const responses = new Map<Member, PeerState>();
   for (const member of named.members) {
-    const state = said[member.name];
-    if (state !== undefined) answers.set(member, state);
+    const state = states[member.name];
+    if (state !== undefined) responses.set(member, state);
   }
-  return [false, true].map((replaces) => checkFirstStart({ ...named, mayCreate, hasOwnToken, replaces }, answers).kind);
+  return [false, true].map(
+    (replaces) => checkFirstStart({ ...named, mayCreate, hasOwnToken, replaces }, responses).kind,
+  );
 }
 
 const changeA = (fields: Partial<Member>) => (member: Member) =>
@@ -51,30 +53,30 @@ const cases: readonly (readonly [string, Record<string, PeerState>, string, stri
   ['it was added as a voter', { b: knowing('bc', true, changeA({ id: otherId })) }, 'create', 'join'],
   ['it is a learner', { b: knowing('bc', true, changeA({ id: otherId, isLearner: true })) }, 'create', 'outside'],
   ['it has run at another URL', { b: knowing('abc', true, changeA({ id: otherId, peerUrls: [] })) }, 'create', 'lost'],
-  ['one would found another cluster', { b: empty, c: { kind: 'empty', founds: 1n as ClusterId } }, 'create', 'wait'],
+  ['one would found another cluster', { b: empty, c: { kind: 'empty', plannedId: 1n as ClusterId } }, 'create', 'wait'],
 ];
 
-for (const [name, said, ...expected] of cases) test(name, () => deepEqual(verdicts(said), expected));
+for (const [name, states, ...expected] of cases) test(name, () => deepEqual(decisions(states), expected));
 
 test('a member that is alone founds its cluster, and two of five do not', () => {
-  deepEqual(verdicts({}, namedAs('a')), ['create', 'create']);
-  deepEqual(verdicts({ b: empty }, namedAs('abcde')), ['wait', 'wait']);
+  deepEqual(decisions({}, namedAs('a')), ['create', 'create']);
+  deepEqual(decisions({ b: empty }, namedAs('abcde')), ['wait', 'wait']);
 });
 
 test('a founder whose flags have grown since joins under its id', () => {
-  equal(verdicts({ b: knowing('bc', true) }, namedAs('abcde'))[1], 'join');
+  equal(decisions({ b: knowing('bc', true) }, namedAs('abcde'))[1], 'join');
 });
 
 test('a member that only joins never founds', () => {
-  equal(verdicts({ b: empty, c: empty }, three, false)[1], 'wait');
+  equal(decisions({ b: empty, c: empty }, three, false)[1], 'wait');
 });
 
 test('a new token founds a cluster only beside one that still consists of its founders', () => {
   const old = knowing('abc');
   const rebuilt = namedAs('abc', 'new');
-  deepEqual(verdicts({ b: old, c: old }, rebuilt), ['create', 'lost']);
-  equal(verdicts({ b: old, c: old }, rebuilt, false)[0], 'lost', 'the state is existing');
-  equal(verdicts({ b: old, c: old }, rebuilt, true, false)[0], 'lost', 'the token was left out');
+  deepEqual(decisions({ b: old, c: old }, rebuilt), ['create', 'lost']);
+  equal(decisions({ b: old, c: old }, rebuilt, false)[0], 'lost', 'the state is existing');
+  equal(decisions({ b: old, c: old }, rebuilt, true, false)[0], 'lost', 'the token was left out');
   const running = (id: ClusterId, members: readonly Member[]): PeerState => ({
     kind: 'running',
     cluster: { id, members: members.map(started) },
@@ -85,7 +87,7 @@ test('a new token founds a cluster only beside one that still consists of its fo
     'grown from a member that has left since': running(clusterIdFrom(namedAs('a', 'new')), three.members),
     'the new cluster has seen it run': running(clusterIdFrom(rebuilt), rebuilt.members),
   };
-  for (const [name, state] of Object.entries(others)) equal(verdicts({ b: old, c: state }, rebuilt)[0], 'lost', name);
+  for (const [name, state] of Object.entries(others)) equal(decisions({ b: old, c: state }, rebuilt)[0], 'lost', name);
 });
 
 test('lost data is hopeless only if the rest is no quorum', () => {

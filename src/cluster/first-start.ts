@@ -11,18 +11,21 @@
  */
 import type { ClusterId } from '../base/ids.js';
 import { clusterIdOf } from './ids.js';
-import type { Named } from './initial.js';
+import type { InitialCluster } from './initial.js';
 import type { RunningCluster } from './joining.js';
 import type { Member } from './member.js';
 import { quorumOf } from './readiness.js';
 
 export type PeerState =
-  /** It has no data either. `founds` is the cluster that its flags would create, or undefined if it only wants to join one. */
-  | { readonly kind: 'empty'; readonly founds: ClusterId | undefined }
+  /**
+   * It has no data either. `plannedId` is the cluster that its flags would create, or undefined if it only wants to
+   * join one.
+   */
+  | { readonly kind: 'empty'; readonly plannedId: ClusterId | undefined }
   /** `isCurrent`: a quorum has confirmed that the list of members is not stale. */
   | { readonly kind: 'running'; readonly cluster: RunningCluster; readonly isCurrent: boolean };
 
-export interface FirstStart extends Named {
+export interface FirstStart extends InitialCluster {
   /** `--initial-cluster-state` is `new`. */
   readonly mayCreate: boolean;
   /**
@@ -35,7 +38,7 @@ export interface FirstStart extends Named {
   readonly hasOwnToken: boolean;
 }
 
-export type Verdict =
+export type Decision =
   /** This member is one of the founders of the cluster that its flags describe. */
   | { readonly kind: 'create' }
   /** The cluster expects this member as `own`, which has never run. */
@@ -44,84 +47,88 @@ export type Verdict =
   | { readonly kind: 'lost'; readonly cluster: RunningCluster; readonly own: Member }
   /** The cluster runs, and this member is not among its voters. Only with `replaces`. */
   | { readonly kind: 'outside'; readonly cluster: RunningCluster }
-  /** The answers prove nothing yet. `silent` are the peers whose answer could decide. */
-  | { readonly kind: 'wait'; readonly silent: readonly Member[] };
+  /** The answers prove nothing yet. `pending` are the peers whose answer could decide. */
+  | { readonly kind: 'wait'; readonly pending: readonly Member[] };
 
 export const hasRun = ({ clientUrls }: Member): boolean => clientUrls.length > 0;
 
 export const sharesUrl = (a: Member, b: Member): boolean => a.peerUrls.some((url) => b.peerUrls.includes(url));
 
 /** Finds `own` in a running cluster. Its id differs if it was added later, and its URL if it has moved. */
-export function entryOf(own: Member, members: readonly Member[], byName: boolean): Member | undefined {
-  const namesakes = byName ? members.filter(({ name }) => name === own.name) : [];
+export function findOwn(own: Member, members: readonly Member[], byName: boolean): Member | undefined {
+  const sameName = byName ? members.filter(({ name }) => name === own.name) : [];
   return (
     members.find((member) => sharesUrl(member, own)) ??
     members.find(({ id }) => id === own.id) ??
-    (namesakes.length === 1 ? namesakes[0] : undefined)
+    (sameName.length === 1 ? sameName[0] : undefined)
   );
 }
 
-export const clusterIdFrom = ({ members }: Named): ClusterId => clusterIdOf(members.map(({ id }) => id));
+export const clusterIdFrom = ({ members }: InitialCluster): ClusterId => clusterIdOf(members.map(({ id }) => id));
 
 /** True if no member of the cluster has an ID that these flags give. */
-export const hasOtherIds = ({ members }: Named, cluster: RunningCluster): boolean =>
-  !cluster.members.some(({ id }) => members.some((named) => named.id === id));
+export const hasOtherIds = ({ members }: InitialCluster, cluster: RunningCluster): boolean =>
+  !cluster.members.some(({ id }) => members.some((initial) => initial.id === id));
 
 /**
  * True if the flags ask for a new cluster beside this one. Members that were added or restored have other IDs too, so
  * the cluster must still consist of its founders. Only then does its own ID follow from theirs.
  */
-export function isOfOtherToken(start: FirstStart, cluster: RunningCluster): boolean {
+export function hasOtherToken(start: FirstStart, cluster: RunningCluster): boolean {
   if (!start.mayCreate || !start.hasOwnToken || start.replaces) return false;
   return hasOtherIds(start, cluster) && cluster.id === clusterIdOf(cluster.members.map(({ id }) => id));
 }
 
-/** `answers` has what each of the other members has last said since this process started. */
-export function checkFirstStart(start: FirstStart, answers: ReadonlyMap<Member, PeerState>): Verdict {
-  const running = [...answers.values()].filter((state) => state.kind === 'running');
-  const views = running.map((state) => ({ ...state, own: entryOf(start.own, state.cluster.members, start.replaces) }));
+/** `states` has what each of the other members has last said since this process started. */
+export function checkFirstStart(start: FirstStart, states: ReadonlyMap<Member, PeerState>): Decision {
+  const running = [...states.values()].filter((state) => state.kind === 'running');
+  const views = running.map((state) => ({ ...state, own: findOwn(start.own, state.cluster.members, start.replaces) }));
   for (const { cluster, own } of views)
-    if (own !== undefined && hasRun(own) && !isOfOtherToken(start, cluster)) return { kind: 'lost', cluster, own };
+    if (own !== undefined && hasRun(own) && !hasOtherToken(start, cluster)) return { kind: 'lost', cluster, own };
   const others = start.members.filter((member) => member !== start.own);
-  const silent = others.filter((member) => !answers.has(member));
-  return start.replaces ? checkUnattended(start, answers, views) : checkAsEtcd(start, views, silent);
+  const pending = others.filter((member) => !states.has(member));
+  return start.replaces ? checkUnattended(start, states, views) : checkAsEtcd(start, views, pending);
 }
 
-interface View {
+interface PeerView {
   readonly cluster: RunningCluster;
   readonly isCurrent: boolean;
   readonly own: Member | undefined;
 }
 
 /** As in etcd, a majority may create the cluster while the rest is absent. Unlike in etcd, none of them may have seen it run. */
-function checkAsEtcd(start: FirstStart, views: readonly View[], silent: readonly Member[]): Verdict {
-  const ofOurs = views.filter(({ cluster }) => cluster.id === clusterIdFrom(start));
+function checkAsEtcd(start: FirstStart, views: readonly PeerView[], pending: readonly Member[]): Decision {
+  const sameCluster = views.filter(({ cluster }) => cluster.id === clusterIdFrom(start));
   const { length } = start.members;
-  const isUnused = !ofOurs.some(({ cluster }) => cluster.members.some(hasRun));
+  const isUnused = !sameCluster.some(({ cluster }) => cluster.members.some(hasRun));
   const isNew =
-    silent.length === 0 ||
-    ofOurs.some(({ isCurrent }) => isCurrent) ||
-    (isUnused && length - silent.length >= quorumOf(length));
-  return isNew ? { kind: 'create' } : { kind: 'wait', silent };
+    pending.length === 0 ||
+    sameCluster.some(({ isCurrent }) => isCurrent) ||
+    (isUnused && length - pending.length >= quorumOf(length));
+  return isNew ? { kind: 'create' } : { kind: 'wait', pending };
 }
 
 /** With `--replace-lost-member`. It acts only on a confirmed member list, or on the answers of all voters. */
-function checkUnattended(start: FirstStart, answers: ReadonlyMap<Member, PeerState>, views: readonly View[]): Verdict {
-  const founds = clusterIdFrom(start);
+function checkUnattended(
+  start: FirstStart,
+  states: ReadonlyMap<Member, PeerState>,
+  views: readonly PeerView[],
+): Decision {
+  const plannedId = clusterIdFrom(start);
   const view = views.find(({ isCurrent }) => isCurrent) ?? views[0];
   if (view === undefined) {
     // All peers must agree on --initial-cluster. One that lists fewer members may create its cluster without this member,
     // which then has to join that cluster instead of creating a second one.
-    const agrees = (state: PeerState | undefined) => state?.kind === 'empty' && state.founds === founds;
-    const silent = start.members.filter((member) => member !== start.own && !agrees(answers.get(member)));
-    return silent.length === 0 && start.mayCreate ? { kind: 'create' } : { kind: 'wait', silent };
+    const agrees = (state: PeerState | undefined) => state?.kind === 'empty' && state.plannedId === plannedId;
+    const pending = start.members.filter((member) => member !== start.own && !agrees(states.get(member)));
+    return pending.length === 0 && start.mayCreate ? { kind: 'create' } : { kind: 'wait', pending };
   }
   const { cluster, own, isCurrent } = view;
   if (own === undefined || own.isLearner) return { kind: 'outside', cluster };
-  const hasAnswered = (member: Member) => [...answers.keys()].some((asked) => sharesUrl(asked, member));
-  const silent = cluster.members.filter((member) => member !== own && !member.isLearner && !hasAnswered(member));
-  if (!isCurrent && silent.length > 0) return { kind: 'wait', silent };
-  const isFounder = start.mayCreate && cluster.id === founds && own.id === start.own.id;
+  const hasResponded = (member: Member) => [...states.keys()].some((peer) => sharesUrl(peer, member));
+  const pending = cluster.members.filter((member) => member !== own && !member.isLearner && !hasResponded(member));
+  if (!isCurrent && pending.length > 0) return { kind: 'wait', pending };
+  const isFounder = start.mayCreate && cluster.id === plannedId && own.id === start.own.id;
   return isFounder ? { kind: 'create' } : { kind: 'join', cluster, own };
 }
 

@@ -3,7 +3,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { bootstrapMembers, initialMembers } from './initial.js';
-import { unresolved } from './same-urls.js';
+import { noResolve } from './same-urls.js';
 
 const [a, b] = ['http://127.0.0.1:8', 'http://127.0.0.1:9'];
 
@@ -29,7 +29,7 @@ const cases: readonly (readonly [string, string, readonly string[], string])[] =
 
 for (const [name, initialCluster, advertisePeerUrls, why] of cases) {
   test(`${name} of ${initialCluster} at ${advertisePeerUrls.join()}`, () => {
-    deepEqual(bootstrapMembers({ name, initialCluster, token: 't', advertisePeerUrls }, unresolved), {
+    deepEqual(bootstrapMembers({ name, initialCluster, token: 't', advertisePeerUrls }, noResolve), {
       ok: false,
       why,
     });
@@ -38,7 +38,7 @@ for (const [name, initialCluster, advertisePeerUrls, why] of cases) {
 
 test('a cluster of one', () => {
   const local = { name: 'z', initialCluster: `z=${a},`, token: 't', advertisePeerUrls: ['http://localhost:8'] };
-  const read = bootstrapMembers(local, unresolved);
+  const read = bootstrapMembers(local, noResolve);
   if (!read.ok) throw new Error(read.why);
   deepEqual(read.value.members, [read.value.own]);
   deepEqual(read.value.own.peerUrls, [a]);

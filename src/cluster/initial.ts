@@ -1,9 +1,9 @@
 /** Parses the first members from `--initial-cluster`: `name=url,name=url,name2=url`. */
-import { type Parsed, parsed, quote, refused } from '../base/go-text.js';
+import { type Parsed, parsed, parseFailure, quote } from '../base/go-text.js';
 import { parseMemberUrls } from '../base/urls.js';
 import { memberIdOf } from './ids.js';
 import type { Member } from './member.js';
-import { differenceOf, type Resolve } from './same-urls.js';
+import { type Resolve, urlDifference } from './same-urls.js';
 
 export const defaultClusterToken = 'etcd-cluster';
 
@@ -21,54 +21,58 @@ export function initialMembers(initialCluster: string, token: string): Parsed<re
   const members: Member[] = [];
   for (const [name, list] of urlsByName) {
     const urls = parseMemberUrls(list);
-    if (!urls.ok) return refused(`error setting up initial cluster: ${urls.why}`);
+    if (!urls.ok) return parseFailure(`error setting up initial cluster: ${urls.why}`);
     const id = memberIdOf(urls.value, token, undefined);
     members.push({ id, peerUrls: urls.value, isLearner: false, name, clientUrls: [] });
   }
   return parsed(members.sort((a, b) => (a.id < b.id ? -1 : 1)));
 }
 
-export type Local = {
+export type BootstrapFlags = {
   readonly name: string;
   readonly initialCluster: string;
   readonly token: string;
   readonly advertisePeerUrls: readonly string[];
 };
 
-export type Named = { readonly own: Member; readonly members: readonly Member[] };
+export type InitialCluster = { readonly own: Member; readonly members: readonly Member[] };
 
 /**
  * Checks that this member is one of the first members, at the URLs that it advertises, and that no URL occurs twice.
  */
-export function bootstrapMembers(local: Local, resolve: Resolve): Parsed<Named> {
-  const named = namedMembers(local);
-  if (!named.ok) return named;
-  const mismatch = urlMismatch(named.value.own, [...local.advertisePeerUrls].sort(), resolve);
-  return mismatch === undefined ? withoutDuplicates(named.value) : refused(mismatch);
+export function bootstrapMembers(flags: BootstrapFlags, resolve: Resolve): Parsed<InitialCluster> {
+  const initial = parseFlags(flags);
+  if (!initial.ok) return initial;
+  const mismatch = urlMismatch(initial.value.own, [...flags.advertisePeerUrls].sort(), resolve);
+  return mismatch === undefined ? checkDuplicates(initial.value) : parseFailure(mismatch);
 }
 
 /**
  * Returns the members of a running cluster as the flags name them, including this one. The advertised URLs are ignored,
  * because the cluster learned this member's URLs when it was added.
  */
-export function joiningMembers(local: Omit<Local, 'advertisePeerUrls'>): Parsed<Named> {
-  const named = namedMembers(local);
-  return named.ok ? withoutDuplicates(named.value) : named;
+export function joiningMembers(flags: Omit<BootstrapFlags, 'advertisePeerUrls'>): Parsed<InitialCluster> {
+  const initial = parseFlags(flags);
+  return initial.ok ? checkDuplicates(initial.value) : initial;
 }
 
-function namedMembers({ name, initialCluster, token }: Omit<Local, 'advertisePeerUrls'>): Parsed<Named> {
+function parseFlags({
+  name,
+  initialCluster,
+  token,
+}: Omit<BootstrapFlags, 'advertisePeerUrls'>): Parsed<InitialCluster> {
   const read = initialMembers(initialCluster, token);
   if (!read.ok) return read;
   const members = read.value;
   const own = members.find((member) => member.name === name);
   if (own !== undefined) return parsed({ own, members });
-  return refused(`couldn't find local name ${quote(name)} in the initial cluster configuration`);
+  return parseFailure(`couldn't find local name ${quote(name)} in the initial cluster configuration`);
 }
 
-function withoutDuplicates(named: Named): Parsed<Named> {
-  const urls = named.members.flatMap((member) => member.peerUrls);
-  if (new Set(urls).size === urls.length) return parsed(named);
-  return refused(`initial cluster ${printMembers(named.members)} has duplicate url`);
+function checkDuplicates(initial: InitialCluster): Parsed<InitialCluster> {
+  const urls = initial.members.flatMap((member) => member.peerUrls);
+  if (new Set(urls).size === urls.length) return parsed(initial);
+  return parseFailure(`initial cluster ${printMembers(initial.members)} has duplicate url`);
 }
 
 /** The members as `--initial-cluster` names them, sorted. */
@@ -79,17 +83,17 @@ export function printMembers(members: readonly Member[]): string {
 
 function urlMismatch(own: Member, advertised: readonly string[], resolve: Resolve): string | undefined {
   const urls = own.peerUrls;
-  const why = differenceOf(advertised, urls, resolve);
-  if (why === undefined) return undefined;
-  const named = (list: readonly string[]) => list.map((url) => `${own.name}=${url}`).join(',');
-  const shown = advertised.join(',');
+  const reason = urlDifference(advertised, urls, resolve);
+  if (reason === undefined) return undefined;
+  const withName = (list: readonly string[]) => list.map((url) => `${own.name}=${url}`).join(',');
+  const advertisedText = advertised.join(',');
   const extra = urls.filter((url) => !advertised.includes(url));
   if (extra.length > 0) {
-    return `--initial-cluster has ${named(extra)} but missing from --initial-advertise-peer-urls=${shown} (${why})`;
+    return `--initial-cluster has ${withName(extra)} but missing from --initial-advertise-peer-urls=${advertisedText} (${reason})`;
   }
   const missing = advertised.filter((url) => !urls.includes(url)).join(',');
   if (missing !== '') {
-    return `--initial-advertise-peer-urls has ${missing} but missing from --initial-cluster=${named(advertised)}`;
+    return `--initial-advertise-peer-urls has ${missing} but missing from --initial-cluster=${withName(advertised)}`;
   }
-  return `failed to resolve ${shown} to match --initial-cluster=${named(advertised)} (${why})`;
+  return `failed to resolve ${advertisedText} to match --initial-cluster=${withName(advertised)} (${reason})`;
 }

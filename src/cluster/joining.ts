@@ -1,10 +1,10 @@
 /** Matches the members named by the flags with those of a running cluster, by their peer URLs. */
-import { type Parsed, parsed, refused } from '../base/go-text.js';
+import { type Parsed, parsed, parseFailure } from '../base/go-text.js';
 import { type ClusterId, idToHex } from '../base/ids.js';
-import { apiVersion, joinedVersionMin, minClusterVersion } from '../base/version.js';
-import type { Named } from './initial.js';
+import { apiVersion, joinableVersionMin, minClusterVersion } from '../base/version.js';
+import type { InitialCluster } from './initial.js';
 import type { Member } from './member.js';
-import { differenceOf, type Resolve } from './same-urls.js';
+import { type Resolve, urlDifference } from './same-urls.js';
 import { compareVersions, minorOf, parseVersion, type Version } from './version.js';
 
 /** A cluster as described by one of its members. */
@@ -14,37 +14,37 @@ export interface RunningCluster {
 }
 
 /** Returns the member of the running cluster that this server is. */
-export function memberAmong({ own, members }: Named, existing: RunningCluster, resolve: Resolve): Parsed<Member> {
-  const wrong = (why: string) => refused(`error validating peerURLs ${printCluster(existing)}: ${why}`);
-  if (existing.members.length !== members.length) return wrong('member count is unequal');
+export function findSelf({ own, members }: InitialCluster, existing: RunningCluster, resolve: Resolve): Parsed<Member> {
+  const fail = (reason: string) => parseFailure(`error validating peerURLs ${printCluster(existing)}: ${reason}`);
+  if (existing.members.length !== members.length) return fail('member count is unequal');
   const ids = new Map<Member, Member>();
   for (const member of [...existing.members].sort((a, b) => (a.id < b.id ? -1 : 1))) {
-    let why: string | undefined = '';
-    for (const named of members) {
-      why = differenceOf(member.peerUrls, named.peerUrls, resolve);
-      if (why !== undefined) continue;
-      ids.set(named, member);
+    let reason: string | undefined = '';
+    for (const initial of members) {
+      reason = urlDifference(member.peerUrls, initial.peerUrls, resolve);
+      if (reason !== undefined) continue;
+      ids.set(initial, member);
       break;
     }
-    if (why === undefined) continue;
-    const shown = `(${idToHex(member.id)}, [${member.peerUrls.join(' ')}])`;
-    return wrong(`PeerURLs: no match found for existing member ${shown}, last resolver error (${why})`);
+    if (reason === undefined) continue;
+    const text = `(${idToHex(member.id)}, [${member.peerUrls.join(' ')}])`;
+    return fail(`PeerURLs: no match found for existing member ${text}, last resolver error (${reason})`);
   }
   const found = ids.get(own);
-  return found === undefined ? wrong(`${own.name} is none of the members`) : parsed(found);
+  return found === undefined ? fail(`${own.name} is none of the members`) : parsed(found);
 }
 
 /** Formats the cluster as Go does, because error texts contain it. */
 function printCluster({ id, members }: RunningCluster): string {
-  const shown = members.map(({ id, peerUrls, isLearner, name, clientUrls }) => {
+  const text = members.map(({ id, peerUrls, isLearner, name, clientUrls }) => {
     const raft = `RaftAttributes:{PeerURLs:[${peerUrls.join(' ')}] IsLearner:${isLearner}}`;
     return `&{ID:${idToHex(id)} ${raft} Attributes:{Name:${name} ClientURLs:[${clientUrls.join(' ')}]}}`;
   });
-  return `{ClusterID:${idToHex(id)} Members:[${shown.join(' ')}] RemovedMemberIDs:[]}`;
+  return `{ClusterID:${idToHex(id)} Members:[${text.join(' ')}] RemovedMemberIDs:[]}`;
 }
 
 /** The versions that a joining member has learned from another member, if any. */
-export interface SeenVersion {
+export interface PeerVersion {
   readonly id: Member['id'];
   readonly clusterVersion: string | undefined;
   readonly serverVersion: string | undefined;
@@ -54,13 +54,13 @@ export interface SeenVersion {
  * Returns why a server of this version cannot join a cluster with such members, with the details to log. Returns
  * undefined if it can.
  */
-export function incompatibility(seen: readonly SeenVersion[], downgrading: boolean): Incompatibility | undefined {
+export function checkVersions(peers: readonly PeerVersion[], downgrading: boolean): Incompatibility | undefined {
   const own = minorOf(parseVersion(apiVersion) as Version);
   // A cluster that is being downgraded accepts only servers of the target version.
-  const lowest = downgrading ? { ...own, minor: own.minor + 1 } : (parseVersion(joinedVersionMin) as Version);
+  const lowest = downgrading ? { ...own, minor: own.minor + 1 } : (parseVersion(joinableVersionMin) as Version);
   const highest = downgrading ? lowest : own;
   let compatible = false;
-  for (const { id, clusterVersion, serverVersion } of seen) {
+  for (const { id, clusterVersion, serverVersion } of peers) {
     // A cluster keeps the lowest version until all founders have started, and a new member reports it while it replays
     // the log. Then only the server's own version shows whether it would survive this member's entries.
     const isUndecided = clusterVersion === minClusterVersion;

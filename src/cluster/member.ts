@@ -39,26 +39,26 @@ export function encodeContext({ member, isPromote }: ChangeContext): Bytes {
   return utf8(jsonText({ ...memberJson(member), isPromote: isPromote || undefined }));
 }
 
-type Table = Readonly<Record<string, unknown>>;
-const isTable = (value: unknown): value is Table => typeof value === 'object' && value !== null;
+type JsonObject = Readonly<Record<string, unknown>>;
+const isObject = (value: unknown): value is JsonObject => typeof value === 'object' && value !== null;
 
 /** The strings of a JSON list. Anything else in it counts as an empty string. */
-export const textsOfJson = (value: unknown): readonly string[] =>
+export const stringsOfJson = (value: unknown): readonly string[] =>
   Array.isArray(value) ? value.map((each) => (typeof each === 'string' ? each : '')) : [];
 
 const idMax = 2n ** 64n - 1n;
 
 function memberOf(value: unknown): Member | undefined {
-  if (!isTable(value)) return undefined;
+  if (!isObject(value)) return undefined;
   const { id } = value;
   if (typeof id !== 'string' && typeof id !== 'number') return undefined;
   if (!/^\d{1,20}$/.test(String(id)) || BigInt(id) > idMax) return undefined;
   return {
     id: BigInt(id) as MemberId,
-    peerUrls: textsOfJson(value.peerURLs),
+    peerUrls: stringsOfJson(value.peerURLs),
     isLearner: value.isLearner === true,
     name: typeof value.name === 'string' ? value.name : '',
-    clientUrls: textsOfJson(value.clientURLs),
+    clientUrls: stringsOfJson(value.clientURLs),
   };
 }
 
@@ -73,7 +73,7 @@ export function membersOfJson(value: unknown): readonly Member[] | undefined {
 export function decodeContext(bytes: Bytes): ChangeContext {
   const value = parseJson(text(bytes));
   const member = memberOf(value);
-  check(member !== undefined && isTable(value), `a member is a JSON object with an id: ${text(bytes)}`);
+  check(member !== undefined && isObject(value), `a member is a JSON object with an id: ${text(bytes)}`);
   return { member, isPromote: value.isPromote === true };
 }
 
@@ -86,6 +86,6 @@ export function decodeMember(bytes: Bytes): Member {
  * first start, so the default may just mean that it was removed afterwards.
  */
 export function hasStalePeerUrls({ peerUrls }: Member, advertised: readonly string[]): boolean {
-  const chosen = advertised.filter((url) => url !== 'http://localhost:2380' && !url.endsWith(':0'));
-  return chosen.length > 0 && !advertised.some((url) => peerUrls.includes(url));
+  const explicit = advertised.filter((url) => url !== 'http://localhost:2380' && !url.endsWith(':0'));
+  return explicit.length > 0 && !advertised.some((url) => peerUrls.includes(url));
 }

@@ -8,7 +8,7 @@ import type { MemberId } from '../base/ids.js';
 import { parseJson } from '../base/json.js';
 import { buckets, clusterVersionKey } from '../mvcc/buckets.js';
 import type { V2Request } from '../wire/messages/v2-request.js';
-import { decodeMember, encodeMember, textsOfJson } from './member.js';
+import { decodeMember, encodeMember, stringsOfJson } from './member.js';
 import { type MembershipRecord, MembershipStore } from './store.js';
 
 export interface OldNode {
@@ -58,11 +58,11 @@ export function readOldStore(data: Bytes): OldStore | undefined {
 }
 
 function checkNodes(root: OldNode): void {
-  const left = [root];
-  for (let node = left.pop(); node !== undefined; node = left.pop()) {
+  const stack = [root];
+  for (let node = stack.pop(); node !== undefined; node = stack.pop()) {
     const isNode = typeof node === 'object' && node !== null && typeof (node.Value ?? '') === 'string';
     check(isNode && typeof (node.Children ?? {}) === 'object', 'the v2 store of a snapshot is a tree of nodes');
-    for (const child of Object.values(childrenOf(node))) left.push(child);
+    for (const child of Object.values(childrenOf(node))) stack.push(child);
   }
 }
 
@@ -91,5 +91,5 @@ export function applyOldRequest(
   const id = hex === undefined ? undefined : (BigInt(`0x${hex}`) as MemberId);
   if (id === undefined || members.member(id) === undefined) return [];
   const { name, clientURLs } = tableIn(text(value));
-  return members.setAttributes(id, typeof name === 'string' ? name : '', textsOfJson(clientURLs));
+  return members.setAttributes(id, typeof name === 'string' ? name : '', stringsOfJson(clientURLs));
 }

@@ -2,7 +2,7 @@
 import type { FieldValue } from '../base/logger.js';
 import { apiVersion, minClusterVersion } from '../base/version.js';
 
-export interface PeerClaims {
+export interface PeerHeaders {
   /** Empty if the header is missing, as in etcd 2.0. */
   readonly serverVersion: string;
   readonly minClusterVersion: string;
@@ -19,33 +19,33 @@ export interface Incompatibility {
   readonly fields: { readonly [key: string]: FieldValue };
 }
 
-export function incompatibility(claims: PeerClaims): Incompatibility | undefined {
-  const server = claims.serverVersion || '2.0.0';
-  const least = claims.minClusterVersion || '2.0.0';
+export function checkPeer(headers: PeerHeaders): Incompatibility | undefined {
+  const server = headers.serverVersion || '2.0.0';
+  const minimum = headers.minClusterVersion || '2.0.0';
   const fields = {
-    'local-member-cluster-id': claims.ownClusterId,
+    'local-member-cluster-id': headers.ownClusterId,
     'local-member-server-version': apiVersion,
     'local-member-server-minimum-cluster-version': minClusterVersion,
-    'remote-peer-server-name': claims.from,
+    'remote-peer-server-name': headers.from,
     'remote-peer-server-version': server,
-    'remote-peer-server-minimum-cluster-version': least,
+    'remote-peer-server-minimum-cluster-version': minimum,
   };
-  const low = lowVersion(claims.from, server, least);
-  if (low !== undefined) {
+  const versionError = checkVersion(headers.from, server, minimum);
+  if (versionError !== undefined) {
     const msg = 'failed version compatibility check';
-    return { text: 'incompatible version', msg, fields: { ...fields, error: low } };
+    return { text: 'incompatible version', msg, fields: { ...fields, error: versionError } };
   }
-  if (claims.clusterId === claims.ownClusterId) return undefined;
+  if (headers.clusterId === headers.ownClusterId) return undefined;
   const msg = 'request cluster ID mismatch';
-  return { text: 'cluster ID mismatch', msg, fields: { ...fields, 'remote-peer-cluster-id': claims.clusterId } };
+  return { text: 'cluster ID mismatch', msg, fields: { ...fields, 'remote-peer-cluster-id': headers.clusterId } };
 }
 
-function lowVersion(from: string, server: string, least: string): string | undefined {
-  const said = `remote[${from}]=${server}, local=${apiVersion}`;
-  const [remote, wanted] = [minorOf(server), minorOf(least)];
-  if (remote === undefined || wanted === undefined) return `remote version is no version: ${said}`;
-  if (remote < (minorOf(minClusterVersion) ?? 0)) return `remote version is too low: ${said}`;
-  return wanted > (minorOf(apiVersion) ?? 0) ? `local version is too low: ${said}` : undefined;
+function checkVersion(from: string, server: string, minimum: string): string | undefined {
+  const detail = `remote[${from}]=${server}, local=${apiVersion}`;
+  const [remote, required] = [minorOf(server), minorOf(minimum)];
+  if (remote === undefined || required === undefined) return `remote version is no version: ${detail}`;
+  if (remote < (minorOf(minClusterVersion) ?? 0)) return `remote version is too low: ${detail}`;
+  return required > (minorOf(apiVersion) ?? 0) ? `local version is too low: ${detail}` : undefined;
 }
 
 /** Returns major and minor version as one number that sorts in the same order. */

@@ -16,36 +16,36 @@ export interface MemberLimit extends Pick<Member, 'name' | 'peerUrls' | 'clientU
 
 type Limits = readonly MemberLimit[];
 
-const learnersIn = (members: Limits): number => members.filter(({ isLearner }) => isLearner).length;
+const learnerCount = (members: Limits): number => members.filter(({ isLearner }) => isLearner).length;
 const nameOf = ({ name, peerUrls }: MemberLimit): string => name || peerUrls.join(', ');
 /** A member that has never run does not count, because it refuses to start above its limit. */
 const isUnknown = ({ learnersMax, clientUrls }: MemberLimit): boolean =>
   learnersMax === undefined && clientUrls.length > 0;
 const shortfall = (member: MemberLimit, needed: number): string[] =>
   (member.learnersMax ?? needed) < needed ? [`${nameOf(member)} has ${member.learnersMax}`] : [];
-const refusal = (kind: string, needed: number, faults: readonly string[]): string | undefined =>
-  faults.length === 0
+const limitError = (kind: string, needed: number, problems: readonly string[]): string | undefined =>
+  problems.length === 0
     ? undefined
-    : `another ${kind} needs --max-learners=${needed} or more on every member, but ${faults.join(', ')}`;
+    : `another ${kind} needs --max-learners=${needed} or more on every member, but ${problems.join(', ')}`;
 
 /** Explains why no replica may be added beside these members, or returns undefined. Every learner counts as one. */
-export function replicaLimitFault(members: Limits): string | undefined {
-  const learners = learnersIn(members);
+export function checkReplicaLimit(members: Limits): string | undefined {
+  const learners = learnerCount(members);
   if (learners >= replicasMax)
     return `the cluster has ${learners} learners, and at most ${replicasMax} replicas are supported`;
   const needed = learners + 2;
-  const faults = members.flatMap((member) =>
+  const problems = members.flatMap((member) =>
     isUnknown(member) ? `${nameOf(member)} could not be asked` : shortfall(member, needed),
   );
-  return refusal('replica', needed, faults);
+  return limitError('replica', needed, problems);
 }
 
 /** The same for a plain learner. An unknown limit is no obstacle, so that a dead voter can be replaced. */
-export function learnerLimitFault(members: Limits): string | undefined {
+export function checkLearnerLimit(members: Limits): string | undefined {
   // With etcd's default everywhere, all members agree, and refuse a second learner with etcd's error.
   if (members.every((member) => !isUnknown(member) && (member.learnersMax ?? 1) === 1)) return undefined;
-  const needed = learnersIn(members) + 1;
-  return refusal(
+  const needed = learnerCount(members) + 1;
+  return limitError(
     'learner',
     needed,
     members.flatMap((member) => shortfall(member, needed)),

@@ -9,10 +9,10 @@ import { canonicalHost, joinHostPort } from '../base/ip.js';
 export type Resolve = (urls: readonly string[]) => Parsed<readonly string[]>;
 
 /** For URLs that contain only addresses. */
-export const unresolved: Resolve = (urls) => ({ ok: true, value: urls });
+export const noResolve: Resolve = (urls) => ({ ok: true, value: urls });
 
 /** Returns undefined if both lists are the same, or else the difference in etcd's words. */
-export function differenceOf(a: readonly string[], b: readonly string[], resolve: Resolve): string | undefined {
+export function urlDifference(a: readonly string[], b: readonly string[], resolve: Resolve): string | undefined {
   if (a.length !== b.length) return `len(${quoteAll(a)}) != len(${quoteAll(b)})`;
   if (firstDifference(a, b) === undefined) return undefined;
   const [left, right] = [resolve(a), resolve(b)];
@@ -23,17 +23,17 @@ export function differenceOf(a: readonly string[], b: readonly string[], resolve
 }
 
 function firstDifference(a: readonly string[], b: readonly string[]): readonly [string, string] | undefined {
-  const others = b.toSorted(byNormal);
-  for (const [i, url] of a.toSorted(byNormal).entries()) {
+  const others = b.toSorted(byNormalized);
+  for (const [i, url] of a.toSorted(byNormalized).entries()) {
     const other = others[i] ?? '';
-    if (normal(url) !== normal(other)) return [url, other];
+    if (normalize(url) !== normalize(other)) return [url, other];
   }
   return undefined;
 }
 
-const normal = (url: string) =>
+const normalize = (url: string) =>
   url
     .replace('//localhost:', '//127.0.0.1:')
     .replace(/(?<=\/\/)\[(.*)\]:/, (_, address: string) => joinHostPort(canonicalHost(address), ''));
-const byNormal = (a: string, b: string) => (normal(a) < normal(b) ? -1 : 1);
+const byNormalized = (a: string, b: string) => (normalize(a) < normalize(b) ? -1 : 1);
 const quoteAll = (urls: readonly string[]) => `[${urls.map(quote).join(' ')}]`;

@@ -18,40 +18,40 @@ type Node = {
   value: string;
   readonly children: Map<string, Node> | undefined;
 };
-type Step = { readonly action: 'create' | 'set'; readonly path: string; readonly value: string };
+type V2Write = { readonly action: 'create' | 'set'; readonly path: string; readonly value: string };
 
 export function snapshotImage(store: MembershipStore): Bytes {
-  const steps = stepsOf(store);
+  const writes = writesOf(store);
   const root = directory('/', 0);
   root.children?.set('0', directory('/0', 0));
   root.children?.set('1', directory('/1', 0));
-  for (const [i, step] of steps.entries()) place(root, step, i + 1);
+  for (const [i, write] of writes.entries()) applyWrite(root, write, i + 1);
   return utf8(
     jsonText({
       Root: nodeJson(root),
-      WatcherHub: { EventHistory: historyJson(steps) },
-      CurrentIndex: steps.length,
-      Stats: statsJson(steps),
+      WatcherHub: { EventHistory: historyJson(writes) },
+      CurrentIndex: writes.length,
+      Stats: statsJson(writes),
       CurrentVersion: storeFormat,
     }),
   );
 }
 
 /** The writes that build the image. Each one increments the index. */
-function stepsOf(store: MembershipStore): readonly Step[] {
-  const steps: Step[] = [];
+function writesOf(store: MembershipStore): readonly V2Write[] {
+  const writes: V2Write[] = [];
   for (const member of store.list()) {
     const path = `/0/members/${idToHex(member.id)}`;
     const raft = jsonText({ peerURLs: member.peerUrls, isLearner: member.isLearner || undefined });
-    steps.push({ action: 'create', path: `${path}/raftAttributes`, value: raft });
+    writes.push({ action: 'create', path: `${path}/raftAttributes`, value: raft });
     if (member.clientUrls.length === 0) continue;
     const attributes = jsonText({ name: member.name || undefined, clientURLs: member.clientUrls });
-    steps.push({ action: 'set', path: `${path}/attributes`, value: attributes });
+    writes.push({ action: 'set', path: `${path}/attributes`, value: attributes });
   }
   for (const id of store.removed)
-    steps.push({ action: 'create', path: `/0/removed_members/${idToHex(id)}`, value: '' });
-  if (store.version !== undefined) steps.push({ action: 'set', path: '/0/version', value: store.version });
-  return steps;
+    writes.push({ action: 'create', path: `/0/removed_members/${idToHex(id)}`, value: '' });
+  if (store.version !== undefined) writes.push({ action: 'set', path: '/0/version', value: store.version });
+  return writes;
 }
 
 function directory(path: string, index: number): Node {
@@ -59,8 +59,8 @@ function directory(path: string, index: number): Node {
 }
 
 /** Applies a write. Missing parent directories get the index of the write. */
-function place(root: Node, step: Step, index: number): void {
-  const names = step.path.slice(1).split('/');
+function applyWrite(root: Node, write: V2Write, index: number): void {
+  const names = write.path.slice(1).split('/');
   const last = names.pop() as string;
   let node = root;
   let path = '';
@@ -70,7 +70,7 @@ function place(root: Node, step: Step, index: number): void {
     node.children?.set(name, next);
     node = next;
   }
-  node.children?.set(last, { path: step.path, index, value: step.value, children: undefined });
+  node.children?.set(last, { path: write.path, index, value: write.value, children: undefined });
 }
 
 function nodeJson(node: Node): JsonOut {
@@ -86,10 +86,10 @@ function nodeJson(node: Node): JsonOut {
   };
 }
 
-function historyJson(steps: readonly Step[]): JsonOut {
-  const kept = steps.slice(-historyCapacity);
-  const first = steps.length - kept.length;
-  const events: JsonOut[] = kept.map(({ action, path, value }, i) => ({
+function historyJson(writes: readonly V2Write[]): JsonOut {
+  const recent = writes.slice(-historyCapacity);
+  const first = writes.length - recent.length;
+  const events: JsonOut[] = recent.map(({ action, path, value }, i) => ({
     action,
     node: { key: path, value, modifiedIndex: first + i + 1, createdIndex: first + i + 1 },
   }));
@@ -97,18 +97,18 @@ function historyJson(steps: readonly Step[]): JsonOut {
   return {
     Queue: {
       Events: events,
-      Size: kept.length,
+      Size: recent.length,
       Front: 0,
-      Back: kept.length % historyCapacity,
+      Back: recent.length % historyCapacity,
       Capacity: historyCapacity,
     },
-    StartIndex: kept.length === 0 ? 0 : first + 1,
-    LastIndex: steps.length,
+    StartIndex: recent.length === 0 ? 0 : first + 1,
+    LastIndex: writes.length,
   };
 }
 
-function statsJson(steps: readonly Step[]): JsonOut {
-  const count = (action: Step['action']) => steps.filter((step) => step.action === action).length;
+function statsJson(writes: readonly V2Write[]): JsonOut {
+  const count = (action: V2Write['action']) => writes.filter((write) => write.action === action).length;
   return {
     getsSuccess: 0,
     getsFail: 1,

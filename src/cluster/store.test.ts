@@ -47,23 +47,23 @@ test('contexts written by etcd are decoded and encoded unchanged', () => {
 test('invalid changes are refused with the errors of etcd', () => {
   const learner = member(3n, { isLearner: true });
   const store = storeOf(member(1n), member(2n), learner);
-  equal(store.refusal(add(member(1n, { peerUrls: ['http://new:1'] }))), 'memberExists');
-  equal(store.refusal(add(member(9n, { peerUrls: ['http://h:2'] }))), 'peerUrlExists');
-  equal(store.refusal(add(member(9n, { isLearner: true }))), 'tooManyLearners');
-  equal(store.refusal(add(member(9n))), undefined);
-  equal(store.refusal(remove(9n)), 'memberNotFound');
-  equal(store.refusal(update(member(9n))), 'memberNotFound');
-  equal(store.refusal(update(member(1n, { peerUrls: ['http://h:2'] }))), 'peerUrlExists');
-  equal(store.refusal(update(member(1n))), undefined);
-  equal(store.refusal(promote(member(1n))), 'memberNotLearner');
-  equal(store.refusal(promote(member(9n))), 'memberNotFound');
-  equal(store.refusal(promote(learner)), undefined);
+  equal(store.validate(add(member(1n, { peerUrls: ['http://new:1'] }))), 'memberExists');
+  equal(store.validate(add(member(9n, { peerUrls: ['http://h:2'] }))), 'peerUrlExists');
+  equal(store.validate(add(member(9n, { isLearner: true }))), 'tooManyLearners');
+  equal(store.validate(add(member(9n))), undefined);
+  equal(store.validate(remove(9n)), 'memberNotFound');
+  equal(store.validate(update(member(9n))), 'memberNotFound');
+  equal(store.validate(update(member(1n, { peerUrls: ['http://h:2'] }))), 'peerUrlExists');
+  equal(store.validate(update(member(1n))), undefined);
+  equal(store.validate(promote(member(1n))), 'memberNotLearner');
+  equal(store.validate(promote(member(9n))), 'memberNotFound');
+  equal(store.validate(promote(learner)), undefined);
 });
 
 test('a removed id cannot be added again', () => {
   const store = storeOf(member(1n), member(2n));
   store.apply(remove(2n));
-  equal(store.refusal(add(member(2n))), 'memberNotFound');
+  equal(store.validate(add(member(2n))), 'memberNotFound');
   equal(store.isRemoved(id(2n)), true);
   deepEqual(store.setAttributes(id(2n), 'late', []), []);
 });

@@ -25,7 +25,7 @@ export type MembershipRecord = {
 export type Downgrade = { readonly enabled: boolean; readonly targetVersion: string };
 
 const noDowngrade: Downgrade = { enabled: false, targetVersion: '' };
-const removedMark = utf8('removed');
+const removedValue = utf8('removed');
 
 export class MembershipStore {
   readonly #members = new Map<MemberId, Member>();
@@ -70,46 +70,48 @@ export class MembershipStore {
    * Returns why the store in its present state refuses a change, if it does. The same check is repeated when the change
    * is applied.
    */
-  refusal(change: ConfChange): ErrorName | undefined {
+  validate(change: ConfChange): ErrorName | undefined {
     const id = change.nodeId;
     if (this.#removed.has(id)) return 'memberNotFound';
-    const known = this.#members.get(id);
+    const existing = this.#members.get(id);
     switch (change.type) {
       case confChangeType.addNode:
       case confChangeType.addLearnerNode:
-        return this.#refusalToAdd(contextOf(change), known);
+        return this.#validateAdd(contextOf(change), existing);
       case confChangeType.removeNode:
-        return known === undefined ? 'memberNotFound' : undefined;
+        return existing === undefined ? 'memberNotFound' : undefined;
       case confChangeType.updateNode:
-        if (known === undefined) return 'memberNotFound';
+        if (existing === undefined) return 'memberNotFound';
         return this.#usesUrlOfOthers(contextOf(change).member.peerUrls, id) ? 'peerUrlExists' : undefined;
     }
   }
 
-  /** Applies a change that `refusal` has accepted. */
+  /** Applies a change that `validate` has accepted. */
   apply(change: ConfChange): readonly MembershipRecord[] {
     const id = change.nodeId;
     if (change.type === confChangeType.removeNode) return this.#remove(id);
     const { member, isPromote } = contextOf(change);
     check(member.id === id, 'the context of a change describes the member that is changed');
-    const known = this.#members.get(id);
+    const existing = this.#members.get(id);
     if (change.type === confChangeType.updateNode) {
-      return known === undefined ? [] : this.#put({ ...known, peerUrls: member.peerUrls });
+      return existing === undefined ? [] : this.#put({ ...existing, peerUrls: member.peerUrls });
     }
-    if (isPromote) return known === undefined ? [] : this.#put({ ...known, isLearner: false });
+    if (isPromote) return existing === undefined ? [] : this.#put({ ...existing, isLearner: false });
     return this.#put(member);
   }
 
   /** Records the name and client URLs that a member has published. For a removed member this has no effect. */
   setAttributes(id: MemberId, name: string, clientUrls: readonly string[]): readonly MembershipRecord[] {
-    const known = this.#members.get(id);
+    const existing = this.#members.get(id);
     check(
-      known !== undefined || this.#removed.has(id),
+      existing !== undefined || this.#removed.has(id),
       'only a member that was added at some time publishes attributes',
     );
     // As in Go's JSON, each byte that is not UTF-8 becomes U+FFFD.
-    const valid = (raw: string) => text(utf8(raw));
-    return known === undefined ? [] : this.#put({ ...known, name: valid(name), clientUrls: clientUrls.map(valid) });
+    const clean = (raw: string) => text(utf8(raw));
+    return existing === undefined
+      ? []
+      : this.#put({ ...existing, name: clean(name), clientUrls: clientUrls.map(clean) });
   }
 
   setVersion(version: string): readonly MembershipRecord[] {
@@ -149,12 +151,12 @@ export class MembershipStore {
     }
   }
 
-  #refusalToAdd({ member, isPromote }: ChangeContext, known: Member | undefined): ErrorName | undefined {
+  #validateAdd({ member, isPromote }: ChangeContext, existing: Member | undefined): ErrorName | undefined {
     if (isPromote) {
-      if (known === undefined) return 'memberNotFound';
-      return known.isLearner ? undefined : 'memberNotLearner';
+      if (existing === undefined) return 'memberNotFound';
+      return existing.isLearner ? undefined : 'memberNotLearner';
     }
-    if (known !== undefined) return 'memberExists';
+    if (existing !== undefined) return 'memberExists';
     if (this.#usesUrlOfOthers(member.peerUrls, member.id)) return 'peerUrlExists';
     const learners = this.list().filter((each) => each.isLearner).length;
     return member.isLearner && learners >= this.#learnersMax ? 'tooManyLearners' : undefined;
@@ -177,7 +179,7 @@ export class MembershipStore {
     const key = idToHex(id);
     return [
       { bucket: buckets.members, key, value: undefined },
-      { bucket: buckets.membersRemoved, key, value: removedMark },
+      { bucket: buckets.membersRemoved, key, value: removedValue },
     ];
   }
 }

@@ -7,7 +7,7 @@
  *     a downgrade is enabled        -> its target, exactly one minor version lower
  *     a downgrade is canceled       -> the version before the downgrade, if all servers support it
  */
-import { apiVersion, joinedVersionMin, minClusterVersion } from '../base/version.js';
+import { apiVersion, joinableVersionMin, minClusterVersion } from '../base/version.js';
 import type { Downgrade } from './store.js';
 
 export interface Version {
@@ -37,7 +37,7 @@ export const shortVersion = (text: string): string => text.split('.').slice(0, 2
 /** The only version to which a cluster of `version` can be downgraded. */
 export const downgradeTarget = ({ major, minor }: Version): Version => ({ major, minor: minor - 1, patch: 0 });
 
-export interface Known {
+export interface VersionState {
   /** Undefined until the first leader has decided it. */
   readonly cluster: string | undefined;
   /** The version that each server reports, or undefined for a server that did not respond. */
@@ -60,22 +60,22 @@ export type Decision =
       readonly version: string;
     };
 
-export function decideClusterVersion({ cluster, servers, downgrade, isFinal = false }: Known): Decision {
+export function decideClusterVersion({ cluster, servers, downgrade, isFinal = false }: VersionState): Decision {
   const lowest = lowestOf(servers);
   const current = parseVersion(cluster ?? '');
   if (current === undefined) {
     return { kind: 'set', version: lowest === undefined ? minClusterVersion : versionText(minorOf(lowest)) };
   }
   if (lowest === undefined) return { kind: 'keep' };
-  if (downgrade.enabled) return goDown(current, lowest, downgrade.targetVersion);
-  const rises = current.major === lowest.major && current.minor < lowest.minor;
-  if (!rises) return { kind: 'keep' };
+  if (downgrade.enabled) return decideDowngrade(current, lowest, downgrade.targetVersion);
+  const canUpgrade = current.major === lowest.major && current.minor < lowest.minor;
+  if (!canUpgrade) return { kind: 'keep' };
   if (isFinal || cluster === minClusterVersion) return { kind: 'set', version: versionText(minorOf(lowest)) };
   // No member can go back to 3.4, and no new one would join it.
-  return current.minor < 5 ? { kind: 'set', version: joinedVersionMin } : { kind: 'keep' };
+  return current.minor < 5 ? { kind: 'set', version: joinableVersionMin } : { kind: 'keep' };
 }
 
-function goDown(current: Version, lowest: Version, targetText: string): Decision {
+function decideDowngrade(current: Version, lowest: Version, targetText: string): Decision {
   const target = parseVersion(targetText);
   const is = (version: Version) => target !== undefined && compareVersions(version, target) === 0;
   if (is(current)) return { kind: 'keep' };
@@ -86,7 +86,7 @@ function goDown(current: Version, lowest: Version, targetText: string): Decision
 }
 
 /** Whether a downgrade to `target` can ever begin: a server that responded is at most one minor version above it. */
-export function canGoDown(servers: Known['servers'], target: Version): boolean {
+export function canDowngrade(servers: VersionState['servers'], target: Version): boolean {
   const lowest = lowestOf(servers.filter((server) => server !== undefined));
   return lowest !== undefined && compareVersions(downgradeTarget(lowest), target) <= 0;
 }
@@ -95,7 +95,7 @@ export function canGoDown(servers: Known['servers'], target: Version): boolean {
  * Undoes a canceled downgrade to `targetText`. The version returns to what it was, which is one minor version higher,
  * and no further, because only an operator finalizes a move. It stays if a server is silent or already older.
  */
-export function afterCanceledDowngrade({ cluster, servers, downgrade }: Known, targetText: string): Decision {
+export function afterCanceledDowngrade({ cluster, servers, downgrade }: VersionState, targetText: string): Decision {
   const [lowest, target] = [lowestOf(servers), parseVersion(targetText)];
   if (downgrade.enabled || cluster !== targetText || lowest === undefined || target === undefined)
     return { kind: 'keep' };
@@ -109,8 +109,8 @@ export function keptVersion(
   downgrade: Pick<Downgrade, 'enabled'> | undefined,
 ): string | undefined {
   if (cluster === undefined || cluster === minClusterVersion || downgrade?.enabled === true) return undefined;
-  const [kept, own] = [parseVersion(cluster), parseVersion(apiVersion)];
-  return kept && own && compareVersions(kept, minorOf(own)) < 0 ? shortVersion(cluster) : undefined;
+  const [current, own] = [parseVersion(cluster), parseVersion(apiVersion)];
+  return current && own && compareVersions(current, minorOf(own)) < 0 ? shortVersion(cluster) : undefined;
 }
 
 /** Returns undefined if any of the versions is unknown. */
@@ -126,10 +126,10 @@ function lowestOf(servers: readonly (string | undefined)[]): Version | undefined
 
 /** Whether all servers run the target version of a downgrade, which completes it. */
 export function downgradeDone(servers: readonly (string | undefined)[], target: string): boolean {
-  const wanted = parseVersion(target);
-  if (wanted === undefined) return false;
+  const targetVersion = parseVersion(target);
+  if (targetVersion === undefined) return false;
   return servers.every((text) => {
     const version = parseVersion(text ?? '');
-    return version !== undefined && compareVersions(minorOf(version), minorOf(wanted)) === 0;
+    return version !== undefined && compareVersions(minorOf(version), minorOf(targetVersion)) === 0;
   });
 }

@@ -17,14 +17,14 @@ export interface Advice<Text extends string = string> {
 export const stepsOf = <Text extends string>({ steps }: Advice<Text>, values: Values): Advice<Text>['steps'] =>
   steps.filter(({ needs }) => needs === undefined || values[needs] !== 0);
 
-const replacingCertificate = [
+const replaceCertificateSteps = [
   { text: 'Issue a new certificate and replace the file. The member reloads it without a restart.' },
 ] as const;
-const replacingOwn = [{ text: 'Get a new certificate and pass it with {flag}.' }] as const;
-const otherFiles = {
+const replaceOwnSteps = [{ text: 'Get a new certificate and pass it with {flag}.' }] as const;
+const deleteFilesStep = {
   text: 'Delete other files on that disk, or expand it. Do not delete files in the data directory.',
 } as const;
-const shrinkingData = [
+const shrinkDataSteps = [
   {
     needs: 'dataBytes',
     text: 'Or shrink the database, which uses {dataBytes}. Delete keys that you no longer need:',
@@ -37,20 +37,20 @@ const shrinkingData = [
   },
   { needs: 'dataBytes', text: 'Reclaim the space:', command: 'quoratectl defrag --cluster' },
 ] as const;
-const freeingDisk = [
-  otherFiles,
+const freeDiskSteps = [
+  deleteFilesStep,
   {
     needs: 'setAsideBytes',
     text: 'member/damaged holds {setAsideBytes} left over from a repair. Move it to another disk, and keep it until you know that no data is missing.',
   },
-  ...shrinkingData,
+  ...shrinkDataSteps,
 ] as const;
-const disarming = {
+const disarmStep = {
   text: 'The alarm ends by itself once a quorum has room. If it stays, disarm it:',
   command: 'quoratectl alarm disarm',
 } as const;
 
-const freeingMemory = [
+const freeMemorySteps = [
   { text: "Raise the memory limit of the member's container or service, and restart the member." },
   {
     text: 'Or delete keys. A compaction does not free the keys deleted in the latest revision, so delete or update one more key afterwards.',
@@ -77,15 +77,15 @@ export const advice = {
   certificateExpired: {
     title: 'A certificate of {name} expired {agoSeconds} ago.',
     text: 'It is set by {flag}. New connections that depend on it are rejected.',
-    steps: replacingCertificate,
+    steps: replaceCertificateSteps,
   },
   certificateExpires: {
     title: 'A certificate of {name} expires in {leftSeconds}.',
     text: 'It is set by {flag}. Once it expires, new connections that depend on it will be rejected.',
-    steps: replacingCertificate,
+    steps: replaceCertificateSteps,
   },
-  ownCertificateExpired: { title: 'Your certificate in {flag} expired {agoSeconds} ago.', steps: replacingOwn },
-  ownCertificateExpires: { title: 'Your certificate in {flag} expires in {leftSeconds}.', steps: replacingOwn },
+  ownCertificateExpired: { title: 'Your certificate in {flag} expired {agoSeconds} ago.', steps: replaceOwnSteps },
+  ownCertificateExpires: { title: 'Your certificate in {flag} expires in {leftSeconds}.', steps: replaceOwnSteps },
   peerCertificateRejected: {
     title: 'The peer certificate of {name} is rejected by {others}.',
     text: 'These members are running, but cannot connect to each other.',
@@ -107,22 +107,22 @@ export const advice = {
   diskFull: {
     title: 'The disk of {name} is full.',
     text: '{freeBytes} of {diskBytes} free. The cluster rejects writes.',
-    steps: [...freeingDisk, disarming],
+    steps: [...freeDiskSteps, disarmStep],
   },
   diskWasFull: {
     title: '{name} raised an alarm because its disk was full.',
     text: 'The cluster rejects writes, although the database is below its quota.',
-    steps: [{ text: 'Make sure that its disk has free space.' }, disarming],
+    steps: [{ text: 'Make sure that its disk has free space.' }, disarmStep],
   },
   diskLow: {
     title: 'The disk of {name} is nearly full.',
     text: '{freeBytes} of {diskBytes} free. Once it is full, this member cannot write.',
-    steps: freeingDisk,
+    steps: freeDiskSteps,
   },
   diskWaits: {
     title: '{name} is waiting for disk space.',
     text: 'It cannot store writes. It exits if the other members can commit without it, and otherwise resumes once it has room.',
-    steps: freeingDisk,
+    steps: freeDiskSteps,
   },
   diskStalled: {
     title: 'The disk of {name} has stalled.',
@@ -132,7 +132,7 @@ export const advice = {
   repairNoSpace: {
     title: '{name} does not have enough disk space to repair its data.',
     text: 'It needs about {neededBytes} and has {freeBytes} free. The repair resumes automatically when there is enough space.',
-    steps: [otherFiles, ...shrinkingData, { text: 'Do not stop another member in the meantime.' }],
+    steps: [deleteFilesStep, ...shrinkDataSteps, { text: 'Do not stop another member in the meantime.' }],
   },
   diverged: {
     title: 'The history of {name} conflicts with that of another member.',
@@ -171,22 +171,22 @@ export const advice = {
   diskRefuses: {
     title: 'New keys are rejected, because the disk of {name} is nearly full.',
     text: '{freeBytes} of {diskBytes} free. Updates and deletes still work. New keys are accepted again once there is room.',
-    steps: freeingDisk,
+    steps: freeDiskSteps,
   },
   stateHigh: {
     title: 'The data is close to filling the memory of {name}.',
     text: 'It needs {usedBytes} of the {limitBytes} available for it. Beyond that, this member may be killed. When most members are near their limits, the cluster rejects new keys.',
-    steps: freeingMemory,
+    steps: freeMemorySteps,
   },
   stateRefuses: {
     title: 'New keys are rejected, because {name} is low on memory.',
     text: 'The data needs {usedBytes} of the {limitBytes} available for it. Updates and deletes still work. New keys are accepted again once there is room.',
-    steps: freeingMemory,
+    steps: freeMemorySteps,
   },
   stateFull: {
     title: 'The data fills the memory of {name}.',
     text: 'It needs {usedBytes} of the {limitBytes} available for it. The cluster rejects writes.',
-    steps: [...freeingMemory, disarming],
+    steps: [...freeMemorySteps, disarmStep],
   },
   leasesFillMemory: {
     title: 'Leases fill the memory of {name}.',
@@ -465,17 +465,17 @@ export interface Units {
   duration(seconds: number): string;
 }
 
-export function shownValues(values: Values, units: Units): Values {
-  const shown = (name: string, value: number) => {
+export function formatValues(values: Values, units: Units): Values {
+  const format = (name: string, value: number) => {
     if (name.endsWith('Bytes')) return units.size(value);
     return name.endsWith('Seconds') ? units.duration(value) : Math.round(value).toLocaleString('en-US');
   };
   return Object.fromEntries(
-    Object.entries(values).map(([name, value]) => [name, typeof value === 'number' ? shown(name, value) : value]),
+    Object.entries(values).map(([name, value]) => [name, typeof value === 'number' ? format(name, value) : value]),
   );
 }
 
-export const filled = (template: string, values: Values): string =>
+export const fillTemplate = (template: string, values: Values): string =>
   template.replace(/\{(\w+)\}/g, (all, name: string) => String(values[name] ?? all));
 
 /** A duration in the largest unit that still tells enough. */

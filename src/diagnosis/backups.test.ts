@@ -5,7 +5,7 @@ import { backupFindings } from './backups.js';
 import type { Vitals } from './vitals.js';
 
 function findings(vitals: Vitals): string[] {
-  const about = { id: '1', name: 'a', isLearner: false, isStarted: true, endpoint: '', peerUrls: [], answers: true };
+  const about = { id: '1', name: 'a', isLearner: false, isStarted: true, endpoint: '', peerUrls: [], responds: true };
   const members = [{ ...about, vitals: { backupEnabled: 1, startedAt: 990, backedUpAt: 999, ...vitals } }];
   return backupFindings({ now: 1000, alarms: [], members }).map(({ level, kind }) => `${level} ${kind}`);
 }

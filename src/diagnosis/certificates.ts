@@ -7,10 +7,10 @@ import { type CertificateUse, certificateFlags } from './vitals.js';
 
 const uses = Object.keys(certificateFlags) as readonly CertificateUse[];
 
-type Holder = Pick<MemberState, 'name' | 'vitals'>;
-type Holders = Pick<ClusterState, 'now' | 'ownCertificates'> & { readonly members: readonly Holder[] };
+type Owner = Pick<MemberState, 'name' | 'vitals'>;
+type Input = Pick<ClusterState, 'now' | 'ownCertificates'> & { readonly members: readonly Owner[] };
 
-export function certificateFindings({ members, now, ownCertificates = {} }: Holders): Finding[] {
+export function certificateFindings({ members, now, ownCertificates = {} }: Input): Finding[] {
   const expired = problemsOf(members, (expiresAt) => expiresAt < now).map(({ name, flag, firstAt }) =>
     broken('certificateExpired', { name, flag, agoSeconds: now - firstAt }),
   );
@@ -25,15 +25,15 @@ export function certificateFindings({ members, now, ownCertificates = {} }: Hold
 }
 
 /** Certificates are mostly issued together, and one file may have several uses. So what is alike is named together. */
-function problemsOf(members: readonly Holder[], isBad: (expiresAt: number) => boolean) {
+function problemsOf(members: readonly Owner[], isBad: (expiresAt: number) => boolean) {
   const byUse = uses.flatMap((use) => {
-    const expiryOf = ({ vitals }: Holder) => vitals?.certificates?.[use] ?? Infinity;
+    const expiryOf = ({ vitals }: Owner) => vitals?.certificates?.[use] ?? Infinity;
     const bad = members.filter((member) => isBad(expiryOf(member)));
     if (bad.length === 0) return [];
     return { name: namesOf(bad), flag: certificateFlags[use], firstAt: Math.min(...bad.map(expiryOf)) };
   });
-  return groupedBy(byUse, ({ name, firstAt }) => `${firstAt} ${name}`).flatMap((alike) =>
-    alike.slice(0, 1).map((first) => ({ ...first, flag: alike.map(({ flag }) => flag).join(', ') })),
+  return groupedBy(byUse, ({ name, firstAt }) => `${firstAt} ${name}`).flatMap((group) =>
+    group.slice(0, 1).map((first) => ({ ...first, flag: group.map(({ flag }) => flag).join(', ') })),
   );
 }
 

@@ -2,9 +2,9 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import { diagnose } from './diagnose.js';
-import { isAdvised } from './finding.js';
+import { isSimple } from './finding.js';
 import type { MemberState } from './state.js';
-import { samplesIn, type Vitals, vitalsOf } from './vitals.js';
+import { parseSamples, type Vitals, vitalsOf } from './vitals.js';
 
 /** Members `a`, `b`, ... whose clocks are ahead by these seconds, and who have all measured each other. */
 function cluster(...clocks: number[]): MemberState[] {
@@ -12,14 +12,14 @@ function cluster(...clocks: number[]): MemberState[] {
     const lines = clocks.flatMap((other, peer) =>
       peer === i ? [] : `quorate_peer_clock_offset_seconds{peer="${peer}"} ${other - own}`,
     );
-    const about = { isLearner: false, isStarted: true, endpoint: '', peerUrls: [], answers: true };
-    return { ...about, id: `${i}`, name: 'abcde'.charAt(i), vitals: vitalsOf(samplesIn(lines.join('\n'))) };
+    const about = { isLearner: false, isStarted: true, endpoint: '', peerUrls: [], responds: true };
+    return { ...about, id: `${i}`, name: 'abcde'.charAt(i), vitals: vitalsOf(parseSamples(lines.join('\n'))) };
   });
 }
 
 const reported = (members: MemberState[]) =>
   diagnose({ now: 1000, alarms: [], members })
-    .filter(isAdvised)
+    .filter(isSimple)
     .filter(({ kind }) => /clock/i.test(kind))
     .map(({ level, kind, values }) => `${level} ${kind} ${values.name}`);
 

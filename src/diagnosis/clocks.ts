@@ -15,15 +15,15 @@ export function clockFindings(members: Members): Finding[] {
 
 /** Counts for each member the clocks that differ from its own, as seen by the member that has measured the most. */
 function disagreementsOf(members: Members): Map<MemberState, number> {
-  const [offsets = []] = members.map((judge) => offsetsFrom(judge, members)).sort((a, b) => b.length - a.length);
+  const [offsets = []] = members.map((observer) => offsetsFrom(observer, members)).sort((a, b) => b.length - a.length);
   const differingFrom = (seconds: number) =>
     offsets.filter(([, other]) => Math.abs(other - seconds) > thresholds.clockSeconds).length;
   return new Map(offsets.map(([member, seconds]) => [member, differingFrom(seconds)]));
 }
 
-function offsetsFrom(judge: MemberState, members: Members): (readonly [MemberState, seconds: number])[] {
+function offsetsFrom(observer: MemberState, members: Members): (readonly [MemberState, seconds: number])[] {
   return members.flatMap((member) => {
-    const seconds = member === judge ? 0 : judge.vitals?.clockOffsets?.[member.id];
+    const seconds = member === observer ? 0 : observer.vitals?.clockOffsets?.[member.id];
     return seconds === undefined ? [] : [[member, seconds] as const];
   });
 }

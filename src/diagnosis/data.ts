@@ -9,7 +9,7 @@ export function dataFindings({ members, data, alarms }: ClusterState): Finding[]
   // A member may have been replaced since the comparison.
   const withIds = (ids: readonly string[]) => members.filter(({ id }) => ids.includes(id));
   const groups = data.groups.map(withIds).filter(({ length }) => length > 0);
-  const verdict = compareHashes(
+  const result = compareHashes(
     members.map((member) => {
       const group = groups.findIndex((each) => each.includes(member));
       return { ...member, isCopy: member.vitals?.isCopy === 1, hash: group < 0 ? undefined : group };
@@ -17,7 +17,7 @@ export function dataFindings({ members, data, alarms }: ClusterState): Finding[]
   );
   // The members know of copies even if their metrics cannot be read from here.
   const isUndecided = alarms.some(({ alarm, member }) => alarm === 'CORRUPT' && /^0+$/.test(member));
-  const right = verdict.kind === 'majority' && !isUndecided ? groups[verdict.hash] : undefined;
+  const right = result.kind === 'majority' && !isUndecided ? groups[result.hash] : undefined;
   const findings: Finding[] = [];
   if (right === undefined && groups.length > 1) findings.push({ kind: 'splitData', level: 'broken', groups });
   for (const wrong of groups)
@@ -42,7 +42,7 @@ export function integrityFindings({ members, alarms }: ClusterState): Finding[] 
 }
 
 function damageFindings(member: MemberState, members: Members, hasAlarm: boolean): Finding[] {
-  const { name, answers, repair, behindEntries = 0, vitals: { damagedFiles = 0 } = {} } = member;
+  const { name, responds, repair, behindEntries = 0, vitals: { damagedFiles = 0 } = {} } = member;
   if (repair === undefined)
     return [
       ...(damagedFiles > 0 ? [risky('damaged', { name, n: damagedFiles })] : []),
@@ -68,5 +68,5 @@ function damageFindings(member: MemberState, members: Members, hasAlarm: boolean
       }),
     ];
   const values = { name, detail, receivedBytes, totalBytes, n: behindEntries };
-  return [{ kind: repairAdvice[phase], level: answers ? 'risky' : 'broken', values }];
+  return [{ kind: repairAdvice[phase], level: responds ? 'risky' : 'broken', values }];
 }

@@ -3,13 +3,13 @@ import type { Advice } from './advice.js';
 import type { Details } from './finding.js';
 
 const memberDiffers = 'Data on {name} differs from the rest of the cluster.';
-const fasterDisk = {
+const fasterDiskStep = {
   text: 'Move the data to a faster disk, or check what else is using this one:',
   command: 'iostat -x 1',
 } as const;
-const retrying = { text: 'Retry with a longer timeout:', command: 'quoratectl doctor --command-timeout=5m' } as const;
+const retryStep = { text: 'Retry with a longer timeout:', command: 'quoratectl doctor --command-timeout=5m' } as const;
 
-const replacingMember = [
+const replaceMemberSteps = [
   { text: 'Replace it:', command: '{remove}' },
   {
     text: 'Move its data directory aside, and keep it until you are sure that nothing is missing. Then:',
@@ -18,13 +18,13 @@ const replacingMember = [
   { text: 'Start it with --initial-cluster-state=existing' },
 ] as const;
 
-const compacting = [
+const compactSteps = [
   { text: 'Compact the history:', command: 'quoratectl compaction {revision}' },
   { text: 'Reclaim the space:', command: 'quoratectl defrag --cluster' },
 ] as const;
-const disarming = { text: 'Accept writes again:', command: 'quoratectl alarm disarm' } as const;
-const freeing = [
-  ...compacting,
+const disarmStep = { text: 'Accept writes again:', command: 'quoratectl alarm disarm' } as const;
+const freeSpaceSteps = [
+  ...compactSteps,
   {
     text: 'If that is not enough, delete keys that you no longer need and repeat these steps, or raise --quota-backend-bytes on all members.',
   },
@@ -47,7 +47,7 @@ export const detailedAdvice = {
   otherCluster: {
     title: '{name} is running, but belongs to another cluster.',
     text: 'This happens when only some members are restored from a backup, or started with a new token.',
-    steps: replacingMember,
+    steps: replaceMemberSteps,
   },
   noQuorum: {
     title: 'No quorum. Writes are blocked.',
@@ -73,7 +73,7 @@ export const detailedAdvice = {
   },
   slowLogin: {
     title: '{name} is running, but did not verify your password in time, so its state is unknown.',
-    steps: [retrying, { text: 'Logins are slow on a busy machine, and with a high --bcrypt-cost.' }],
+    steps: [retryStep, { text: 'Logins are slow on a busy machine, and with a high --bcrypt-cost.' }],
   },
   silent: {
     title: 'No response from {names}.',
@@ -100,7 +100,7 @@ export const detailedAdvice = {
   otherData: {
     title: memberDiffers,
     text: 'Was it restored from a backup while {others} kept their data? Clients can read different values from different members.',
-    steps: [{ text: 'First look for changes that only {name} has:', command: '{read}' }, ...replacingMember],
+    steps: [{ text: 'First look for changes that only {name} has:', command: '{read}' }, ...replaceMemberSteps],
   },
   splitData: {
     title: 'The members have different data.',
@@ -117,7 +117,7 @@ export const detailedAdvice = {
     title: 'The data of {names} could not be compared: {fault}.',
     steps: [
       { needs: 'isDenied', text: 'Run as root:', command: 'quoratectl doctor --user=root' },
-      { needs: 'isLate', ...retrying },
+      { needs: 'isLate', ...retryStep },
     ],
   },
   corrupt: {
@@ -127,7 +127,7 @@ export const detailedAdvice = {
       { text: 'Compare the hashes of all members:', command: 'quoratectl endpoint hashkv --cluster' },
       { text: 'Save a snapshot of each member, because the one that differs may hold writes that the others lack.' },
       { text: 'Then replace each member whose data is incorrect: see docs/how-to/recovery.md' },
-      disarming,
+      disarmStep,
     ],
   },
   noSpace: {
@@ -142,29 +142,29 @@ export const detailedAdvice = {
         needs: 'isLiveData',
         text: 'Deleting raises the revision, so run quoratectl doctor afterwards to get the revision to compact to.',
       },
-      { needs: 'isFull', ...compacting[0] },
-      { needs: 'isFull', ...compacting[1] },
+      { needs: 'isFull', ...compactSteps[0] },
+      { needs: 'isFull', ...compactSteps[1] },
       { needs: 'hasRoom', text: 'Enough space has been freed since then, but the alarm does not end by itself.' },
-      disarming,
+      disarmStep,
     ],
   },
   nearlyFull: {
     title: 'Nearly out of space.',
     text: 'The database of {name} is using {sizeBytes} of {quotaBytes}. Once the quota is reached, all writes are rejected.',
-    steps: freeing,
+    steps: freeSpaceSteps,
   },
   filling: {
     title: 'Out of space in {leftSeconds}.',
     text: 'The database of {name} is using {sizeBytes} of {quotaBytes}. The estimate is based on the last 30 s. Once the quota is reached, all writes are rejected.',
-    steps: freeing,
+    steps: freeSpaceSteps,
   },
   lagging: { title: '{name} is far behind.', text: 'It has {n} entries left to apply.', steps: catchingUp },
   slowAnswer: { title: '{name} took {n} ms to respond.', steps: [] },
-  slowDisk: { title: 'The disk of {name} is slow.', text: 'A WAL sync takes {n} ms.', steps: [fasterDisk] },
+  slowDisk: { title: 'The disk of {name} is slow.', text: 'A WAL sync takes {n} ms.', steps: [fasterDiskStep] },
   stuckDisk: {
     title: '{n} writes are pending on {name}, and none is reaching its disk.',
     steps: [
-      fasterDisk,
+      fasterDiskStep,
       { text: 'If the disk is idle, check that this member and the leader can reach each other at their peer URLs.' },
     ],
   },

@@ -2,27 +2,27 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noSpaceFailure } from '../member/damage/status.js';
-import { advice, filled, stepsOf } from './advice.js';
+import { advice, fillTemplate, stepsOf } from './advice.js';
 import { diagnose } from './diagnose.js';
-import { isAdvised } from './finding.js';
-import { repairIn } from './repair.js';
+import { isSimple } from './finding.js';
+import { parseRepair } from './repair.js';
 import { secondsUntilFull } from './space.js';
 import type { ClusterState, MemberState } from './state.js';
-import { samplesIn, type Vitals, vitalsOf } from './vitals.js';
+import { parseSamples, type Vitals, vitalsOf } from './vitals.js';
 
 const now = 1_800_000_000;
 const [hour, day, GiB] = [3600, 86_400, 2 ** 30];
 
 const member = (id: number, change: Partial<MemberState> = {}): MemberState => ({
-  ...{ id: String(id), name: `m${id}`, isLearner: false, isStarted: true, endpoint: '', peerUrls: [], answers: true },
+  ...{ id: String(id), name: `m${id}`, isLearner: false, isStarted: true, endpoint: '', peerUrls: [], responds: true },
   ...change,
 });
 
 /** The kinds that are found in a cluster of three, of which the first members differ from the plain ones. */
 function kinds(changes: readonly Partial<MemberState>[], rest: Partial<ClusterState> = {}): string {
   const findings = diagnose({ now, alarms: [], members: [1, 2, 3].map((id) => member(id, changes[id - 1])), ...rest });
-  for (const finding of findings.filter(isAdvised)) {
-    const words = filled(JSON.stringify(advice[finding.kind]), finding.values);
+  for (const finding of findings.filter(isSimple)) {
+    const words = fillTemplate(JSON.stringify(advice[finding.kind]), finding.values);
     equal(/\{\w+\}/.exec(words)?.[0], undefined, `${finding.kind} has all its values`);
   }
   return findings.map(({ kind }) => kind).join();
@@ -50,7 +50,7 @@ test('a member needs a client URL of its own', () => {
 });
 
 test('a replica may be far away, is no third member, and must leave room for a learner', () => {
-  const replica = { isLearner: true, followerAnswerMs: 400, vitals: { isReplica: 1, learnersMax: 2 } };
+  const replica = { isLearner: true, followerAckMs: 400, vitals: { isReplica: 1, learnersMax: 2 } };
   equal(kinds([{}, {}, replica]), 'twoMembers');
   equal(kinds([{ vitals: { learnersMax: 1 } }, {}, replica]), 'twoMembers,learnerLimit');
   equal(kinds([{ vitals: { learnersMax: 1 } }, {}, { ...replica, vitals: {} }]), 'slowFollower');
@@ -65,7 +65,7 @@ test('unsafe settings are reported once', () => {
 test('nobody is told to remove a replica that has become the only voter', () => {
   const members = [member(1, { vitals: { replicaVotes: 1 } })];
   const steps = diagnose({ now, alarms: [], members })
-    .filter(isAdvised)
+    .filter(isSimple)
     .flatMap(({ kind, values }) => stepsOf(advice[kind], values));
   deepEqual(steps, [{ text: 'If it should vote, restart it without --replica.' }]);
 });
@@ -76,8 +76,8 @@ const limits: readonly (readonly [kind: string, fine: number, bad: number, (valu
   ['unusedSpace', 1e8, 1e8 - 1, (bytes) => kinds([{ database: database(2e8, bytes) }])],
   ['slowDisk', 100, 101, (syncMs) => kinds([{ syncMs }])],
   ['diskStalled', 2, 2.1, (diskWaitSeconds) => ofVitals({ diskWaitSeconds })],
-  ['slowAnswer', 500, 501, (answerMs) => kinds([{ answerMs }])],
-  ['slowFollower', 250, 251, (followerAnswerMs) => kinds([{ followerAnswerMs }])],
+  ['slowAnswer', 500, 501, (responseMs) => kinds([{ responseMs }])],
+  ['slowFollower', 250, 251, (followerAckMs) => kinds([{ followerAckMs }])],
   ['threadSaturated', 0.39, 0.4, (watch) => ofVitals({ threadShares: { inline: 0.5, watch } })],
   ['leaderChanges', 3, 4, (leaderChanges) => kinds([], { leaderChanges })],
   ['failedWrites', 5, 6, (failedWrites) => kinds([], { failedWrites })],
@@ -130,7 +130,7 @@ test('a backup that fails is reported at once, until it works again', () => {
 });
 
 test('members whose login is slow count for the quorum', () => {
-  const slow = { answers: false, isLoginSlow: true };
+  const slow = { responds: false, isLoginSlow: true };
   equal(kinds([slow, slow]), 'slowLogin,slowLogin');
 });
 
@@ -147,11 +147,11 @@ test('a compaction is missing if many old revisions are kept and nobody drops th
 });
 
 test('once the space has been freed, only the alarm is left to disarm', () => {
-  const hasRoom = (compactRevision: number) => {
+  const hasSpace = (compactRevision: number) => {
     const members = [member(1, { database: database(1e6), revision: 100, vitals: { compactRevision } })];
     return diagnose({ now, members, alarms: [{ member: '1', alarm: 'NOSPACE' }] }).some((found) => 'hasRoom' in found);
   };
-  deepEqual([hasRoom(99), hasRoom(100)], [false, true]);
+  deepEqual([hasSpace(99), hasSpace(100)], [false, true]);
 });
 
 test('the alarm NOSPACE is blamed on the disk if the database is far from its quota', () => {
@@ -164,8 +164,8 @@ test('the alarm NOSPACE is blamed on the disk if the database is far from its qu
 function stepsWhenFull(first: Partial<MemberState>): string {
   const others = [2, 3].map((id) => member(id, { revision: 12_345, database: database(3e7) }));
   return diagnose({ now, alarms: [{ member: '1', alarm: 'NOSPACE' }], members: [member(1, first), ...others] })
-    .filter(isAdvised)
-    .map(({ kind, values }) => filled(JSON.stringify(stepsOf<string>(advice[kind], values)), values))
+    .filter(isSimple)
+    .map(({ kind, values }) => fillTemplate(JSON.stringify(stepsOf<string>(advice[kind], values)), values))
     .join();
 }
 
@@ -185,23 +185,26 @@ test('a full disk names the database and the damaged files if they take much of 
 });
 
 test('a repair that lacks space is blamed on the disk, and so is its alarm', () => {
-  const repair = repairIn({ repair: { phase: 'receiving', failure: noSpaceFailure, freeBytes: 5 } });
+  const repair = parseRepair({ repair: { phase: 'receiving', failure: noSpaceFailure, freeBytes: 5 } });
   const found = (sizeBytes: number) =>
-    kinds([{ answers: false, repair }, { database: database(sizeBytes) }], {
+    kinds([{ responds: false, repair }, { database: database(sizeBytes) }], {
       alarms: [{ member: '1', alarm: 'NOSPACE' }],
     });
   deepEqual([found(3e7), found(1e9)], ['noSpare,repairNoSpace,diskWasFull', 'noSpare,repairNoSpace,noSpace']);
-  equal(stepsWhenFull({ answers: false, repair }).includes('compaction --physical 12345'), true);
+  equal(stepsWhenFull({ responds: false, repair }).includes('compaction --physical 12345'), true);
 });
 
 test('a member under repair is reported as that alone', () => {
-  const told = (phase: string) => repairIn({ repair: { phase, detail: 'so it says', receivedBytes: 7 } });
-  equal(kinds([{ answers: false, repair: told('receiving') }]), 'noSpare,repairReceiving');
+  const reported = (phase: string) => parseRepair({ repair: { phase, detail: 'so it says', receivedBytes: 7 } });
+  equal(kinds([{ responds: false, repair: reported('receiving') }]), 'noSpare,repairReceiving');
   equal(
-    kinds([{ repair: told('catching-up'), behindEntries: 1e6, vitals: { damagedFiles: 1 } }]),
+    kinds([{ repair: reported('catching-up'), behindEntries: 1e6, vitals: { damagedFiles: 1 } }]),
     'noSpare,repairCatchingUp',
   );
-  deepEqual([told('done'), told('toString'), repairIn(null), repairIn({ repair: null })], Array(4).fill(undefined));
+  deepEqual(
+    [reported('done'), reported('toString'), parseRepair(null), parseRepair({ repair: null })],
+    Array(4).fill(undefined),
+  );
 });
 
 test('steady growth tells the seconds that are left, and a jump or a short record does not', () => {
@@ -226,7 +229,7 @@ test('vitals are read from a page of metrics', () => {
     'quorate_certificate_expiration_timestamp_seconds{use="peer"} 1.8e+09',
     'quorate_certificate_expiration_timestamp_seconds{use="__proto__"} 1',
   ];
-  deepEqual(vitalsOf(samplesIn(page.join('\n'))), { openFds: 12, damagedFiles: 3, certificates: { peer: 1.8e9 } });
+  deepEqual(vitalsOf(parseSamples(page.join('\n'))), { openFds: 12, damagedFiles: 3, certificates: { peer: 1.8e9 } });
 });
 
 test('compacted space counts against the quota only on a member that does not say what it uses', () => {
@@ -271,11 +274,11 @@ test('leases, watches and the history of a tenant are named when they can fill a
     'stateHigh,leasesFillMemory,watchesFillMemory',
   );
   const rules = { quotasChecksum: 1, tenantBytesPerSecond: 1e6, historySeconds: 600 };
-  const withRoom = (room: Vitals) => ofVitals(rules, rules, { ...rules, ...room });
-  deepEqual([{ quotaBytes: 18e8 }, { quotaBytes: 1, hasNoQuota: 1 }].map(withRoom), ['', '']);
-  deepEqual([{ quotaBytes: 17e8 }, disk(17e8, 2e9)].map(withRoom), ['tenantHistory', 'tenantHistory']);
-  deepEqual([{ stateBudgetBytes: 19e8 }, { stateBudgetBytes: 21e8 }].map(withRoom), ['tenantHistoryMemory', '']);
-  equal(withRoom({ unratedRule: 2 }), 'tenantWithoutRate');
+  const withLimits = (limits: Vitals) => ofVitals(rules, rules, { ...rules, ...limits });
+  deepEqual([{ quotaBytes: 18e8 }, { quotaBytes: 1, hasNoQuota: 1 }].map(withLimits), ['', '']);
+  deepEqual([{ quotaBytes: 17e8 }, disk(17e8, 2e9)].map(withLimits), ['tenantHistory', 'tenantHistory']);
+  deepEqual([{ stateBudgetBytes: 19e8 }, { stateBudgetBytes: 21e8 }].map(withLimits), ['tenantHistoryMemory', '']);
+  equal(withLimits({ unratedRule: 2 }), 'tenantWithoutRate');
   equal(ofVitals(rules, rules, { quotasChecksum: 1, tenantBytesPerSecond: 1 }), 'tenantRevisions');
-  equal(withRoom({ quotasLackUsers: 1 }), 'quotasLackUsers');
+  equal(withLimits({ quotasLackUsers: 1 }), 'quotasLackUsers');
 });

@@ -12,7 +12,7 @@ import { dataFindings, integrityFindings } from './data.js';
 import type { Finding } from './finding.js';
 import { clustersOf, majorityOf } from './groups.js';
 import {
-  absence,
+  absenceFindings,
   clientUrlFindings,
   leaderFindings,
   learnerLimitFindings,
@@ -35,7 +35,7 @@ export function diagnose(cluster: ClusterState): readonly Finding[] {
     const absent = members.filter(({ clusterId }) => clusterId === undefined);
     return [
       { kind: 'splitClusters', level: 'broken', clusters },
-      ...absent.flatMap((member) => absence(member, false)),
+      ...absent.flatMap((member) => absenceFindings(member, false)),
     ];
   }
   // Members of different clusters never work together, so the state of the others says nothing about this one.

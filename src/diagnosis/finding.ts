@@ -43,18 +43,18 @@ export interface Details {
   stuckDisk: OfMember;
 }
 
-export type Detailed<Kind extends keyof Details = keyof Details> = {
+export type DetailedFinding<Kind extends keyof Details = keyof Details> = {
   [Each in Kind]: { readonly kind: Each; readonly level: Level } & Details[Each];
 }[Kind];
 
-export interface Advised {
+export interface SimpleFinding {
   readonly kind: AdviceKind;
   readonly level: Level;
   readonly values: Values;
 }
 
-export type Finding = Detailed | Advised;
+export type Finding = DetailedFinding | SimpleFinding;
 
-export const isAdvised = (finding: Finding): finding is Advised => 'values' in finding;
-export const risky = (kind: AdviceKind, values: Values = {}): Advised => ({ kind, level: 'risky', values });
-export const broken = (kind: AdviceKind, values: Values): Advised => ({ kind, level: 'broken', values });
+export const isSimple = (finding: Finding): finding is SimpleFinding => 'values' in finding;
+export const risky = (kind: AdviceKind, values: Values = {}): SimpleFinding => ({ kind, level: 'risky', values });
+export const broken = (kind: AdviceKind, values: Values): SimpleFinding => ({ kind, level: 'broken', values });

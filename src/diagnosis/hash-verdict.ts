@@ -14,13 +14,16 @@ export interface MemberHash<Id = MemberId> {
   readonly hash: number | undefined;
 }
 
-export type HashVerdict<Id = MemberId> =
-  /** A majority has `hash`, and `differing`, which may be empty, does not. `isVouched`: it is one without its copies too. */
+export type HashComparison<Id = MemberId> =
+  /**
+   * A majority has `hash`, and `differing`, which may be empty, does not. `isConfirmed`: it is one without its copies
+   * too.
+   */
   | {
       readonly kind: 'majority';
       readonly hash: number;
       readonly differing: readonly Id[];
-      readonly isVouched: boolean;
+      readonly isConfirmed: boolean;
     }
   /** Members differ, and nobody can tell who is right. `isFinal` is false if some voters have not answered. */
   | { readonly kind: 'split'; readonly isFinal: boolean }
@@ -28,7 +31,7 @@ export type HashVerdict<Id = MemberId> =
   | { readonly kind: 'unknown' };
 
 /** `members` are all members of the cluster. */
-export function compareHashes<Id>(members: readonly MemberHash<Id>[]): HashVerdict<Id> {
+export function compareHashes<Id>(members: readonly MemberHash<Id>[]): HashComparison<Id> {
   const voters = members.filter(({ isLearner }) => !isLearner);
   const groups = groupedBy(voters, ({ hash }) => hash);
   const split = { kind: 'split', isFinal: voters.every(({ hash }) => hash !== undefined) } as const;
@@ -36,9 +39,9 @@ export function compareHashes<Id>(members: readonly MemberHash<Id>[]): HashVerdi
   const hash = majority[0]?.hash;
   if (hash === undefined) return groups.length > 1 ? split : { kind: 'unknown' };
   const differing = members.filter((member) => member.hash !== undefined && member.hash !== hash).map(({ id }) => id);
-  const witnesses = majority.filter(({ isCopy }) => isCopy !== true);
+  const originals = majority.filter(({ isCopy }) => isCopy !== true);
   // If all voters agree and nobody objects, no other data is left that could be the right one.
   const isUnanimous = majority.length === voters.length && differing.length === 0;
-  const isVouched = isUnanimous || majorityOf([witnesses], members) !== undefined;
-  return isVouched || differing.length === 0 ? { kind: 'majority', hash, differing, isVouched } : split;
+  const isConfirmed = isUnanimous || majorityOf([originals], members) !== undefined;
+  return isConfirmed || differing.length === 0 ? { kind: 'majority', hash, differing, isConfirmed } : split;
 }

@@ -23,14 +23,14 @@ interface Renewal {
   readonly agoMs: number;
 }
 
-export interface Holder {
+export interface LeaseHolder {
   /** The user, or the name in its certificate. Empty if the client has neither. */
   readonly user: string;
   readonly address: string;
 }
 
 /** Merges the members' answers to `/quorate/lease-clients`. A client may have moved, so the latest renewal wins. */
-export function holdersIn(members: readonly { readonly told: readonly Renewal[] | null }[]): Map<string, Holder> {
+export function holdersIn(members: readonly { readonly told: readonly Renewal[] | null }[]): Map<string, LeaseHolder> {
   const renewals = members.flatMap(({ told }) => told ?? []).sort((a, b) => b.agoMs - a.agoMs);
   return new Map(
     renewals.map(({ lease, client, address }) => [

@@ -2,7 +2,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { text, utf8 } from '../base/bytes.js';
-import { lockKeyOf, standingsOf } from './locks.js';
+import { lockKeyOf, lockStatesOf } from './locks.js';
 
 const uuid = (n: number) => `0000000${n}-c2df-4c64-88d0-341cab4c0bb8`;
 
@@ -16,7 +16,7 @@ function states(name: string, ...keys: string[]): string[] {
     const lease = key.endsWith('!') ? 0n : BigInt(at + 1);
     return { key: utf8(key), value: utf8(value), lease, createRevision: at + 2 };
   });
-  return standingsOf(utf8(name), pairs.toReversed()).map(({ state, behind }) =>
+  return lockStatesOf(utf8(name), pairs.toReversed()).map(({ state, behind }) =>
     behind ? `${state} ${text(behind)}` : state,
   );
 }

@@ -9,7 +9,7 @@
  * key does not tell which client made it. Where the two rules disagree, its state is unknown.
  */
 import { type Bytes, text } from '../base/bytes.js';
-import { type KeyTest, permitIn, rivalsOfLock, rivalsOfReader, rivalsOfWriter } from '../base/lock-keys.js';
+import { blockersOfLock, blockersOfReader, blockersOfWriter, type KeyFilter, parsePermit } from '../base/lock-keys.js';
 
 export interface LeasedPair {
   readonly key: Bytes;
@@ -28,7 +28,7 @@ export interface LockKey {
   readonly isOfGo?: boolean;
 }
 
-export interface Standing<Pair> {
+export interface LockState<Pair> {
   readonly pair: Pair;
   readonly kind: LockKind;
   readonly state: 'holds' | 'waits' | 'unknown';
@@ -58,7 +58,7 @@ export function lockKeyOf(key: Bytes, lease: bigint, readValue: () => Bytes): Lo
   return kind && { name: folder.subarray(0, -kind.length - 1), kind, isOfGo };
 }
 
-const permitOf = (value: Bytes) => (value.length > 32 ? undefined : permitIn(text(value)));
+const permitOf = (value: Bytes) => (value.length > 32 ? undefined : parsePermit(text(value)));
 
 export const lockKeyIn = ({ key, lease, value }: LeasedPair): LockKey | undefined => lockKeyOf(key, lease, () => value);
 
@@ -66,35 +66,35 @@ export const lockKeyIn = ({ key, lease, value }: LeasedPair): LockKey | undefine
  * Returns the holders and waiters of one lock, oldest first. `pairs` are keys that begin with `NAME/`, in any order. They
  * must include the oldest such key, and the lock's own keys up to the last one of interest.
  */
-export function standingsOf<Pair extends LeasedPair>(name: Bytes, pairs: readonly Pair[]): Standing<Pair>[] {
+export function lockStatesOf<Pair extends LeasedPair>(name: Bytes, pairs: readonly Pair[]): LockState<Pair>[] {
   const chars = keyChars(name);
   const all = pairs
     .map((pair) => ({ pair, key: keyChars(pair.key), lock: lockKeyIn(pair) }))
     .map((each) => ({ ...each, lock: each.lock && keyChars(each.lock.name) === chars ? each.lock : undefined }))
     .sort((a, b) => a.pair.createRevision - b.pair.createRevision);
-  const oldest = (test: KeyTest, needsLease: boolean) =>
+  const oldest = (test: KeyFilter, needsLease: boolean) =>
     all.find(({ key, pair }) => test(key) && (pair.lease !== 0n || !needsLease));
-  const ours = {
-    lock: oldest(rivalsOfLock(chars), true),
-    read: oldest(rivalsOfReader(chars), true),
-    write: oldest(rivalsOfWriter(chars), true),
+  const blockers = {
+    lock: oldest(blockersOfLock(chars), true),
+    read: oldest(blockersOfReader(chars), true),
+    write: oldest(blockersOfWriter(chars), true),
   };
-  const ofGo = { lock: all[0], write: all[0], read: oldest((key) => key.startsWith(`${chars}/write`), false) };
-  const permits = permitStates(all.filter(({ key }) => rivalsOfLock(chars)(key)).map(({ pair }) => pair));
-  return all.flatMap(({ pair, lock }): Standing<Pair>[] => {
+  const goBlockers = { lock: all[0], write: all[0], read: oldest((key) => key.startsWith(`${chars}/write`), false) };
+  const permits = permitStates(all.filter(({ key }) => blockersOfLock(chars)(key)).map(({ pair }) => pair));
+  return all.flatMap(({ pair, lock }): LockState<Pair>[] => {
     if (lock === undefined) return [];
     const { kind, isOfGo } = lock;
     if (kind === 'permit') return [{ pair, kind, state: permits.get(pair) ?? 'unknown' }];
-    const [certain, possible] = [(isOfGo ? ofGo : ours)[kind], kind === 'lock' ? ofGo.lock : undefined];
-    const rival = [certain, possible].find((each) => each && each.pair.createRevision < pair.createRevision);
-    if (rival === undefined) return [{ pair, kind, state: 'holds' }];
-    const state = rival === certain ? 'waits' : 'unknown';
-    return [{ pair, kind, state, ...(rival.lock === undefined && { behind: rival.pair.key }) }];
+    const [certain, possible] = [(isOfGo ? goBlockers : blockers)[kind], kind === 'lock' ? goBlockers.lock : undefined];
+    const blocker = [certain, possible].find((each) => each && each.pair.createRevision < pair.createRevision);
+    if (blocker === undefined) return [{ pair, kind, state: 'holds' }];
+    const state = blocker === certain ? 'waits' : 'unknown';
+    return [{ pair, kind, state, ...(blocker.lock === undefined && { behind: blocker.pair.key }) }];
   });
 }
 
 /** The first `size` keys of a semaphore hold its permits. */
-function permitStates(queue: readonly LeasedPair[]): ReadonlyMap<LeasedPair, Standing<never>['state']> {
+function permitStates(queue: readonly LeasedPair[]): ReadonlyMap<LeasedPair, LockState<never>['state']> {
   const permits = queue.map(({ value }) => permitOf(value));
   const anySize = permits.find((permit) => permit?.size !== undefined)?.size;
   const lastHolder = Math.max(

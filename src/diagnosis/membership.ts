@@ -8,29 +8,29 @@ import { isReplica } from './vitals.js';
 type Quorum = Details['noQuorum'];
 
 /** Such a member runs, and may well work with the others. Only the asking program cannot talk to it. */
-export const failsHandshake = ({ fault = '' }: Pick<MemberState, 'fault'>): boolean => /\b(tls|x509): /.test(fault);
+export const failsHandshake = ({ error = '' }: Pick<MemberState, 'error'>): boolean => /\b(tls|x509): /.test(error);
 
 /**
  * Whether a quorum can count on a member. One under repair answers its peers, but may be unable to vote. Membership
  * changes and repairs count like this, and `/readyz` fails for the same members.
  */
-export const isHealthy = ({ answers, repair }: Pick<MemberState, 'answers' | 'repair'>): boolean =>
-  answers && repair === undefined;
+export const isHealthy = ({ responds, repair }: Pick<MemberState, 'responds' | 'repair'>): boolean =>
+  responds && repair === undefined;
 
 /** Whether a quorum of voters is healthy, has a leader and can store entries. */
 export function canCommit(members: Members): boolean {
-  const stores = ({ vitals = {}, hasLeader }: MemberState) =>
+  const canStore = ({ vitals = {}, hasLeader }: MemberState) =>
     hasLeader !== false && vitals.waitsForSpace !== 1 && (vitals.diskWaitSeconds ?? 0) <= thresholds.diskWaitSeconds;
-  const { up, needed } = quorumAmong(members, members.filter(stores));
+  const { up, needed } = quorumAmong(members, members.filter(canStore));
   return up >= needed;
 }
 
 /** `own` are the members that do not belong to another cluster. */
 export function quorumAmong(members: Members, own: Members): Quorum {
   const voters = members.filter(({ isLearner }) => !isLearner).length;
-  const runs = (member: MemberState) =>
-    isHealthy({ ...member, answers: member.answers || member.isLoginSlow === true || failsHandshake(member) });
-  const up = own.filter((member) => !member.isLearner && runs(member)).length;
+  const isUp = (member: MemberState) =>
+    isHealthy({ ...member, responds: member.responds || member.isLoginSlow === true || failsHandshake(member) });
+  const up = own.filter((member) => !member.isLearner && isUp(member)).length;
   return { up, voters, needed: quorumOf(voters) };
 }
 
@@ -82,9 +82,9 @@ export function clientUrlFindings(members: Members): Finding[] {
   return found.length === 0 ? [] : [risky('noOwnClientUrl', { name: namesOf(found), urls })];
 }
 
-export function absence(member: MemberState, hasQuorum: boolean): Finding[] {
+export function absenceFindings(member: MemberState, hasQuorum: boolean): Finding[] {
   // A repair and a wait for disk space are reported as such.
-  if (member.answers || member.repair !== undefined || member.vitals?.waitsForSpace === 1) return [];
+  if (member.responds || member.repair !== undefined || member.vitals?.waitsForSpace === 1) return [];
   if (!member.isStarted) return [{ kind: 'neverStarted', level: 'risky', member }];
   if (member.isLoginSlow) return [{ kind: 'slowLogin', level: 'risky', member }];
   if (failsHandshake(member)) return [{ kind: 'handshakeFails', level: 'broken', member }];
@@ -94,15 +94,15 @@ export function absence(member: MemberState, hasQuorum: boolean): Finding[] {
 
 /** A rejected certificate also explains why its member, or the one that rejects it, waits for a leader. */
 export function peeringFindings(member: MemberState, members: Members, hasQuorum: boolean): Finding[] {
-  const rejects = (judge: MemberState, holder: MemberState) =>
-    judge.vitals?.rejectedCertificates?.[holder.id] === 'peer' ||
-    holder.vitals?.rejectedCertificates?.[judge.id] === 'own';
+  const rejects = (verifier: MemberState, holder: MemberState) =>
+    verifier.vitals?.rejectedCertificates?.[holder.id] === 'peer' ||
+    holder.vitals?.rejectedCertificates?.[verifier.id] === 'own';
   const { id, name, peerUrls, vitals } = member;
-  const judges = members.filter((other) => rejects(other, member));
-  if (judges.length > 0) return [broken('peerCertificateRejected', { name, others: namesOf(judges) })];
+  const verifiers = members.filter((other) => rejects(other, member));
+  if (verifiers.length > 0) return [broken('peerCertificateRejected', { name, others: namesOf(verifiers) })];
   if (members.some((other) => rejects(member, other))) return [];
   const urls = vitals?.unlistedPeerUrls;
-  if (urls === undefined) return absence(member, hasQuorum);
+  if (urls === undefined) return absenceFindings(member, hasQuorum);
   const command = shellCommand('quoratectl member update', id, { 'peer-urls': urls });
   return [risky('peerUrlsDiffer', { name, listed: peerUrls.join(), command })];
 }

@@ -23,15 +23,15 @@ export function releaseWith(change: EtcdChange, version = ''): string | undefine
   if (minor === undefined || patch === undefined) return undefined;
   const patches: Readonly<Record<number, number>> = firstPatches[change];
   // Quorate shares a cluster with no etcd before 3.5.
-  const line = Math.max(minor, 5);
-  const first = patches[line];
-  return first !== undefined && (minor < line || patch < first) ? `3.${line}.${first}` : undefined;
+  const series = Math.max(minor, 5);
+  const first = patches[series];
+  return first !== undefined && (minor < series || patch < first) ? `3.${series}.${first}` : undefined;
 }
 
 type Versioned = { readonly name: string; readonly version?: string | undefined };
 
 /** The names of the members that lack the change, and the releases that they need. Undefined if there are none. */
-export function lacking(
+export function membersWithout(
   change: EtcdChange,
   members: readonly Versioned[],
 ): { name: string; version: string } | undefined {
@@ -41,6 +41,6 @@ export function lacking(
 }
 
 export function olderEtcdFindings({ members, hasAuth }: ClusterState): Finding[] {
-  const older = hasAuth === true ? lacking('txnPermissions', members) : undefined;
+  const older = hasAuth === true ? membersWithout('txnPermissions', members) : undefined;
   return older === undefined ? [] : [risky('olderEtcd', older)];
 }

@@ -48,7 +48,7 @@ export function clusterQuotasOf(reports: readonly QuotaReport[]): QuotaRow[] {
 }
 
 export function quotaFindings(members: Members): Finding[] {
-  const serving = members.filter((member) => member.answers && (!member.isLearner || isReplica(member)));
+  const serving = members.filter((member) => member.responds && (!member.isLearner || isReplica(member)));
   const unusable = members.filter(({ vitals }) => vitals?.quotasUnusable === 1);
   const unloaded = unusable.filter(({ vitals }) => vitals?.quotasChecksum === undefined);
   const userless = members.filter(({ vitals }) => vitals?.quotasLackUsers === 1);
@@ -73,20 +73,20 @@ export function quotaFindings(members: Members): Finding[] {
 
 /** Whether one tenant's history can fill the member with the least room, if it writes through `n` members. */
 function historyFindings(members: Members, n: number): Finding[] {
-  const [smallest] = members.toSorted((a, b) => roomBytesOf(a) - roomBytesOf(b));
+  const [smallest] = members.toSorted((a, b) => capacityBytesOf(a) - capacityBytesOf(b));
   if (smallest === undefined) return [];
   // Vitals leave out a value that is infinite.
-  const endless = members.filter(({ vitals }) => vitals?.tenantBytesPerSecond && vitals.historySeconds === undefined);
-  if (endless.length > 0) return [risky('tenantRevisions', { name: namesOf(endless) })];
+  const unbounded = members.filter(({ vitals }) => vitals?.tenantBytesPerSecond && vitals.historySeconds === undefined);
+  if (unbounded.length > 0) return [risky('tenantRevisions', { name: namesOf(unbounded) })];
   const rateBytes = Math.max(...members.map(({ vitals }) => vitals?.tenantBytesPerSecond ?? 0));
   const keptSeconds = Math.max(...members.map(({ vitals }) => vitals?.historySeconds ?? 0));
-  const [historyBytes, roomBytes] = [rateBytes * n * keptSeconds, roomBytesOf(smallest)];
+  const [historyBytes, roomBytes] = [rateBytes * n * keptSeconds, capacityBytesOf(smallest)];
   const values = { name: smallest.name, rateBytes, keptSeconds, historyBytes, roomBytes };
   const kind = roomBytes === memoryBytesOf(smallest) ? 'tenantHistoryMemory' : 'tenantHistory';
   return historyBytes > roomBytes ? [risky(kind, values)] : [];
 }
 
-const roomBytesOf = (member: MemberState): number => Math.min(memoryBytesOf(member), storageBytesOf(member));
+const capacityBytesOf = (member: MemberState): number => Math.min(memoryBytesOf(member), storageBytesOf(member));
 
 const memoryBytesOf = ({ vitals }: MemberState): number => unreservedShare * (vitals?.stateBudgetBytes || Infinity);
 

@@ -21,17 +21,17 @@ export type RepairProgress = {
 };
 
 /** Takes the parsed answer. Undefined unless a repair is under way. */
-export function repairIn(answer: unknown): RepairProgress | undefined {
+export function parseRepair(response: unknown): RepairProgress | undefined {
   const [phase, detail, received, failure, free] = ['phase', 'detail', 'receivedBytes', 'failure', 'freeBytes'].map(
-    (name) => fieldOf(fieldOf(answer, 'repair'), name),
+    (name) => fieldOf(fieldOf(response, 'repair'), name),
   );
   if (!isPhase(phase)) return undefined;
   return {
     phase,
     detail: typeof detail === 'string' ? detail : '',
     receivedBytes: sizeOf(received),
-    ...(fieldOf(fieldOf(answer, 'repair'), 'isDiverged') === true && {
-      conflict: { revision: sizeOf(fieldOf(answer, 'revision')) },
+    ...(fieldOf(fieldOf(response, 'repair'), 'isDiverged') === true && {
+      conflict: { revision: sizeOf(fieldOf(response, 'revision')) },
     }),
     ...(failure === 'no space left on device' && { shortage: { freeBytes: sizeOf(free) } }),
   };

@@ -12,21 +12,21 @@ export function spaceFindings(cluster: ClusterState): Finding[] {
   const revision = revisionOf(members);
   const full = alarms.filter(({ alarm }) => alarm === 'NOSPACE').map(({ member }) => member);
   const quota = full.length > 0 ? full.map((id) => alarmFinding(id, members, revision)) : growth(members, revision);
-  const isToldFull = (member: MemberState) => full.includes(member.id) && isDiskToBlame(member);
+  const hasDiskAlarm = (member: MemberState) => full.includes(member.id) && isDiskCause(member);
   // A refusal of new keys is worth reporting only while other writes succeed.
   const acceptsUpdates = full.length === 0 && canCommit(members);
   return [
     ...quota,
     ...members
-      .filter((each) => each.vitals?.waitsForSpace === 1 || (isDiskLow(each) && !isToldFull(each)))
+      .filter((each) => each.vitals?.waitsForSpace === 1 || (isDiskLow(each) && !hasDiskAlarm(each)))
       .map((each) => {
         const values = diskValues(each, revision);
         if (each.vitals?.waitsForSpace === 1) return broken('diskWaits', values);
-        const isCause = acceptsUpdates && isRefusing(each, 'diskPressure');
+        const isCause = acceptsUpdates && rejectsGrowth(each, 'diskPressure');
         return isCause ? broken('diskRefuses', values) : risky('diskLow', values);
       }),
     ...members
-      .filter((each) => !(full.includes(each.id) && isMemoryToBlame(each)))
+      .filter((each) => !(full.includes(each.id) && isMemoryCause(each)))
       .flatMap((each) => stateFindings(each, acceptsUpdates)),
     ...leaseFindings(members),
     ...members.flatMap(unusedSpace),
@@ -35,27 +35,27 @@ export function spaceFindings(cluster: ClusterState): Finding[] {
 }
 
 /** A member's database, with the size that counts against its quota. */
-const countedOf = ({ database, vitals }: MemberState): Database | undefined =>
+const quotaUsageOf = ({ database, vitals }: MemberState): Database | undefined =>
   database && { ...database, sizeBytes: quotaUsedBytesOf({ ...database, vitals }) };
 
 export const quotaShareOf = (database: Database | undefined): number =>
   database?.quotaBytes ? database.sizeBytes / database.quotaBytes : 0;
 
 /** A member raises the same alarm when its disk is full. */
-const isDiskToBlame = (member: MemberState): boolean =>
-  isDiskLow(member) && quotaShareOf(countedOf(member)) < thresholds.quotaShare;
+const isDiskCause = (member: MemberState): boolean =>
+  isDiskLow(member) && quotaShareOf(quotaUsageOf(member)) < thresholds.quotaShare;
 
 /** The values of `quorate_memory_pressure` and `quorate_disk_pressure`. */
 const pressure = { warning: 1, low: 2, full: 3 } as const;
 
-const isRefusing = ({ vitals = {} }: MemberState, resource: 'memoryPressure' | 'diskPressure'): boolean =>
+const rejectsGrowth = ({ vitals = {} }: MemberState, resource: 'memoryPressure' | 'diskPressure'): boolean =>
   vitals.refusesGrowth === 1 && (vitals[resource] ?? 0) >= pressure.low;
 
-const isMemoryToBlame = ({ vitals }: MemberState): boolean => vitals?.memoryPressure === pressure.full;
+const isMemoryCause = ({ vitals }: MemberState): boolean => vitals?.memoryPressure === pressure.full;
 
 function stateFindings(member: MemberState, acceptsUpdates: boolean): Finding[] {
   const { memoryPressure = 0 } = member.vitals ?? {};
-  if (acceptsUpdates && isRefusing(member, 'memoryPressure')) return [broken('stateRefuses', stateValues(member))];
+  if (acceptsUpdates && rejectsGrowth(member, 'memoryPressure')) return [broken('stateRefuses', stateValues(member))];
   return memoryPressure >= pressure.warning ? [risky('stateHigh', stateValues(member))] : [];
 }
 
@@ -79,11 +79,11 @@ const stateValues = ({ name, vitals = {}, revision = 0 }: MemberState) => ({
 
 function alarmFinding(id: string, members: Members, revision: number): Finding {
   const member = members.find((each) => each.id === id);
-  if (member !== undefined && isMemoryToBlame(member)) return broken('stateFull', stateValues(member));
-  if (member !== undefined && isDiskToBlame(member)) return broken('diskFull', diskValues(member, revision));
+  if (member !== undefined && isMemoryCause(member)) return broken('stateFull', stateValues(member));
+  if (member !== undefined && isDiskCause(member)) return broken('diskFull', diskValues(member, revision));
   // A member that does not answer tells no metrics, but the database of the others has about the same size.
-  const shares = members.flatMap((each) => (each.database ? quotaShareOf(countedOf(each)) : []));
-  if (member?.answers === false && shares.length > 0 && Math.max(...shares) < thresholds.quotaShare)
+  const shares = members.flatMap((each) => (each.database ? quotaShareOf(quotaUsageOf(each)) : []));
+  if (member?.responds === false && shares.length > 0 && Math.max(...shares) < thresholds.quotaShare)
     return broken('diskWasFull', {
       name: member.name,
       dataBytes: Math.max(...members.map(({ database }) => database?.sizeBytes ?? 0)),
@@ -101,7 +101,7 @@ function alarmFinding(id: string, members: Members, revision: number): Finding {
 /** All members have about the same amount of data, so only the worst is named. */
 function growth(members: Members, revision: number): Finding[] {
   const known = members.flatMap((member) =>
-    member.database === undefined ? [] : { member, ...member.database, ...countedOf(member) },
+    member.database === undefined ? [] : { member, ...member.database, ...quotaUsageOf(member) },
   );
   const [fullest] = known.toSorted((a, b) => quotaShareOf(b) - quotaShareOf(a));
   if (fullest !== undefined && quotaShareOf(fullest) >= thresholds.quotaShare)
@@ -132,8 +132,8 @@ export function isDiskLow({ vitals = {}, database }: Pick<MemberState, 'vitals' 
   const { diskAvailableBytes: freeBytes, diskSizeBytes = 0 } = vitals;
   if (freeBytes === undefined || diskSizeBytes <= 0) return false;
   if ((vitals.diskPressure ?? 0) >= pressure.low) return true;
-  const wantedBytes = Math.min(thresholds.diskFreeShare * diskSizeBytes, thresholds.diskFreeBytes);
-  return freeBytes < Math.max(wantedBytes, bytesOnDiskOf({ vitals, database }));
+  const freeBytesMin = Math.min(thresholds.diskFreeShare * diskSizeBytes, thresholds.diskFreeBytes);
+  return freeBytes < Math.max(freeBytesMin, bytesOnDiskOf({ vitals, database }));
 }
 
 /** The size of the database counts uncompressed bytes. */

@@ -18,26 +18,26 @@ export const isLagging = (member: Pick<MemberState, 'behindEntries' | 'receivesS
   (member.behindEntries ?? 0) > thresholds.lagEntries || member.receivesSnapshot === true;
 
 function memberFindings(member: MemberState): Finding[] {
-  const { name, answerMs = 0, followerAnswerMs = 0, repair } = member;
+  const { name, responseMs = 0, followerAckMs = 0, repair } = member;
   // A repair and a full disk have findings of their own.
-  if (!member.answers || repair !== undefined || member.vitals?.waitsForSpace === 1) return [];
+  if (!member.responds || repair !== undefined || member.vitals?.waitsForSpace === 1) return [];
   // This explains all the others.
   const waitSeconds = member.vitals?.diskWaitSeconds ?? 0;
   if (waitSeconds > thresholds.diskWaitSeconds) return [broken('diskStalled', { name, waitSeconds })];
   const findings: Finding[] = [];
   if (isLagging(member)) findings.push({ kind: 'lagging', level: 'risky', member });
-  if (answerMs > thresholds.answerMs) findings.push({ kind: 'slowAnswer', level: 'risky', member });
+  if (responseMs > thresholds.responseMs) findings.push({ kind: 'slowAnswer', level: 'risky', member });
   // No write waits for a replica, which may be far away.
-  if (followerAnswerMs > thresholds.followerAnswerMs && !isReplica(member))
-    findings.push(risky('slowFollower', { name, n: followerAnswerMs }));
-  findings.push(...saturation(member));
+  if (followerAckMs > thresholds.followerAckMs && !isReplica(member))
+    findings.push(risky('slowFollower', { name, n: followerAckMs }));
+  findings.push(...saturationFindings(member));
   // Without a leader, writes wait whatever the disk does.
   if ((member.stuckWrites ?? 0) > 0 && member.hasLeader !== false)
     findings.push({ kind: 'stuckDisk', level: 'broken', member });
   return findings;
 }
 
-function saturation({ name, vitals }: MemberState): Finding[] {
+function saturationFindings({ name, vitals }: MemberState): Finding[] {
   const { share = 0, classes: [largest] = [] } = threadUseOf(vitals) ?? {};
   if (share < thresholds.threadShare || largest === undefined) return [];
   // Each class has its own step of advice.

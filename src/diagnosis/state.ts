@@ -18,9 +18,9 @@ export interface MemberState {
   /** As advertised. */
   readonly clientUrls?: readonly string[] | undefined;
   readonly peerUrls: readonly string[];
-  readonly answers: boolean;
+  readonly responds: boolean;
   /** Why it does not answer. Empty if it is silent. */
-  readonly fault?: string;
+  readonly error?: string;
   /** It runs, but has not checked the password of the asking program in time. */
   readonly isLoginSlow?: boolean;
   /** Also known of a member that answers only other members. */
@@ -33,8 +33,8 @@ export interface MemberState {
   readonly recentSizes?: readonly (number | null)[];
   readonly behindEntries?: number | undefined;
   readonly receivesSnapshot?: boolean;
-  readonly answerMs?: number;
-  readonly followerAnswerMs?: number | undefined;
+  readonly responseMs?: number;
+  readonly followerAckMs?: number | undefined;
   /** What its writes to the log take at present. */
   readonly syncMs?: number | undefined;
   /** Writes that wait while its disk has completed none since the look before. */

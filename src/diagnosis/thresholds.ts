@@ -24,9 +24,9 @@ export const thresholds = {
   syncMs: 100,
   diskWaitSeconds: 2,
   /** A member's answer to a client that asks for its status. */
-  answerMs: 500,
+  responseMs: 500,
   /** A follower's answer to the leader, which takes the network and its disk. */
-  followerAnswerMs: 250,
+  followerAckMs: 250,
   /** The share of the last seconds in which a member's thread was busy. */
   threadShare: 0.9,
   /** The window in which leader changes and failed writes are counted. */
@@ -55,7 +55,7 @@ export const thresholds = {
 
 /** Thresholds that only the alerts use. */
 export const alertThresholds = {
-  /** The network alone, unlike `followerAnswerMs`. */
+  /** The network alone, unlike `followerAckMs`. */
   peerRoundTripMs: 100,
   loopDelayMs: 100,
   /** The share of its memory budget at which a member reports memory pressure. */

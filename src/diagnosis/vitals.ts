@@ -134,7 +134,7 @@ export function totalOf(samples: readonly Sample[]): number | undefined {
 }
 
 /** Reads Prometheus' text format. Label values keep their escapes. */
-export function samplesIn(page: string): SamplesOf {
+export function parseSamples(page: string): SamplesOf {
   return (metric) =>
     [...page.matchAll(new RegExp(`^${metric}(?:\\{(.*)\\})? (\\S+)$`, 'gm'))].map(([, labels = '', value]) => [
       Object.fromEntries(

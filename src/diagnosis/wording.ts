@@ -1,8 +1,8 @@
 /** Puts a finding into words. `doctor`, `top` and the dashboard all use this, so they say the same. */
 import { shellCommand } from '../base/shell-word.js';
-import { type Advice, advice, filled, shownValues, stepsOf, type Units, type Values } from './advice.js';
+import { type Advice, advice, fillTemplate, formatValues, stepsOf, type Units, type Values } from './advice.js';
 import { detailedAdvice, variants } from './detailed-advice.js';
-import { type Detailed, type Finding, isAdvised } from './finding.js';
+import { type DetailedFinding, type Finding, isSimple } from './finding.js';
 import { type MemberState, namesOf } from './state.js';
 
 type TextsIn<T> = T extends readonly (infer Step)[]
@@ -27,30 +27,30 @@ export interface Wording {
 }
 
 export function wordingOf(finding: Finding, style: Style): Wording {
-  const words: Advice<Template> = isAdvised(finding) ? advice[finding.kind] : rowOf(finding);
-  const values = isAdvised(finding) ? finding.values : valuesOf(finding);
+  const template: Advice<Template> = isSimple(finding) ? advice[finding.kind] : templateOf(finding);
+  const values = isSimple(finding) ? finding.values : valuesOf(finding);
   // Each member with wrong data is replaced in turn.
-  const subjects = finding.kind === 'otherData' ? finding.wrong.map(aboutMember) : [values];
-  const say = (text: Template | undefined, given: Values) =>
-    text === undefined ? '' : style.say(text, shownValues(given, style)).trimEnd();
+  const subjects = finding.kind === 'otherData' ? finding.wrong.map(memberValues) : [values];
+  const format = (text: Template | undefined, args: Values) =>
+    text === undefined ? '' : style.say(text, formatValues(args, style)).trimEnd();
   return {
-    title: say(words.title, values),
-    text: say(words.text, values),
+    title: format(template.title, values),
+    text: format(template.text, values),
     steps: subjects.flatMap((subject) =>
-      stepsOf(words, subject).map(({ text, command }) => ({
-        text: say(text, subject),
-        ...(command !== undefined && { command: filled(command, shownValues(subject, style)) }),
+      stepsOf(template, subject).map(({ text, command }) => ({
+        text: format(text, subject),
+        ...(command !== undefined && { command: fillTemplate(command, formatValues(subject, style)) }),
       })),
     ),
   };
 }
 
-function rowOf(found: Detailed): Advice<Template> {
-  if (found.kind === 'corrupt' && /^0+$/.test(found.id)) return variants.undecidedAlarm;
-  if (found.kind === 'lagging' && found.member.receivesSnapshot) return variants.receivingSnapshot;
-  return found.kind === 'stuckDisk' && found.member.stuckWrites === 1
+function templateOf(finding: DetailedFinding): Advice<Template> {
+  if (finding.kind === 'corrupt' && /^0+$/.test(finding.id)) return variants.undecidedAlarm;
+  if (finding.kind === 'lagging' && finding.member.receivesSnapshot) return variants.receivingSnapshot;
+  return finding.kind === 'stuckDisk' && finding.member.stuckWrites === 1
     ? variants.oneStuckWrite
-    : detailedAdvice[found.kind];
+    : detailedAdvice[finding.kind];
 }
 
 export function reachabilityCommand(member: Pick<MemberState, 'peerUrls'> | undefined): string {
@@ -59,10 +59,10 @@ export function reachabilityCommand(member: Pick<MemberState, 'peerUrls'> | unde
   return shellCommand(`curl${tls}`, `${url}/version`);
 }
 
-function aboutMember(member: MemberState): Values {
-  const { id, name, fullName = name, endpoint, peerUrls, isLearner, fault = '' } = member;
+function memberValues(member: MemberState): Values {
+  const { id, name, fullName = name, endpoint, peerUrls, isLearner, error = '' } = member;
   return {
-    ...{ name, endpoint, fault },
+    ...{ name, endpoint, fault: error },
     remove: shellCommand('quoratectl member remove', id),
     add: shellCommand('quoratectl member add', fullName, {
       'peer-urls': peerUrls.join(),
@@ -74,68 +74,68 @@ function aboutMember(member: MemberState): Values {
 }
 
 /** Revisions and counts of entries are strings, so that they get no separators. */
-function valuesOf(found: Detailed): Values {
-  switch (found.kind) {
+function valuesOf(finding: DetailedFinding): Values {
+  switch (finding.kind) {
     case 'splitClusters':
-      return { groups: found.clusters.map(namesOf).join(' | ') };
+      return { groups: finding.clusters.map(namesOf).join(' | ') };
     case 'splitData':
-      return { groups: found.groups.map(namesOf).join(' | ') };
+      return { groups: finding.groups.map(namesOf).join(' | ') };
     case 'noQuorum':
     case 'noSpare':
-      return { up: found.up, all: found.voters, needed: found.needed };
+      return { up: finding.up, all: finding.voters, needed: finding.needed };
     case 'otherCluster':
     case 'neverStarted':
     case 'notServing':
     case 'handshakeFails':
     case 'slowLogin':
-      return aboutMember(found.member);
+      return memberValues(finding.member);
     case 'silent': {
-      const { name, endpoint, fault } = found.member;
+      const { name, endpoint, error } = finding.member;
       // Only a program that has called the endpoint itself has a `fault`.
-      const names = fault === undefined ? name : `${name}${endpoint && ` at ${endpoint}`}${fault && `: ${fault}`}`;
-      const conditions = { isDown: fault ? 1 : 0, isMute: fault ? 0 : 1, hasQuorum: Number(found.hasQuorum) };
-      return { ...aboutMember(found.member), names, ...conditions };
+      const names = error === undefined ? name : `${name}${endpoint && ` at ${endpoint}`}${error && `: ${error}`}`;
+      const conditions = { isDown: error ? 1 : 0, isMute: error ? 0 : 1, hasQuorum: Number(finding.hasQuorum) };
+      return { ...memberValues(finding.member), names, ...conditions };
     }
     case 'noLeader':
-      return { names: namesOf(found.members) };
+      return { names: namesOf(finding.members) };
     case 'otherData':
-      return { name: namesOf(found.wrong), others: namesOf(found.right) };
+      return { name: namesOf(finding.wrong), others: namesOf(finding.right) };
     case 'notCompared': {
-      const isDenied = /permission denied|user name is empty/.test(found.fault);
+      const isDenied = /permission denied|user name is empty/.test(finding.fault);
       return {
-        names: namesOf(found.members),
-        fault: found.fault,
+        names: namesOf(finding.members),
+        fault: finding.fault,
         isDenied: Number(isDenied),
         isLate: Number(!isDenied),
       };
     }
     case 'corrupt':
-      return { name: found.member?.name ?? found.id };
+      return { name: finding.member?.name ?? finding.id };
     case 'noSpace':
       return {
-        name: found.name,
-        revision: String(found.revision),
-        isLiveData: Number(found.isLiveData),
-        hasRoom: Number(found.hasRoom === true),
-        isFull: Number(found.hasRoom !== true),
+        name: finding.name,
+        revision: String(finding.revision),
+        isLiveData: Number(finding.isLiveData),
+        hasRoom: Number(finding.hasRoom === true),
+        isFull: Number(finding.hasRoom !== true),
       };
     case 'nearlyFull':
     case 'filling': {
-      const { member, sizeBytes, quotaBytes, revision } = found;
-      const left = found.kind === 'filling' && { leftSeconds: found.seconds };
+      const { member, sizeBytes, quotaBytes, revision } = finding;
+      const left = finding.kind === 'filling' && { leftSeconds: finding.seconds };
       return { name: member.name, sizeBytes, quotaBytes, revision: String(revision), ...left };
     }
     case 'lagging':
       return {
-        name: found.member.name,
-        n: String(found.member.behindEntries),
-        isVoter: Number(!found.member.isLearner),
+        name: finding.member.name,
+        n: String(finding.member.behindEntries),
+        isVoter: Number(!finding.member.isLearner),
       };
     case 'slowAnswer':
-      return { name: found.member.name, n: found.member.answerMs ?? 0 };
+      return { name: finding.member.name, n: finding.member.responseMs ?? 0 };
     case 'slowDisk':
-      return { name: namesOf(found.members), n: found.syncMs };
+      return { name: namesOf(finding.members), n: finding.syncMs };
     case 'stuckDisk':
-      return { name: found.member.name, n: found.member.stuckWrites ?? 0 };
+      return { name: finding.member.name, n: finding.member.stuckWrites ?? 0 };
   }
 }

@@ -21,5 +21,5 @@ export const damagedBytes = (path: string, offset: number, end: number): Damaged
   new DamagedFile(path, `bytes ${offset} to ${end} are damaged`);
 
 /** Reports an `ENOENT` in a running member's folder as damage. */
-export const missingFrom = (folder: string, cause: Error): DamagedFile =>
+export const missingFileIn = (folder: string, cause: Error): DamagedFile =>
   new DamagedFile(folder, `the folder or a file in it is missing (${cause.message})`, { cause });

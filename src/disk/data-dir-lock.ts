@@ -13,7 +13,7 @@ import { closeSync, constants, ftruncateSync, openSync, readdirSync, readFileSyn
 import { createServer, type Server } from 'node:net';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
-import { faultText } from '../base/fault.js';
+import { errorText } from '../base/fault.js';
 import { oldLockOf } from './data-format.js';
 import { loadKoffi } from './native-packages.js';
 import { tryLock } from './platform.js';
@@ -23,12 +23,12 @@ export interface DataDirLock {
 }
 
 /** The lock holder's name in messages, if the holder is a member in this process. */
-export const heldByUs = 'this process';
+export const thisProcess = 'this process';
 
 export const pidFileOf = (dataDir: string): string => join(dataDir, 'member', 'pid');
 
 /** Directories that are locked by members in this process. */
-const ours = new Set<string>();
+const lockedDirs = new Set<string>();
 
 function identityOf(dataDir: string): string {
   const { dev, ino } = statSync(dataDir, { bigint: true });
@@ -38,14 +38,14 @@ function identityOf(dataDir: string): string {
 /** Locks the directory, or returns the name of its current owner. `member/` must exist. */
 export async function lockDataDir(dataDir: string): Promise<DataDirLock | string> {
   const identity = identityOf(dataDir);
-  if (ours.has(identity)) return heldByUs;
-  ours.add(identity);
-  const undo: (() => unknown)[] = [() => ours.delete(identity)];
+  if (lockedDirs.has(identity)) return thisProcess;
+  lockedDirs.add(identity);
+  const unlocks: (() => unknown)[] = [() => lockedDirs.delete(identity)];
   const release = () => {
-    for (const step of undo.splice(0)) step();
+    for (const step of unlocks.splice(0)) step();
   };
   try {
-    const owner = await lockAgainstOthers(dataDir, identity, undo);
+    const owner = await lockAgainstOthers(dataDir, identity, unlocks);
     if (owner === undefined) return { release };
     release();
     return owner;
@@ -55,24 +55,24 @@ export async function lockDataDir(dataDir: string): Promise<DataDirLock | string
   }
 }
 
-/** Takes the locks, or returns the name of their current holder. Adds a release function to `undo` for each lock. */
+/** Takes the locks, or returns the name of their current holder. Adds a release function to `unlocks` for each lock. */
 async function lockAgainstOthers(
   dataDir: string,
   identity: string,
-  undo: (() => unknown)[],
+  unlocks: (() => unknown)[],
 ): Promise<string | undefined> {
-  const socket = await bindName(identity);
-  if (socket === 'taken') return ownerOf(dataDir);
-  undo.push(() => socket?.close());
+  const socket = await bindAbstractSocket(identity);
+  if (socket === 'taken') return describeHolder(dataDir);
+  unlocks.push(() => socket?.close());
   const owner = holderOfFiles(dataDir);
   if (owner !== undefined) return owner;
   const path = pidFileOf(dataDir);
   const file = openSync(path, constants.O_RDWR | constants.O_CREAT, 0o600);
-  undo.push(() => closeSync(file));
+  unlocks.push(() => closeSync(file));
   try {
-    if (!tryLock(file, 'exclusive')) return ownerOf(dataDir);
+    if (!tryLock(file, 'exclusive')) return describeHolder(dataDir);
   } catch (cause) {
-    throw new Error(`cannot lock ${path}: ${faultText(cause)}; use a file system that supports locking`, { cause });
+    throw new Error(`cannot lock ${path}: ${errorText(cause)}; use a file system that supports locking`, { cause });
   }
   ftruncateSync(file, 0);
   try {
@@ -89,9 +89,9 @@ async function lockAgainstOthers(
  */
 export async function lockHolder(dataDir: string): Promise<string | undefined> {
   const identity = identityOf(dataDir);
-  if (ours.has(identity)) return heldByUs;
-  const socket = await bindName(identity);
-  if (socket === 'taken') return ownerOf(dataDir);
+  if (lockedDirs.has(identity)) return thisProcess;
+  const socket = await bindAbstractSocket(identity);
+  if (socket === 'taken') return describeHolder(dataDir);
   socket?.close();
   return holderOfFiles(dataDir);
 }
@@ -99,15 +99,15 @@ export async function lockHolder(dataDir: string): Promise<string | undefined> {
 function holderOfFiles(dataDir: string): string | undefined {
   const isLocked = (file: number) => !tryLock(file, 'shared');
   const hasFlock = process.platform === 'linux' ? isFlocked : isLocked;
-  if (probe(pidFileOf(dataDir), isLocked) || probe(oldLockOf(dataDir), hasFlock)) return ownerOf(dataDir);
+  if (probe(pidFileOf(dataDir), isLocked) || probe(oldLockOf(dataDir), hasFlock)) return describeHolder(dataDir);
   const wal = join(dataDir, 'member', 'wal');
   const segment = namesIn(wal).findLast((name) => name.endsWith('.wal'));
   const database = join(dataDir, 'member', 'snap', 'db');
-  const isOfGo =
+  const isLockedByEtcd =
     (segment !== undefined && probe(join(wal, segment), isLocked)) ||
     isListedAsFlocked(database) ||
     probe(database, hasFlock);
-  return isOfGo ? 'a Go etcd' : undefined;
+  return isLockedByEtcd ? 'a Go etcd' : undefined;
 }
 
 /** Tests whether a file is locked. Returns false if it is missing, or its locks are not visible. */
@@ -152,7 +152,7 @@ function isListedAsFlocked(path: string): boolean {
 }
 
 /** Describes the lock holder. It names the host if that differs, because a PID means little in another container. */
-function ownerOf(dataDir: string): string {
+function describeHolder(dataDir: string): string {
   for (const path of [oldLockOf(dataDir), pidFileOf(dataDir)]) {
     try {
       const [, pid, host = hostname()] = /^(\d+)(?: ([\w.-]+))?\n/.exec(readFileSync(path, 'utf8')) ?? [];
@@ -165,7 +165,7 @@ function ownerOf(dataDir: string): string {
 }
 
 /** Binds a socket name exclusively. Resolves to undefined if the platform does not support that. */
-function bindName(identity: string): Promise<Server | 'taken' | undefined> {
+function bindAbstractSocket(identity: string): Promise<Server | 'taken' | undefined> {
   if (process.platform !== 'linux') return Promise.resolve(undefined);
   return new Promise((resolve) => {
     const server = createServer((connection) => connection.destroy());

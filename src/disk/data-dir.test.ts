@@ -19,7 +19,7 @@ import { join } from 'node:path';
 import { after, test } from 'node:test';
 import { silentLogger } from '../base/logger.js';
 import { DiskFailure } from '../wire/wal/disk.js';
-import { takeDataDir } from './data-dir.js';
+import { acquireDataDir } from './data-dir.js';
 import { lockHolder } from './data-dir-lock.js';
 import { NodeDisk } from './disk.js';
 
@@ -28,19 +28,19 @@ after(() => rmSync(home, { recursive: true }));
 
 test('a directory is created with private permissions, locked and released', async () => {
   const dir = join(home, 'a', 'b');
-  const lock = await takeDataDir(dir, silentLogger, 0);
+  const lock = await acquireDataDir(dir, silentLogger, 0);
   if (process.platform !== 'win32') equal(statSync(dir).mode & 0o777, 0o700);
   ok(!existsSync(join(dir, '.touch')));
-  await rejects(takeDataDir(dir, silentLogger, 0), /is in use by this process: db file is flocked/);
+  await rejects(acquireDataDir(dir, silentLogger, 0), /is in use by this process: db file is flocked/);
   lock.release();
-  (await takeDataDir(dir, silentLogger, 0)).release();
+  (await acquireDataDir(dir, silentLogger, 0)).release();
 });
 
 test('another process keeps the lock until it is killed', async () => {
   const dir = join(home, 'c');
-  const holder = `const { takeDataDir } = await import(${JSON.stringify(new URL('./data-dir.js', import.meta.url).href)});
+  const holder = `const { acquireDataDir } = await import(${JSON.stringify(new URL('./data-dir.js', import.meta.url).href)});
     const { silentLogger } = await import(${JSON.stringify(new URL('../base/logger.js', import.meta.url).href)});
-    await takeDataDir(${JSON.stringify(dir)}, silentLogger, 0);
+    await acquireDataDir(${JSON.stringify(dir)}, silentLogger, 0);
     console.log('held');
     setInterval(() => {}, 1000);`;
   const child = spawn(process.execPath, ['--input-type=module', '-e', holder], {
@@ -49,10 +49,10 @@ test('another process keeps the lock until it is killed', async () => {
   try {
     await once(child.stdout, 'data');
     await rejects(
-      takeDataDir(dir, silentLogger, 0),
+      acquireDataDir(dir, silentLogger, 0),
       new RegExp(`is in use by process ${child.pid}: db file is flocked`),
     );
-    const waiting = takeDataDir(dir, silentLogger, 5000);
+    const waiting = acquireDataDir(dir, silentLogger, 5000);
     child.kill('SIGKILL');
     (await waiting).release();
   } finally {
@@ -77,18 +77,18 @@ test('a flock is seen without the flock program', { skip: process.platform !== '
 test('a path that is a file is refused', async () => {
   const path = join(home, 'file');
   writeFileSync(path, '');
-  await rejects(takeDataDir(path, silentLogger, 0), /^Error: cannot access data directory: /);
+  await rejects(acquireDataDir(path, silentLogger, 0), /^Error: cannot access data directory: /);
 });
 
 // Windows allows links only to some users.
 test('a link to a volume that is not there is named', { skip: process.platform === 'win32' }, async () => {
   symlinkSync(join(home, 'unmounted'), join(home, 'link'));
   for (const dir of [join(home, 'link'), join(home, 'link', 'data')])
-    await rejects(takeDataDir(dir, silentLogger, 0), /link is a link to .*unmounted, which does not exist/);
+    await rejects(acquireDataDir(dir, silentLogger, 0), /link is a link to .*unmounted, which does not exist/);
 });
 
 test('a file system that creates no directories is reported', { skip: process.platform !== 'linux' }, async () => {
-  await rejects(takeDataDir('/proc/none/such', silentLogger, 0), {
+  await rejects(acquireDataDir('/proc/none/such', silentLogger, 0), {
     message: 'cannot access data directory: mkdir /proc/none: no such file or directory',
   });
   // The log may have its own directory.

@@ -9,14 +9,14 @@
 import { existsSync, readdirSync, rmdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { faultText } from '../base/fault.js';
+import { errorText } from '../base/fault.js';
 import type { Logger } from '../base/logger.js';
 import { Unservable } from '../base/unservable.js';
-import { type DataDirLock, heldByUs, lockDataDir, pidFileOf } from './data-dir-lock.js';
+import { type DataDirLock, lockDataDir, pidFileOf, thisProcess } from './data-dir-lock.js';
 import { checkFormat } from './data-format.js';
 import { makeDurableFolders, privateMode } from './make-folders.js';
-import { refuseUnfinished } from './new-directory.js';
-import { whyNoLocks } from './platform.js';
+import { rejectUnfinished } from './new-directory.js';
+import { checkLockSupport } from './platform.js';
 import { isDiskFull } from './space/room.js';
 
 const retryMs = 200;
@@ -25,21 +25,21 @@ const waitMsMax = 10_000;
 /**
  * Resolves when the directory is locked. Rejects if it cannot be used, or if another process has held it for `waitMs`.
  */
-export async function takeDataDir(path: string, log: Logger, waitMs = waitMsMax): Promise<DataDirLock> {
+export async function acquireDataDir(path: string, log: Logger, waitMs = waitMsMax): Promise<DataDirLock> {
   const dir = join(path, '.');
-  refuseUnfinished(dir);
+  rejectUnfinished(dir);
   checkFormat(dir);
-  touch(dir);
+  ensureWritableDir(dir);
   warnAboutMode(dir, log);
-  touch(join(dir, 'member'));
-  const error = whyNoLocks();
+  ensureWritableDir(join(dir, 'member'));
+  const error = checkLockSupport();
   if (error !== undefined)
     log.warn('cannot lock the data directory; a second server on it may go unnoticed and destroy it', { error });
-  const beganMs = performance.now();
+  const startedMs = performance.now();
   for (let tries = 0; ; tries++) {
     const lock = await lockDataDir(dir);
-    if (typeof lock !== 'string') return withKnownFormat(dir, lock);
-    if (lock === heldByUs || performance.now() - beganMs >= waitMs)
+    if (typeof lock !== 'string') return recheckFormat(dir, lock);
+    if (lock === thisProcess || performance.now() - startedMs >= waitMs)
       throw new Error(`data directory ${dir} is in use by ${lock}: db file is flocked by another process`);
     if (tries === 0)
       log.warn('db file is flocked by another process, or taking too long', { 'data-dir': dir, 'used-by': lock });
@@ -48,7 +48,7 @@ export async function takeDataDir(path: string, log: Logger, waitMs = waitMsMax)
 }
 
 /** Checks the format again after locking, because the previous holder may have been a newer release. */
-function withKnownFormat(dir: string, lock: DataDirLock): DataDirLock {
+function recheckFormat(dir: string, lock: DataDirLock): DataDirLock {
   try {
     checkFormat(dir);
     return lock;
@@ -59,13 +59,13 @@ function withKnownFormat(dir: string, lock: DataDirLock): DataDirLock {
 }
 
 /** The refusal of `--require-data`. */
-export const missingData = (dir: string): Unservable =>
+export const missingDataError = (dir: string): Unservable =>
   new Unservable(
     `${dir} has no member's data, and --require-data is set`,
     'check --data-dir and the volume that is mounted there; if the data is lost, start without --require-data',
   );
 
-/** Removes the empty folders that `takeDataDir` created. Throws if they contain data. */
+/** Removes the empty folders that `acquireDataDir` created. Throws if they contain data. */
 export function removeEmptyMemberDir(dir: string): void {
   rmSync(pidFileOf(dir), { force: true });
   removeFolders(join(dir, 'member'));
@@ -77,12 +77,12 @@ function removeFolders(dir: string): void {
   rmdirSync(dir);
 }
 
-function touch(dir: string): void {
+function ensureWritableDir(dir: string): void {
   try {
     makeDurableFolders(dir);
     checkWritable(join(dir, '.touch'));
   } catch (cause) {
-    throw new Error(`cannot access data directory: ${faultText(cause)}`, { cause });
+    throw new Error(`cannot access data directory: ${errorText(cause)}`, { cause });
   }
 }
 

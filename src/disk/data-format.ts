@@ -13,7 +13,7 @@ import { Unservable } from '../base/unservable.js';
 import { type Io, readFileNow, writeFileNow } from './io.js';
 import { nodeIo } from './node-io.js';
 import { codeOf } from './platform.js';
-import { UnfinishedFile } from './unfinished-file.js';
+import { AtomicFile } from './unfinished-file.js';
 
 export const dataFormat = 4;
 
@@ -54,21 +54,21 @@ export function checkFormat(dataDir: string, io = nodeIo): number | undefined {
 export function recordFormat(dataDir: string, io = nodeIo): boolean {
   const isRecorded = checkFormat(dataDir, io) === dataFormat;
   if (!isRecorded) writeFormat(dataDir, dataFormat, io);
-  keepOldBuildsOut(io, dataDir);
+  blockOldBuilds(io, dataDir);
   return !isRecorded;
 }
 
 export function writeFormat(dataDir: string, format: number, io = nodeIo): void {
-  const file = new UnfinishedFile(formatFileOf(dataDir), '.tmp', io);
+  const file = new AtomicFile(formatFileOf(dataDir), '.tmp', io);
   try {
     file.write(utf8(`${format}\n`));
     file.finish();
   } finally {
-    file.drop();
+    file.discard();
   }
 }
 
-function keepOldBuildsOut(io: Io, dataDir: string): void {
+function blockOldBuilds(io: Io, dataDir: string): void {
   const folder = oldLockOf(dataDir);
   const readme = join(folder, 'README');
   if (io.exists(readme)) return;

@@ -1,22 +1,22 @@
 /** Reads a bbolt or LMDB file from the disk. Sequential reads are buffered ahead. */
 import { type Bytes, noBytes } from '../base/bytes.js';
-import { BoltFault } from '../wire/bolt/format.js';
+import { BoltError } from '../wire/bolt/format.js';
 import type { DatabaseSource } from '../wire/database-source.js';
 import type { OpenFile } from './io.js';
 import { nodeIo } from './node-io.js';
 
-const aheadBytes = 256 << 10;
+const readAheadBytes = 256 << 10;
 
 export class DatabaseFile implements DatabaseSource {
   readonly sizeBytes: number;
   readonly #file: OpenFile;
   #window: Bytes = noBytes;
-  readonly #aheadBytes: number;
+  readonly #readAheadBytes: number;
   #from = 0;
   #to = 0;
 
   constructor(path: string, io = nodeIo) {
-    this.#aheadBytes = io.scaled(aheadBytes);
+    this.#readAheadBytes = io.scaled(readAheadBytes);
     this.#file = io.openNow(path, 'read');
     this.sizeBytes = this.#file.sizeNow();
   }
@@ -32,17 +32,17 @@ export class DatabaseFile implements DatabaseSource {
 
   /** Fills the buffer, reading ahead only if the access is sequential. */
   #fill(offset: number, length: number): void {
-    const inARow = offset >= this.#from && offset <= this.#to;
-    const wanted = Math.min(Math.max(length, inARow ? this.#aheadBytes : 0), this.sizeBytes - offset);
-    if (this.#window.length < wanted) this.#window = new Uint8Array(wanted);
+    const isSequential = offset >= this.#from && offset <= this.#to;
+    const fillBytes = Math.min(Math.max(length, isSequential ? this.#readAheadBytes : 0), this.sizeBytes - offset);
+    if (this.#window.length < fillBytes) this.#window = new Uint8Array(fillBytes);
     let read = 0;
-    while (read < wanted) {
-      const count = this.#file.readNow(this.#window, read, wanted - read, offset + read);
+    while (read < fillBytes) {
+      const count = this.#file.readNow(this.#window, read, fillBytes - read, offset + read);
       if (count === 0) break;
       read += count;
     }
     this.#from = offset;
     this.#to = offset + read;
-    if (read < length) throw new BoltFault(undefined, `the file ends at ${this.#to}, before ${offset + length}`);
+    if (read < length) throw new BoltError(undefined, `the file ends at ${this.#to}, before ${offset + length}`);
   }
 }

@@ -23,8 +23,8 @@ import { DamagedFile } from './damage.js';
 import { dataFormat, recordFormat } from './data-format.js';
 import { defragment, defragmentAtStart } from './defragmentation.js';
 import { NodeDisk } from './disk.js';
-import { type DamageHandler, StorageFaults } from './faults.js';
-import { hasGoDatabase, refuseFilledPlaceholder, renewPlaceholder } from './go-data-dir.js';
+import { type DamageHandler, StorageFailures } from './faults.js';
+import { hasGoDatabase, renewPlaceholder, requireEmptyPlaceholder } from './go-data-dir.js';
 import type { Io } from './io.js';
 import { makeDurableFolders } from './make-folders.js';
 import { logFolderOf, valuesFolderOf } from './member-folders.js';
@@ -42,10 +42,10 @@ import type { LogHold } from './space/log-trimmer.js';
 import { MemberSpace } from './space/member-space.js';
 import { ReservedDisk } from './space/reserved-disk.js';
 import { SnapshotSpace } from './space/snapshot-space.js';
-import { refuseStaleLog } from './stale-log.js';
-import type { DatabaseIntake, Identity, Storage } from './storage.js';
+import { rejectStaleLog } from './stale-log.js';
+import type { DatabaseReceiver, Identity, Storage } from './storage.js';
 import { ExportedFiles } from './transfer/exported-files.js';
-import { type FileIntake, IncomingFiles } from './transfer/incoming-files.js';
+import { type FileReceiver, IncomingFiles } from './transfer/incoming-files.js';
 import { catalogIn, lmdbCatalogIn } from './values/catalog-entries.js';
 import { folderInUse } from './values/replacement.js';
 import { checkCatalog } from './values/stopped-catalog.js';
@@ -55,7 +55,7 @@ import { logExists } from './wal.js';
 export interface DiskStorageOptions extends V2Options {
   /** Default: the operating system. */
   readonly io?: Io;
-  /** See `StorageFaults`. */
+  /** See `StorageFailures`. */
   readonly isLost?: () => boolean;
   readonly dir: string;
   /** Empty if the log is inside the data directory. */
@@ -78,7 +78,7 @@ export interface DiskStorageOptions extends V2Options {
 }
 
 /**
- * Opens the storage. The directory must be locked with `takeDataDir`.
+ * Opens the storage. The directory must be locked with `acquireDataDir`.
  *
  * Rule: the values and the format are changed only after the catalog and the log have passed their checks.
  */
@@ -87,16 +87,16 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   const dir = join(options.dir, '.');
   const directory = resolve(logFolderOf({ dataDir: dir, walDir: options.walDir }));
   const isNew = !logExists(directory, io);
-  if (options.walDir !== '') refuseStaleLog(dir, directory);
+  if (options.walDir !== '') rejectStaleLog(dir, directory);
   const budget = memoryPlanOf(options);
-  refuseFilledPlaceholder(dir, io, { ignoresHidden: true });
+  requireEmptyPlaceholder(dir, io, { ignoresHidden: true });
   if (hasGoDatabase(dir, io)) await convertFromEtcd({ ...options, budget, dataDir: dir, walDir: directory });
   const applied = checkCatalog(folderInUse(valuesFolderOf(dir), io), io);
-  if (isNew && applied > 0) throw withoutLog(directory);
-  const made = isNew ? metadataBytes(await identity()) : undefined;
+  if (isNew && applied > 0) throw missingLogError(directory);
+  const newMetadata = isNew ? metadataBytes(await identity()) : undefined;
   const metadata = () => {
-    check(made !== undefined, 'the log disappeared while it was being opened');
-    return made;
+    check(newMetadata !== undefined, 'the log disappeared while it was being opened');
+    return newMetadata;
   };
   const folders = makeDataDirectory(new NodeDisk({ io, unsafeNoFsync }), dir);
   if (isNew && options.walDir !== '') makeDurableFolders(directory, io);
@@ -104,28 +104,28 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
   const space = new MemberSpace({ io, dataDir: dir, walDir, reserveBytes: options.reserveBytes ?? 0, log, counters });
   const snaps = new SnapDirectory(new ReservedDisk(space.data, { io }), folders.snap, checksum, log);
   const from = snaps.newest()?.metadata;
-  const faults = new StorageFaults(dir, log, io);
-  faults.isLost = options.isLost ?? faults.isLost;
+  const failures = new StorageFailures(dir, log, io);
+  failures.isLost = options.isLost ?? failures.isLost;
   // Defer the report, because the log may be in the middle of an append.
   const missing = (cause: Error) =>
-    io.soon(() => faults.failed({ message: 'the disk failed; stopping', path: directory, cause }));
+    io.soon(() => failures.failed({ message: 'the disk failed; stopping', path: directory, cause }));
   const logOptions = { io, directory, metadata, from, applied, log, unsafeNoFsync, walsMax, counters, space, missing };
   const memberLog = new MemberLog({
     ...logOptions,
-    isAbandoned: (failure) => faults.isAbandoned(failure),
+    isAbandoned: (failure) => failures.isAbandoned(failure),
     payloads: { applied, appliedBytesMax: budget.appliedLogBytes },
   });
   let values: MemberValues | undefined;
   try {
-    refuseGap(io, folders, applied, memberLog.startIndex);
-    refuseMigrationWithoutRoom(io, folders.values, space.data.spareBytes());
+    requireNoGap(io, folders, applied, memberLog.startIndex);
+    requireMigrationSpace(io, folders.values, space.data.spareBytes());
     if (recordFormat(dir, io) && applied > 0) log.info('raised the data format', { 'data-format': dataFormat });
     renewPlaceholder(dir, io);
     snaps.clean();
-    const beganMs = io.nowMs();
+    const startedMs = io.nowMs();
     const onFatal = (cause: unknown) => {
       const message = 'the value store cannot be written; stopping';
-      faults.failed({ message, path: folders.values, cause, canClose: values?.canClose === true });
+      failures.failed({ message, path: folders.values, cause, canClose: values?.canClose === true });
     };
     const onCollectFailed = (error: string) => log.warn('failed to reclaim space; trying again later', { error });
     const sizes = {
@@ -141,7 +141,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
       onCollectFailed,
       counters,
       space,
-      room: space.data,
+      reserve: space.data,
       compression: 'all',
       ...sizes,
     });
@@ -151,7 +151,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
     if (await values.catchUp(memberLog.startIndex)) log.info('restored values from a received snapshot', snapshot);
     // Delete received databases that never reached Raft, or whose snapshot was superseded.
     await new Promise<void>((resolve) => snaps.releaseDatabases(Number.POSITIVE_INFINITY, () => resolve()));
-    log.info('opened backend db', { path: values.path, took: millisecondsText(io.nowMs() - beganMs) });
+    log.info('opened backend db', { path: values.path, took: millisecondsText(io.nowMs() - startedMs) });
     const { store, path } = values;
     const error = repairConfState(store);
     if (error !== undefined) log.warn('repaired the recorded membership', { error });
@@ -168,7 +168,7 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
       memberLog,
       values,
       space,
-      faults,
+      failures,
     });
   } catch (cause) {
     // Close the log to release its lock, because an embedding program may retry.
@@ -182,14 +182,14 @@ export async function diskStorage(options: DiskStorageOptions, identity: () => P
  * The error for values without a log. A new log would start a different cluster on the old data, or let the member vote
  * twice in a term.
  */
-const withoutLog = (directory: string): Unservable =>
+const missingLogError = (directory: string): Unservable =>
   new Unservable(
     `the data directory has data, but there is no log in ${directory}`,
     'start with the same --wal-dir as before; if the log is lost, a cluster member repairs itself at startup unless --auto-repair=false is set; see docs/how-to/recovery.md',
   );
 
 /** The values must reach the snapshot at which the log starts, unless its database has yet to be installed. */
-function refuseGap(io: Io, folders: DataDirectory, applied: number, start: number): void {
+function requireNoGap(io: Io, folders: DataDirectory, applied: number, start: number): void {
   if (applied >= start || io.exists(join(folders.snap, snapDbName(start)))) return;
   throw new DamagedFile(
     catalogIn(folders.values, io),
@@ -199,7 +199,7 @@ function refuseGap(io: Io, folders: DataDirectory, applied: number, start: numbe
 }
 
 /** Checks for space before migrating, because the older release cannot start once the format is raised. */
-function refuseMigrationWithoutRoom(io: Io, folder: string, spareBytes: number): void {
+function requireMigrationSpace(io: Io, folder: string, spareBytes: number): void {
   const old = lmdbCatalogIn(folder);
   const neededBytes = catalogIn(folder, io) === old ? (io.statNow(old)?.sizeBytes ?? 0) : 0;
   if (neededBytes <= spareBytes) return;
@@ -209,14 +209,14 @@ function refuseMigrationWithoutRoom(io: Io, folder: string, spareBytes: number):
   );
 }
 
-interface DiskStorageParts {
+interface DiskStorageDeps {
   readonly snapFolder: string;
   readonly logFolder: string;
   readonly snaps: SnapDirectory;
   readonly memberLog: MemberLog;
   readonly values: MemberValues;
   readonly space: MemberSpace;
-  readonly faults: StorageFaults;
+  readonly failures: StorageFailures;
 }
 
 class DiskStorage implements Storage {
@@ -225,20 +225,20 @@ class DiskStorage implements Storage {
   readonly append: (batch: WalBatch) => void;
   readonly snapshotSpace: SnapshotSpace;
   readonly #options: DiskStorageOptions;
-  readonly #parts: DiskStorageParts;
+  readonly #deps: DiskStorageDeps;
   readonly #indexSaver: IndexSaver;
   #scrub: Scrub | undefined;
   #isClosed = false;
 
-  constructor(options: DiskStorageOptions, parts: DiskStorageParts) {
+  constructor(options: DiskStorageOptions, deps: DiskStorageDeps) {
     this.#options = options;
-    this.#parts = parts;
-    this.identity = parts.memberLog.identity;
-    this.values = parts.values.store;
-    this.append = parts.memberLog.append;
-    const freeBytes = () => parts.space.data.headroomBytes;
-    this.#indexSaver = new IndexSaver({ folder: parts.values.path, values: this.values, log: options.log, freeBytes });
-    const { snapFolder: folder, space } = parts;
+    this.#deps = deps;
+    this.identity = deps.memberLog.identity;
+    this.values = deps.values.store;
+    this.append = deps.memberLog.append;
+    const freeBytes = () => deps.space.data.headroomBytes;
+    this.#indexSaver = new IndexSaver({ folder: deps.values.path, values: this.values, log: options.log, freeBytes });
+    const { snapFolder: folder, space } = deps;
     this.snapshotSpace = new SnapshotSpace({
       io: this.values.io,
       folder,
@@ -250,8 +250,8 @@ class DiskStorage implements Storage {
 
   /** A snapshot may still be checked after `close`, when a program that embeds the member has deleted the folder. */
   readonly #snapFolderFailed = (cause: unknown): void => {
-    const { faults, snapFolder: path } = this.#parts;
-    if (!this.#isClosed) faults.failed({ message: 'the disk failed; stopping', path, cause });
+    const { failures, snapFolder: path } = this.#deps;
+    if (!this.#isClosed) failures.failed({ message: 'the disk failed; stopping', path, cause });
   };
 
   get openFiles(): number {
@@ -259,7 +259,7 @@ class DiskStorage implements Storage {
   }
 
   takeRecovered(): RecoveredLog {
-    return this.#parts.memberLog.takeRecovered();
+    return this.#deps.memberLog.takeRecovered();
   }
 
   loadIndex(): SavedIndex | undefined {
@@ -275,25 +275,25 @@ class DiskStorage implements Storage {
   }
 
   onPersisted(listener: (batches: number) => void): void {
-    this.#parts.memberLog.onPersisted(listener);
+    this.#deps.memberLog.onPersisted(listener);
   }
 
   saveSnapshot(snapshot: Snapshot, done: () => void, failed?: () => void): void {
-    const { snaps, faults, snapFolder: path } = this.#parts;
+    const { snaps, failures, snapFolder: path } = this.#deps;
     const { counters, log, snapshotsMax } = this.#options;
     const { io } = this.values;
     const { index } = snapshot.metadata;
-    const beganMs = io.nowMs();
+    const startedMs = io.nowMs();
     snaps.save(snapshot, (failure) => {
       // The log is closed, and could not record it.
       if (this.#isClosed) return;
-      const seconds = (io.nowMs() - beganMs) / 1000;
+      const seconds = (io.nowMs() - startedMs) / 1000;
       counters.snapFsyncSeconds.observe(seconds);
       counters.snapSaveSeconds.observe(seconds);
       if (failure !== undefined) {
         if (failed === undefined)
-          return faults.failed({ message: 'a snapshot cannot be written; stopping', path, cause: failure });
-        if (faults.repairs(path, failure)) return;
+          return failures.failed({ message: 'a snapshot cannot be written; stopping', path, cause: failure });
+        if (failures.tryRepair(path, failure)) return;
         log.warn('failed to save snapshot; the log is kept until the next one', { error: failure.message });
         return failed();
       }
@@ -304,7 +304,7 @@ class DiskStorage implements Storage {
   }
 
   markNoQuota(isWanted: boolean): boolean {
-    return this.#parts.space.data.creating(() => markNoQuota(this.#options.dir, isWanted, this.values.io));
+    return this.#deps.space.data.retryCreate(() => markNoQuota(this.#options.dir, isWanted, this.values.io));
   }
 
   liftQuota(): void {
@@ -312,67 +312,67 @@ class DiskStorage implements Storage {
   }
 
   exportFiles(failed: (cause: unknown) => void): ExportedFiles | undefined {
-    return ExportedFiles.of(this.values, savedIndexIn(this.#parts.values.path), failed);
+    return ExportedFiles.of(this.values, savedIndexIn(this.#deps.values.path), failed);
   }
 
-  receiveFiles(): FileIntake {
-    return IncomingFiles.in(this.values.io, this.#parts.snapFolder);
+  receiveFiles(): FileReceiver {
+    return IncomingFiles.in(this.values.io, this.#deps.snapFolder);
   }
 
-  receiveDatabase(index: number, transfer?: string): DatabaseIntake {
-    const { snapFolder, faults, space } = this.#parts;
+  receiveDatabase(index: number, transfer?: string): DatabaseReceiver {
+    const { snapFolder, failures, space } = this.#deps;
     const { io } = this.values;
-    if (!io.exists(snapFolder)) faults.repairs(snapFolder, new DamagedFile(snapFolder, 'the folder is missing'));
+    if (!io.exists(snapFolder)) failures.tryRepair(snapFolder, new DamagedFile(snapFolder, 'the folder is missing'));
     const stored = space.snapshotStored.bind(space);
-    const parts = {
+    const deps = {
       io,
       counters: this.#options.counters,
-      room: space.data,
-      stored,
+      reserve: space.data,
+      onStored: stored,
       diskFailed: this.#snapFolderFailed,
     };
-    return new ReceivedDatabase(snapFolder, index, parts, transfer);
+    return new ReceivedDatabase(snapFolder, index, deps, transfer);
   }
 
   sampleReceived(index: number, revision: number): SnapshotSample | undefined {
-    return sampleReceived(this.values.io, join(this.#parts.snapFolder, snapDbName(index)), revision);
+    return sampleReceived(this.values.io, join(this.#deps.snapFolder, snapDbName(index)), revision);
   }
 
   hasReceived(index: number): boolean {
-    return this.values.io.exists(join(this.#parts.snapFolder, snapDbName(index)));
+    return this.values.io.exists(join(this.#deps.snapFolder, snapDbName(index)));
   }
 
   restore(index: number, done: () => void): void {
-    const { values, faults, snapFolder: path } = this.#parts;
+    const { values, failures, snapFolder: path } = this.#deps;
     // A failed restore may leave the old value store half closed, so it cannot be closed again.
     const failed = (cause: unknown) =>
-      faults.failed({ message: 'failed to open snapshot backend', path, cause, canClose: false });
-    values.restore(index, this.#indexSaver.forget()).then(done, failed);
+      failures.failed({ message: 'failed to open snapshot backend', path, cause, canClose: false });
+    values.restore(index, this.#indexSaver.invalidate()).then(done, failed);
   }
 
   logFiles(delivered: () => void): LogFiles {
-    return this.#parts.memberLog.files(delivered);
+    return this.#deps.memberLog.files(delivered);
   }
 
   release(index: number): void {
-    this.#parts.memberLog.release(index);
+    this.#deps.memberLog.release(index);
   }
 
   defragment(done: (failed: string | undefined) => void): void {
-    const { path } = this.#parts.values;
+    const { path } = this.#deps.values;
     defragment({ values: this.values, path, log: this.#options.log }, done);
   }
 
   holdLog(hold: LogHold): void {
-    this.#parts.memberLog.trimmer.hold = hold;
+    this.#deps.memberLog.trimmer.hold = hold;
   }
 
   onDamage(handler: DamageHandler): void {
-    this.#parts.faults.handler = handler;
+    this.#deps.failures.handler = handler;
   }
 
   scrub(settings: ScrubSettings): void {
-    const { memberLog, snapFolder, logFolder } = this.#parts;
+    const { memberLog, snapFolder, logFolder } = this.#deps;
     const folders = { snapFolder, logFolder };
     const { writer, trimmer } = memberLog;
     this.#scrub = memberScrub({ ...this.#options, ...folders, values: this.values, writer, trimmer }, settings);
@@ -381,11 +381,11 @@ class DiskStorage implements Storage {
 
   async close(hardState: HardState | undefined): Promise<void> {
     this.#isClosed = true;
-    this.#parts.space.close();
+    this.#deps.space.close();
     await this.#scrub?.stop();
     await this.#indexSaver.stop();
-    await this.#parts.memberLog.close(hardState);
-    await this.#parts.values.close();
+    await this.#deps.memberLog.close(hardState);
+    await this.#deps.values.close();
   }
 }
 

@@ -31,7 +31,7 @@ export class NodeDisk implements Disk {
   }
 
   list(directory: string): string[] | undefined {
-    return reportingFailures(directory, () => {
+    return withDiskFailure(directory, () => {
       try {
         return this.io.listNow(directory);
       } catch (error) {
@@ -42,7 +42,7 @@ export class NodeDisk implements Disk {
   }
 
   read(path: string, reuse?: Uint8Array): { readonly bytes: Uint8Array; readonly length: number } {
-    return this.#reading(path, (file) => {
+    return this.#withFile(path, (file) => {
       const size = file.sizeNow();
       const bytes = reuse !== undefined && reuse.length >= size ? reuse : new Uint8Array(size);
       return { bytes, length: fill(file, bytes.subarray(0, size), 0) };
@@ -50,7 +50,7 @@ export class NodeDisk implements Disk {
   }
 
   readInto(path: string, into: Uint8Array, offset: number): number {
-    return this.#reading(path, (file) => {
+    return this.#withFile(path, (file) => {
       fill(file, into, offset);
       return file.sizeNow();
     });
@@ -61,44 +61,44 @@ export class NodeDisk implements Disk {
     return bytes[0] === 0 && Buffer.compare(bytes.subarray(0, -1), bytes.subarray(1)) === 0;
   }
 
-  #reading<T>(path: string, use: (file: OpenFile) => T): T {
-    return reportingFailures(path, () => withFileNow(this.io, path, 'read', use));
+  #withFile<T>(path: string, use: (file: OpenFile) => T): T {
+    return withDiskFailure(path, () => withFileNow(this.io, path, 'read', use));
   }
 
   makeDirectoryNow(path: string): void {
-    reportingFailures(path, () => makeFolders(path, this.io));
+    withDiskFailure(path, () => makeFolders(path, this.io));
   }
 
   open(path: string): DiskFile {
-    return reportingFailures(path, () => new DurableFile(this.io, path, this.#options));
+    return withDiskFailure(path, () => new DurableFile(this.io, path, this.#options));
   }
 
   renameNow(from: string, to: string): void {
-    reportingFailures(from, () => this.io.renameNow(from, to));
+    withDiskFailure(from, () => this.io.renameNow(from, to));
   }
 
   removeNow(path: string): void {
-    reportingFailures(path, () => this.io.removeNow(path));
+    withDiskFailure(path, () => this.io.removeNow(path));
   }
 
   syncDirectoryNow(path: string): void {
-    if (!this.#options.unsafeNoFsync) reportingFailures(path, () => this.io.syncFolderNow(path));
+    if (!this.#options.unsafeNoFsync) withDiskFailure(path, () => this.io.syncFolderNow(path));
   }
 
   rename(from: string, to: string, done: Done): void {
-    report(this.io.rename(from, to), from, done);
+    settle(this.io.rename(from, to), from, done);
   }
 
   remove(path: string, done: Done): void {
-    report(this.io.remove(path), path, done);
+    settle(this.io.remove(path), path, done);
   }
 
   syncDirectory(path: string, done: Done): void {
-    if (this.#options.unsafeNoFsync) this.soon(() => done(undefined));
-    else report(this.io.syncFolder(path), path, done);
+    if (this.#options.unsafeNoFsync) this.defer(() => done(undefined));
+    else settle(this.io.syncFolder(path), path, done);
   }
 
-  soon(call: () => void): void {
+  defer(call: () => void): void {
     this.io.soon(call);
   }
 }
@@ -144,28 +144,28 @@ class DurableFile implements DiskFile {
     this.#offset = offset;
     this.#done = done;
     this.#startedMs = this.#io.nowMs();
-    if (this.#options.mayBlock?.() !== false && this.#placement.blocks(length)) {
-      this.#io.soon(this.#writeWaiting);
+    if (this.#options.mayBlock?.() !== false && this.#placement.shouldBlock(length)) {
+      this.#io.soon(this.#writeBlocking);
       return;
     }
     this.#startedIdleMs = this.#io.idleMs();
-    this.#file.write(this.#bytes, offset, this.#wrote);
+    this.#file.write(this.#bytes, offset, this.#onWritten);
   }
 
-  readonly #wrote = (error: Error | null): void => {
-    this.#placement.pooled(this.#io.idleMs() - this.#startedIdleMs);
+  readonly #onWritten = (error: Error | null): void => {
+    this.#placement.recordPooled(this.#io.idleMs() - this.#startedIdleMs);
     this.#finish(error);
   };
 
   /** Writes on the main thread, after this turn's socket writes. */
-  readonly #writeWaiting = (): void => {
+  readonly #writeBlocking = (): void => {
     this.#startedMs = this.#io.nowMs();
     try {
       this.#file.writeNow(this.#bytes, this.#offset);
     } catch (error) {
       return this.#finish(error);
     }
-    this.#placement.blocked(this.#io.nowMs() - this.#startedMs);
+    this.#placement.recordBlocked(this.#io.nowMs() - this.#startedMs);
     this.#finish(null);
   };
 
@@ -180,25 +180,25 @@ class DurableFile implements DiskFile {
 
   truncate(sizeBytes: number, done: Done): void {
     this.#sizeBytes = sizeBytes;
-    report(this.#file.truncate(sizeBytes), this.path, done);
+    settle(this.#file.truncate(sizeBytes), this.path, done);
   }
 
   writeNow(bytes: Uint8Array, length: number, offset: number): void {
-    reportingFailures(this.path, () => this.#file.writeNow(bytes.subarray(0, length), offset));
+    withDiskFailure(this.path, () => this.#file.writeNow(bytes.subarray(0, length), offset));
     this.#sizeBytes = Math.max(this.#sizeBytes, offset + length);
   }
 
   truncateNow(sizeBytes: number): void {
-    reportingFailures(this.path, () => this.#file.truncateNow(sizeBytes));
+    withDiskFailure(this.path, () => this.#file.truncateNow(sizeBytes));
     this.#sizeBytes = sizeBytes;
   }
 
   syncNow(): void {
-    if (this.#options.unsafeNoFsync !== true) reportingFailures(this.path, () => this.#file.syncNow());
+    if (this.#options.unsafeNoFsync !== true) withDiskFailure(this.path, () => this.#file.syncNow());
   }
 
   close(): void {
-    reportingFailures(this.path, () => this.#file.closeNow());
+    withDiskFailure(this.path, () => this.#file.closeNow());
   }
 }
 
@@ -213,7 +213,7 @@ function fill(file: OpenFile, into: Uint8Array, offset: number): number {
   return length;
 }
 
-function reportingFailures<T>(path: string, call: () => T): T {
+function withDiskFailure<T>(path: string, call: () => T): T {
   try {
     return call();
   } catch (error) {
@@ -221,7 +221,7 @@ function reportingFailures<T>(path: string, call: () => T): T {
   }
 }
 
-function report(work: Promise<void>, path: string, done: Done): void {
+function settle(work: Promise<void>, path: string, done: Done): void {
   work.then(
     () => done(undefined),
     (error: unknown) => done(failureOf(error, path)),

@@ -9,7 +9,7 @@ import { type Fields, silentLogger } from '../base/logger.js';
 import { DiskFailure } from '../wire/wal/disk.js';
 import { DamagedFile } from './damage.js';
 import { formatFileOf } from './data-format.js';
-import { StorageFaults } from './faults.js';
+import { StorageFailures } from './faults.js';
 import { nodeIo } from './node-io.js';
 
 const badPage = new DamagedFile('/values/catalog', 'the catalog is damaged at byte 4096');
@@ -24,7 +24,7 @@ function outcome(t: TestContext, cause: Error, { canClose = true, canRepair = tr
   const error = (_: string, fields: Fields = {}) => {
     Object.assign(seen, { path: fields.path, advice: fields['what-to-do'] });
   };
-  const faults = new StorageFaults(
+  const failures = new StorageFailures(
     dir,
     { ...silentLogger, error },
     {
@@ -34,15 +34,15 @@ function outcome(t: TestContext, cause: Error, { canClose = true, canRepair = tr
       },
     },
   );
-  faults.handler = {
-    repairs({ path }) {
+  failures.handler = {
+    tryRepair({ path }) {
       if (canRepair) Object.assign(seen, { end: 'repair', path });
       return canRepair;
     },
     abandonsWrites: () => false,
     advice: () => 'advice',
   };
-  faults.failed({ message: 'stopping', path: '/wal', cause, canClose });
+  failures.failed({ message: 'stopping', path: '/wal', cause, canClose });
   return seen;
 }
 

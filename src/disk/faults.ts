@@ -6,7 +6,7 @@
 import type { Logger } from '../base/logger.js';
 import { Unservable } from '../base/unservable.js';
 import { damageAdvice } from '../wire/wal/open.js';
-import { DamagedFile, missingFrom } from './damage.js';
+import { DamagedFile, missingFileIn } from './damage.js';
 import { formatFileOf } from './data-format.js';
 import type { Io } from './io.js';
 import { codeOf } from './platform.js';
@@ -22,14 +22,14 @@ const deletedAdvice =
 
 export interface DamageHandler {
   /** Begins a repair, which closes the storage. Returns false if no repair is possible. */
-  repairs(damage: DamagedFile): boolean;
+  tryRepair(damage: DamagedFile): boolean;
   /** Called when a write gives up its wait for space. Returns whether the server has halted, so that nobody needs it. */
   abandonsWrites(): boolean;
   /** Advice for the operator, in case the process has to exit. */
   advice(): string;
 }
 
-export interface Fault {
+export interface StorageFailure {
   /** The log message for a disk failure. */
   readonly message: string;
   /** The folder that was written to. */
@@ -39,7 +39,7 @@ export interface Fault {
   readonly canClose?: boolean;
 }
 
-export class StorageFaults {
+export class StorageFailures {
   handler: DamageHandler | undefined;
   /** Returns true if the directory is no longer the member's own. The member is then being stopped for that. */
   isLost: () => boolean = () => false;
@@ -54,9 +54,9 @@ export class StorageFaults {
   }
 
   /** Handles an error in optional work. Returns true if the cause is damage, and a repair has begun. */
-  repairs(path: string, cause: unknown): boolean {
+  tryRepair(path: string, cause: unknown): boolean {
     const damage = this.#damageOf(path, cause);
-    return damage !== undefined && !this.isLost() && !this.#isDeleted && this.handler?.repairs(damage) === true;
+    return damage !== undefined && !this.isLost() && !this.#isDeleted && this.handler?.tryRepair(damage) === true;
   }
 
   /** Closing the storage ends the writes that wait for space. After a halt, the next start applies the log again. */
@@ -65,8 +65,8 @@ export class StorageFaults {
   }
 
   /** Handles an error in essential work. Begins a repair, or ends the process. */
-  failed({ message, path, cause, canClose = true }: Fault): void {
-    if (canClose && (this.isAbandoned(cause) || this.repairs(path, cause))) return;
+  failed({ message, path, cause, canClose = true }: StorageFailure): void {
+    if (canClose && (this.isAbandoned(cause) || this.tryRepair(path, cause))) return;
     const damage = this.#damageOf(path, cause);
     if (damage === undefined) {
       const error = cause instanceof Error ? cause.message : String(cause);
@@ -89,6 +89,6 @@ export class StorageFaults {
     if (cause instanceof DamagedFile) return cause;
     if (cause instanceof Error && codeOf(cause) === 'EIO' && Reflect.get(cause, 'syscall') === 'read')
       return new DamagedFile(path, cause.message, { cause });
-    return cause instanceof Error && codeOf(cause) === 'ENOENT' ? missingFrom(path, cause) : undefined;
+    return cause instanceof Error && codeOf(cause) === 'ENOENT' ? missingFileIn(path, cause) : undefined;
   }
 }

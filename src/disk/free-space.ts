@@ -38,8 +38,8 @@ export function usableVolumeOf(path: string): VolumeStats {
   const { dev } = statSync(path, { bigint: true });
   if (!devices.has(dev)) devices.set(dev, isPrivilegedOn(dev));
   // ext4 keeps these blocks even from root.
-  const keptBlocks = Math.min(Math.ceil(stats.blocks / 50), 4096);
-  if (devices.get(dev) === true) stats.bavail = Math.max(stats.bavail, stats.bfree - keptBlocks);
+  const internalBlocks = Math.min(Math.ceil(stats.blocks / 50), 4096);
+  if (devices.get(dev) === true) stats.bavail = Math.max(stats.bavail, stats.bfree - internalBlocks);
   return stats;
 }
 

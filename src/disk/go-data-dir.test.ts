@@ -9,8 +9,8 @@ import {
   blockEtcdStartup,
   databaseIn,
   hasGoDatabase,
-  refuseFilledPlaceholder,
   renewPlaceholder,
+  requireEmptyPlaceholder,
   restoreOldPlaceholder,
 } from './go-data-dir.js';
 import { nodeIo } from './node-io.js';
@@ -66,7 +66,7 @@ test('a backup that was copied into the folder stops a start and a rollback', ()
   const { dir, path } = directory();
   blockEtcdStartup(dir);
   writeFileSync(join(path, 'backup.db'), 'keys');
-  for (const act of [refuseFilledPlaceholder, rollBackPlaceholder]) throws(() => act(dir), /backup\.db is not part/);
+  for (const act of [requireEmptyPlaceholder, rollBackPlaceholder]) throws(() => act(dir), /backup\.db is not part/);
   ok(readdirSync(path).includes('backup.db'));
 });
 
@@ -77,7 +77,7 @@ test("a start and a rollback keep the user's files beside the folder, and hidden
   renewPlaceholder(dir);
   deepEqual(names(), ['db', 'db.new']);
   writeFileSync(join(path, '.backup'), 'keys');
-  refuseFilledPlaceholder(dir, nodeIo, { ignoresHidden: true });
+  requireEmptyPlaceholder(dir, nodeIo, { ignoresHidden: true });
   throws(() => rollBackPlaceholder(dir), /\.backup is not part/);
 });
 

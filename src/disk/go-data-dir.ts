@@ -19,14 +19,14 @@ import { type Io, readFileNow, writeFileNow } from './io.js';
 import { snapFolderOf, valuesFolderOf } from './member-folders.js';
 import { nodeIo } from './node-io.js';
 import { codeOf } from './platform.js';
-import { UnfinishedFile } from './unfinished-file.js';
+import { AtomicFile } from './unfinished-file.js';
 import { catalogIn } from './values/catalog-entries.js';
 import { folderInUse } from './values/replacement.js';
 
 /** The link points into a missing folder, so that no file can be created through it. */
 const linkTarget = 'converted-by-quorate/back-up-with-etcdctl-snapshot-save';
-const firstWords = 'This is not a database';
-const notice = `${firstWords}: Quorate has converted this data directory, and etcd cannot use it.
+const noticePrefix = 'This is not a database';
+const notice = `${noticePrefix}: Quorate has converted this data directory, and etcd cannot use it.
 For a backup, run "etcdctl snapshot save". To go back to etcd, run "quorateutl export".
 `;
 /** Explains the folder, and keeps it from being dropped by a copy that omits empty ones. */
@@ -37,13 +37,15 @@ const noticeBytesMax = 1000;
 /** The file with a Go etcd's state. */
 export const databaseIn = (dir: string): string => join(snapFolderOf(dir), 'db');
 
-const waitingIn = (dir: string): string => `${databaseIn(dir)}.quorate-new`;
+const stagingIn = (dir: string): string => `${databaseIn(dir)}.quorate-new`;
 const isFolder = (io: Io, path: string): boolean => io.exists(path) && io.statNow(path)?.isFolder === true;
 
 function isNotice(io: Io, path: string): boolean {
   const stats = io.exists(path) ? io.statNow(path) : undefined;
   return (
-    stats?.isFolder === false && stats.sizeBytes <= noticeBytesMax && text(readFileNow(io, path)).startsWith(firstWords)
+    stats?.isFolder === false &&
+    stats.sizeBytes <= noticeBytesMax &&
+    text(readFileNow(io, path)).startsWith(noticePrefix)
   );
 }
 
@@ -56,13 +58,13 @@ export const isGoDataDir = (dir: string, io = nodeIo): boolean =>
 
 /** Replaces etcd's database, if there is one, with a placeholder that keeps etcd from starting. */
 export function blockEtcdStartup(dir: string, io = nodeIo): void {
-  const [path, waiting] = [databaseIn(dir), waitingIn(dir)];
+  const [path, staging] = [databaseIn(dir), stagingIn(dir)];
   if (isFolder(io, path)) return;
-  if (!isFolder(io, waiting)) io.makeFolderNow(waiting);
-  writeFileNow(io, join(waiting, readme), utf8(notice));
+  if (!isFolder(io, staging)) io.makeFolderNow(staging);
+  writeFileNow(io, join(staging, readme), utf8(notice));
   io.syncFolderNow(dirname(path));
   io.removeNow(path);
-  io.renameNow(waiting, path);
+  io.renameNow(staging, path);
   io.syncFolderNow(dirname(path));
 }
 
@@ -71,7 +73,7 @@ export function renewPlaceholder(dir: string, io = nodeIo): void {
   const path = databaseIn(dir);
   const isOld = isNotice(io, path) || io.linkTargetOf(path)?.endsWith(linkTarget) === true;
   try {
-    if (isOld || isFolder(io, waitingIn(dir))) blockEtcdStartup(dir, io);
+    if (isOld || isFolder(io, stagingIn(dir))) blockEtcdStartup(dir, io);
   } catch (cause) {
     // A full disk must not keep a member from starting. The next start tries again.
     if (codeOf(cause) !== 'ENOSPC' && codeOf(cause) !== 'EDQUOT') throw cause;
@@ -82,7 +84,7 @@ export function renewPlaceholder(dir: string, io = nodeIo): void {
  * Some runbooks restore by copying a backup to the path of the database, which puts it into the folder. A start ignores
  * hidden files, such as a file manager's. A rollback does not, because it deletes the folder.
  */
-export function refuseFilledPlaceholder(dir: string, io = nodeIo, { ignoresHidden = false } = {}): void {
+export function requireEmptyPlaceholder(dir: string, io = nodeIo, { ignoresHidden = false } = {}): void {
   const path = databaseIn(dir);
   const name = isFolder(io, path)
     ? io.listNow(path).find((each) => each !== readme && !(ignoresHidden && each.startsWith('.')))
@@ -96,25 +98,25 @@ export function refuseFilledPlaceholder(dir: string, io = nodeIo, { ignoresHidde
 
 /** Puts back the placeholder that releases up to 0.4.0 know. The folder must have no files of the user's. */
 export function restoreOldPlaceholder(dir: string, io = nodeIo): void {
-  const [path, waiting] = [databaseIn(dir), waitingIn(dir)];
+  const [path, staging] = [databaseIn(dir), stagingIn(dir)];
   if (isFolder(io, path)) {
-    io.removeNow(waiting);
-    io.renameNow(path, waiting);
+    io.removeNow(staging);
+    io.renameNow(path, staging);
     io.syncFolderNow(dirname(path));
   }
-  if (!isFolder(io, waiting)) return;
+  if (!isFolder(io, staging)) return;
   if (!replaceByLink(io, path)) replaceByNotice(io, path);
-  io.removeNow(waiting);
+  io.removeNow(staging);
   io.syncFolderNow(dirname(path));
 }
 
 function replaceByNotice(io: Io, path: string): void {
-  const file = new UnfinishedFile(path, '.tmp', io);
+  const file = new AtomicFile(path, '.tmp', io);
   try {
     file.write(utf8(notice));
     file.finish();
   } finally {
-    file.drop();
+    file.discard();
   }
 }
 
@@ -129,7 +131,7 @@ function replaceByLink(io: Io, path: string): boolean {
 }
 
 /** Throws with advice if `path` is the `member/snap/db` of one of our members, or a copy of it. */
-export function refuseDatabasePlaceholder(path: string): void {
+export function rejectDatabasePlaceholder(path: string): void {
   const isOurs =
     nodeIo.exists(path) && !isFolder(nodeIo, path)
       ? isNotice(nodeIo, path)

@@ -92,7 +92,7 @@ export interface Io {
   syncFolderNow(path: string): void;
   syncFolder(path: string): Promise<void>;
   /** Keeps copies of a file from sharing its blocks, where that is possible. Its content may be lost. */
-  keepBlocksPrivate(path: string): void;
+  preventReflinks(path: string): void;
   volumeNow(path: string): VolumeStats;
   /** Updates a path's times. It never fails, and settles only when the disk responds. */
   touch(path: string): Promise<void>;

@@ -22,9 +22,9 @@ export function makeFolders(path: string, io = nodeIo): string | undefined {
       throw new Error(`${dir} is a link to ${io.linkTargetOf(dir)}, which does not exist`, { cause });
     const parent = dirname(resolve(dir));
     if (io.exists(parent)) throw cause;
-    const made = makeFolders(parent, io);
+    const topmost = makeFolders(parent, io);
     io.makeFolderNow(dir);
-    return made;
+    return topmost;
   }
 }
 
@@ -32,8 +32,8 @@ export function makeFolders(path: string, io = nodeIo): string | undefined {
  * Like `makeFolders`, but also syncs the parents of all new directories. Otherwise a power failure could remove them.
  */
 export function makeDurableFolders(dir: string, io = nodeIo): void {
-  const made = makeFolders(dir, io);
-  if (made === undefined) return;
-  const top = dirname(resolve(made));
+  const topmost = makeFolders(dir, io);
+  if (topmost === undefined) return;
+  const top = dirname(resolve(topmost));
   for (let at = resolve(dir); at !== top && at !== dirname(at); at = dirname(at)) io.syncFolderNow(dirname(at));
 }

@@ -5,12 +5,12 @@
  */
 import { join } from 'node:path';
 import type { DiskCounters } from '../base/counters.js';
-import { faultText } from '../base/fault.js';
+import { errorText } from '../base/fault.js';
 import { emptyLog, type RecoveredLog } from '../member/log/recovered-log.js';
 import type { HardState } from '../wire/raftpb/types.js';
 import type { WalBatch } from '../wire/wal/batch.js';
 import type { LogFiles } from '../wire/wal/entry-reader.js';
-import { damageAdvice, type OpenWal, type WalRefusal } from '../wire/wal/open.js';
+import { damageAdvice, type OpenWal, type WalOpenError } from '../wire/wal/open.js';
 import { decodeMetadata, type WalMetadata } from '../wire/wal/records.js';
 import type { WalWriter } from '../wire/wal/writer.js';
 import { checksum } from './checksum.js';
@@ -48,12 +48,12 @@ export const recoveredOf = ({
   ambiguousTo,
 });
 
-const damageOf = (directory: string, { text }: WalRefusal): DamagedFile =>
+const damageOf = (directory: string, { text }: WalOpenError): DamagedFile =>
   new DamagedFile(directory, text.replace(`; ${damageAdvice}`, ''));
 
 export class MemberLog {
   /** Batches that are not durable yet. */
-  #waiting = 0;
+  #pendingBatches = 0;
   #hasPeers = false;
   readonly identity: WalMetadata;
   /** The index of the snapshot that the log starts from. */
@@ -65,7 +65,7 @@ export class MemberLog {
   readonly #io: Io;
   readonly #directory: string;
   readonly #stop: (stopped: () => void) => void;
-  #persisted: (batches: number) => void = () => {};
+  #onPersisted: (batches: number) => void = () => {};
   #recovered: RecoveredLog;
 
   /** Opens the log, or creates it. Throws if it cannot be read. */
@@ -77,9 +77,9 @@ export class MemberLog {
       volume: space?.log,
       mayBlock: () => !this.#hasPeers,
       persisted: (batches) => {
-        this.#waiting -= batches;
-        counters.syncingSinceMs = this.#waiting === 0 ? undefined : io.nowMs();
-        this.#persisted(batches);
+        this.#pendingBatches -= batches;
+        counters.syncingSinceMs = this.#pendingBatches === 0 ? undefined : io.nowMs();
+        this.#onPersisted(batches);
       },
       observe(tookMs, bytes) {
         // A single call both writes and syncs, so record its duration in both metrics.
@@ -95,7 +95,7 @@ export class MemberLog {
     this.identity = identityOf(wal);
     this.startIndex = wal.snapshot.index;
     this.append = (batch) => {
-      if (this.#waiting++ === 0) counters.syncingSinceMs = io.nowMs();
+      if (this.#pendingBatches++ === 0) counters.syncingSinceMs = io.nowMs();
       this.#hasPeers = batch.hasPeers ?? this.#hasPeers;
       writer.append(batch);
     };
@@ -127,19 +127,19 @@ export class MemberLog {
       segments: () => this.writer.segments,
       read: ({ name }, offset, length, done) =>
         void readPart(this.#io, join(this.#directory, name), offset, length)
-          .catch(faultText)
+          .catch(errorText)
           .then(done)
           .then(delivered),
     };
   }
 
   onPersisted(listener: (batches: number) => void): void {
-    this.#persisted = listener;
+    this.#onPersisted = listener;
   }
 
   /** Flushes the log with the final commit index, if any, and closes it. The stopped member gets no more callbacks. */
   close(hardState: HardState | undefined): Promise<void> {
-    this.#persisted = () => {};
+    this.#onPersisted = () => {};
     if (hardState !== undefined) this.append({ entries: [], hardState, snapshot: undefined, mustSync: false });
     return new Promise((resolve) => this.#stop(resolve));
   }
@@ -151,8 +151,8 @@ async function readPart(io: Io, path: string, offset: number, length: number): P
   const file = await io.open(path, 'read');
   try {
     // Cap the length, so that a corrupt one cannot cause a huge allocation.
-    const leftBytes = length <= uncheckedBytesMax ? length : Math.max(0, file.sizeNow() - offset);
-    const bytes = new Uint8Array(Math.min(length, leftBytes));
+    const remainingBytes = length <= uncheckedBytesMax ? length : Math.max(0, file.sizeNow() - offset);
+    const bytes = new Uint8Array(Math.min(length, remainingBytes));
     return bytes.subarray(0, await file.read(bytes, offset));
   } finally {
     // Do not wait for the close: nothing was written, and it would delay the follower by a turn.

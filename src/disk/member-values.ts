@@ -6,12 +6,12 @@
  */
 import { join } from 'node:path';
 import { appliedKey, readRecordedNumber } from '../mvcc/buckets.js';
-import { BoltFault } from '../wire/bolt/format.js';
+import { BoltError } from '../wire/bolt/format.js';
 import type { DataDirectory } from '../wire/wal/data-directory.js';
 import { snapDbName } from '../wire/wal/snap-file.js';
 import { DamagedFile } from './damage.js';
 import { restoreValues } from './restore-values.js';
-import { settleReplacement } from './values/replacement.js';
+import { recoverReplacement } from './values/replacement.js';
 import { openStoredValues, type StoredValues, type StoredValuesOptions } from './values/stored-values.js';
 
 export class MemberValues {
@@ -27,7 +27,7 @@ export class MemberValues {
     this.path = folders.values;
     this.#snapFolder = folders.snap;
     this.#options = options;
-    settleReplacement(this.path, options.io);
+    recoverReplacement(this.path, options.io);
     this.store = openStoredValues(this.path, options);
   }
 
@@ -38,7 +38,7 @@ export class MemberValues {
   async catchUp(index: number): Promise<boolean> {
     if (readRecordedNumber(this.store, appliedKey) >= index) return false;
     await this.restore(index).catch((cause: unknown) => {
-      throw cause instanceof BoltFault ? new DamagedFile(this.#databaseOf(index), cause.message, { cause }) : cause;
+      throw cause instanceof BoltError ? new DamagedFile(this.#databaseOf(index), cause.message, { cause }) : cause;
     });
     return true;
   }

@@ -12,7 +12,7 @@ const purposes = {
 export type NativePackage = keyof typeof purposes;
 
 /** Explains why the package cannot be loaded and how to fix that, or returns undefined if it loads. */
-export function nativeFault(name: NativePackage): string | undefined {
+export function checkNativePackage(name: NativePackage): string | undefined {
   // In a user's bundle, this throws if Quorate itself is not installed, which needs different advice.
   const load = createRequire(import.meta.url);
   try {

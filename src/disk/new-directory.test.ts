@@ -10,9 +10,9 @@ import { DiskCounters } from '../base/counters.js';
 import type { ClusterId, MemberId } from '../base/ids.js';
 import { silentLogger } from '../base/logger.js';
 import { appliedKey, buckets } from '../mvcc/buckets.js';
-import { takeDataDir } from './data-dir.js';
+import { acquireDataDir } from './data-dir.js';
 import { diskStorage } from './disk-storage.js';
-import { isVacant, makeDirectory } from './new-directory.js';
+import { createDataDir, isEmptyDir } from './new-directory.js';
 import { onFatal } from './offline/tool-failure.js';
 import { committed } from './values/stored-values.js';
 
@@ -42,16 +42,16 @@ async function write(path: string): Promise<void> {
 test('a directory that was made has only the result', async () => {
   for (const dir of [join(home, 'made'), join(home, 'was-there')]) {
     if (dir.endsWith('there')) mkdirSync(dir);
-    await makeDirectory(dir, write);
+    await createDataDir(dir, write);
     deepEqual(readdirSync(dir), ['member']);
-    equal(isVacant(dir), false);
+    equal(isEmptyDir(dir), false);
   }
 });
 
 test('a failure leaves nothing behind', async () => {
   const dir = join(home, 'failed');
   const full = Object.assign(new Error('ENOSPC: no space left on device, write'), { code: 'ENOSPC', syscall: 'write' });
-  const failing = makeDirectory(dir, async (path) => {
+  const failing = createDataDir(dir, async (path) => {
     await write(path);
     // The store reports the error, and the failed commit never completes.
     onFatal(full);
@@ -63,8 +63,8 @@ test('a failure leaves nothing behind', async () => {
 
 test('a failure does not touch what another command has made next to it', async () => {
   const parent = join(home, 'parent');
-  const failing = makeDirectory(join(parent, 'a'), async () => {
-    await makeDirectory(join(parent, 'b'), write);
+  const failing = createDataDir(join(parent, 'a'), async () => {
+    await createDataDir(join(parent, 'b'), write);
     throw new Error('damaged');
   });
   await rejects(failing, /damaged/);
@@ -75,9 +75,9 @@ test('a failure does not touch what another command has made next to it', async 
 test('no member starts where a directory was not completed, and another attempt replaces it', async () => {
   const dir = join(home, 'interrupted');
   mkdirSync(join(dir, 'unfinished', 'member', 'snap'), { recursive: true });
-  await rejects(takeDataDir(dir, silentLogger), /interrupted is incomplete/);
-  equal(isVacant(dir), true);
-  await makeDirectory(dir, write);
+  await rejects(acquireDataDir(dir, silentLogger), /interrupted is incomplete/);
+  equal(isEmptyDir(dir), true);
+  await createDataDir(dir, write);
   deepEqual(readdirSync(dir), ['member']);
 });
 

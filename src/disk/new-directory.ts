@@ -14,24 +14,24 @@ import { rejectOnWriteFailure, writeFailure } from './offline/tool-failure.js';
 import { inheritOwner } from './owner.js';
 import { renameNow, syncFolderNow } from './platform.js';
 
-const name = 'unfinished';
+const tempName = 'unfinished';
 
 /** Entries that file systems, storage servers and desktops create. A directory with only these counts as empty. */
 const systemNames = ['lost+found', 'System Volume Information', '$RECYCLE.BIN'];
 
 /**
- * Whether `makeDirectory` can use `dir`: it must be missing, be empty, or hold only leftovers of an interrupted
+ * Whether `createDataDir` can use `dir`: it must be missing, be empty, or hold only leftovers of an interrupted
  * attempt. `allowed` names one additional entry to tolerate.
  */
-export function isVacant(dir: string, allowed?: string): boolean {
+export function isEmptyDir(dir: string, allowed?: string): boolean {
   const isHarmless = (entry: string) =>
-    entry === name ? isUnfinished(dir) : entry === allowed || entry.startsWith('.') || systemNames.includes(entry);
+    entry === tempName ? isUnfinished(dir) : entry === allowed || entry.startsWith('.') || systemNames.includes(entry);
   return !existsSync(dir) || readdirSync(dir).every(isHarmless);
 }
 
 /** Whether `unfinished` holds only our own files. Otherwise it must not be deleted. */
 function isUnfinished(dir: string): boolean {
-  const path = join(dir, name);
+  const path = join(dir, tempName);
   return existsSync(path) && statSync(path).isDirectory() && readdirSync(path).every((entry) => entry === 'member');
 }
 
@@ -40,8 +40,8 @@ function isUnfinished(dir: string): boolean {
  *
  * `original` is the source directory, if any. Its owner also gets access to the result.
  */
-export async function makeDirectory<T>(dir: string, fill: (path: string) => Promise<T>, original?: string): Promise<T> {
-  const unfinished = resolve(dir, name);
+export async function createDataDir<T>(dir: string, fill: (path: string) => Promise<T>, original?: string): Promise<T> {
+  const unfinished = resolve(dir, tempName);
   let topmost = unfinished;
   try {
     if (existsSync(unfinished)) rmSync(unfinished, { recursive: true, force: true });
@@ -78,7 +78,7 @@ export function removeEmpty(path: string, topmost: string): void {
 export const revertFolderOf = (dir: string): string => join(dir, 'reverting');
 
 /** Throws if the directory is incomplete. Call this before startup creates any missing files. */
-export function refuseUnfinished(dir: string): void {
+export function rejectUnfinished(dir: string): void {
   if (existsSync(join(dir, 'member'))) return;
   if (existsSync(join(revertFolderOf(dir), 'member')))
     throw new Unservable(

@@ -5,10 +5,10 @@
 import { dirname, join } from 'node:path';
 import { nodeIo } from './node-io.js';
 
-/** Creates the marker if `isWanted`. Returns whether it exists. */
-export function markNoQuota(dataDir: string, isWanted: boolean, io = nodeIo): boolean {
+/** Creates the marker if `shouldCreate`. Returns whether it exists. */
+export function markNoQuota(dataDir: string, shouldCreate: boolean, io = nodeIo): boolean {
   const path = join(dataDir, 'member', 'no-quota');
-  if (isWanted && !io.exists(path)) {
+  if (shouldCreate && !io.exists(path)) {
     io.openNow(path, 'create').closeNow();
     io.syncFolderNow(dirname(path));
   }

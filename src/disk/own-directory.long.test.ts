@@ -9,7 +9,7 @@ import { type TestContext, test } from 'node:test';
 import { segmentName } from '../wire/wal/format.js';
 import { filesIn } from './fixtures/power-failures.js';
 import { type Io, withFileNow, writeFileNow } from './io.js';
-import { DirectoryLost, OwnDirectory } from './own-directory.js';
+import { DirectoryGuard, DirectoryLost } from './own-directory.js';
 
 const byte = Uint8Array.of(1);
 
@@ -19,7 +19,7 @@ function running(t: TestContext, walDir = '') {
   const wal = at(walDir || 'data/member/wal');
   for (const folder of [wal, at('data/member/snap/values')]) mkdirSync(folder, { recursive: true });
   const lost: string[] = [];
-  const own = new OwnDirectory({ dataDir: at('data'), walDir: walDir && wal }, ({ path }) => lost.push(path));
+  const own = new DirectoryGuard({ dataDir: at('data'), walDir: walDir && wal }, ({ path }) => lost.push(path));
   t.after(() => {
     own.close();
     rmSync(home, { recursive: true });
@@ -130,7 +130,7 @@ for (const hasBirthTimes of [true, false])
     });
     renameSync(at('data/member'), at('aside'));
     throws(
-      () => own.require(),
+      () => own.requireOwned(),
       (lost: DirectoryLost) => {
         own.close();
         const seen = [lost.isBack()];

@@ -11,7 +11,7 @@ import { dirname, resolve, sep } from 'node:path';
 import { Unservable } from '../base/unservable.js';
 import type { Io, OpenMode } from './io.js';
 import { logFolderOf, snapFolderOf, valuesFolderOf } from './member-folders.js';
-import { HeldInode, nodeIo, type PathState } from './node-io.js';
+import { nodeIo, type PathState, PinnedInode } from './node-io.js';
 import type { MemberFolders } from './quarantine-member.js';
 
 export type Ownership =
@@ -42,13 +42,13 @@ export class DirectoryLost extends Unservable {
   }
 }
 
-export class OwnDirectory {
+export class DirectoryGuard {
   /** The member must make all its changes through this. */
   readonly io: Io;
   readonly #member: string;
   readonly #log: string;
   readonly #folders: readonly string[];
-  readonly #inodes = new Map<string, HeldInode>();
+  readonly #inodes = new Map<string, PinnedInode>();
   readonly #onLost: (cause: DirectoryLost) => void;
   /** The log segment that is being written. Its folder may be a mount point, which can only be emptied. */
   #segment = '';
@@ -64,7 +64,7 @@ export class OwnDirectory {
     this.#onLost = onLost;
     this.io = this.#guarded(io);
     // The values are remembered at their first change, because a conversion from etcd may still replace them.
-    for (const folder of this.#folders.slice(0, -1)) this.#remember(folder);
+    for (const folder of this.#folders.slice(0, -1)) this.#pin(folder);
   }
 
   check(): Ownership {
@@ -74,13 +74,13 @@ export class OwnDirectory {
       this.#member,
       paths.map((path) => [path, this.#inodes.get(path)?.stateAt(path) ?? 'unknown']),
     );
-    if (found.state === 'lost') this.giveUp(found.path);
+    if (found.state === 'lost') this.markLost(found.path);
     return found;
   }
 
   /** Refuses all changes from now on, because of what has happened at `path`. */
-  giveUp(path: string, whatToDo?: string): void {
-    this.#lost = new DirectoryLost(path, this.#inodes.get(path)?.finderAt(path) ?? (() => false), whatToDo);
+  markLost(path: string, whatToDo?: string): void {
+    this.#lost = new DirectoryLost(path, this.#inodes.get(path)?.matcherAt(path) ?? (() => false), whatToDo);
     this.#onLost(this.#lost);
   }
 
@@ -90,84 +90,84 @@ export class OwnDirectory {
   }
 
   /** Throws if the member must not change anything any more. */
-  require(): void {
+  requireOwned(): void {
     this.check();
     if (this.#lost !== undefined) throw this.#lost;
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const path of this.#inodes.keys()) this.#forget(path);
+    for (const path of this.#inodes.keys()) this.#unpin(path);
   }
 
   #guarded(io: Io): Io {
-    const opening = (path: string, mode: OpenMode) => {
-      if (mode !== 'read' && mode !== 'direct') this.#changing(path);
+    const beforeOpen = (path: string, mode: OpenMode) => {
+      if (mode !== 'read' && mode !== 'direct') this.#beforeChange(path);
     };
     return {
       ...io,
       openNow: (path, mode) => {
-        opening(path, mode);
+        beforeOpen(path, mode);
         const file = io.openNow(path, mode);
-        if (mode === 'writeThrough' || mode === 'create') this.#written(path);
+        if (mode === 'writeThrough' || mode === 'create') this.#trackSegment(path);
         return file;
       },
       open: async (path, mode) => {
-        opening(path, mode);
+        beforeOpen(path, mode);
         return io.open(path, mode);
       },
-      trySymlink: (target, path) => io.trySymlink(target, this.#changing(path)),
+      trySymlink: (target, path) => io.trySymlink(target, this.#beforeChange(path)),
       makeFolderNow: (path) => {
-        io.makeFolderNow(this.#changing(path));
-        this.#forget(resolve(path));
+        io.makeFolderNow(this.#beforeChange(path));
+        this.#unpin(resolve(path));
       },
-      removeNow: (path) => io.removeNow(this.#replacing(path)),
-      remove: async (path) => io.remove(this.#replacing(path)),
+      removeNow: (path) => io.removeNow(this.#beforeReplace(path)),
+      remove: async (path) => io.remove(this.#beforeReplace(path)),
       renameNow: (from, to) => {
-        io.renameNow(this.#replacing(from), this.#replacing(to));
-        this.#written(to);
+        io.renameNow(this.#beforeReplace(from), this.#beforeReplace(to));
+        this.#trackSegment(to);
       },
       rename: async (from, to) => {
-        await io.rename(this.#replacing(from), this.#replacing(to));
-        this.#written(to);
+        await io.rename(this.#beforeReplace(from), this.#beforeReplace(to));
+        this.#trackSegment(to);
       },
-      link: async (from, to) => io.link(from, this.#changing(to)),
-      copy: async (from, to) => io.copy(from, this.#changing(to)),
+      link: async (from, to) => io.link(from, this.#beforeChange(to)),
+      copy: async (from, to) => io.copy(from, this.#beforeChange(to)),
       // These two never fail.
-      keepBlocksPrivate: (path) => (this.check().state === 'lost' ? undefined : io.keepBlocksPrivate(path)),
+      preventReflinks: (path) => (this.check().state === 'lost' ? undefined : io.preventReflinks(path)),
       touch: async (path) => (this.check().state === 'lost' ? undefined : io.touch(path)),
     };
   }
 
   /** Called before a change at `path`, which it returns. */
-  #changing(path: string): string {
-    this.require();
+  #beforeChange(path: string): string {
+    this.requireOwned();
     const changed = resolve(path);
     for (const folder of this.#folders)
-      if (!this.#inodes.has(folder) && changed.startsWith(folder + sep)) this.#remember(folder);
+      if (!this.#inodes.has(folder) && changed.startsWith(folder + sep)) this.#pin(folder);
     return path;
   }
 
   /** Called before the member itself removes or replaces what is at `path`, which it returns. */
-  #replacing(path: string): string {
-    this.#forget(resolve(this.#changing(path)));
+  #beforeReplace(path: string): string {
+    this.#unpin(resolve(this.#beforeChange(path)));
     return path;
   }
 
-  #written(path: string): void {
+  #trackSegment(path: string): void {
     if (!path.endsWith('.wal') || dirname(resolve(path)) !== this.#log) return;
-    this.#forget(this.#segment);
+    this.#unpin(this.#segment);
     this.#segment = resolve(path);
-    this.#remember(this.#segment);
+    this.#pin(this.#segment);
   }
 
-  #remember(path: string): void {
-    const inode = this.#isClosed ? undefined : HeldInode.at(path);
+  #pin(path: string): void {
+    const inode = this.#isClosed ? undefined : PinnedInode.at(path);
     if (inode !== undefined) this.#inodes.set(path, inode);
   }
 
   /** Forgets a path and everything below it. */
-  #forget(path: string): void {
+  #unpin(path: string): void {
     for (const [known, inode] of this.#inodes) {
       if (known !== path && (path === '' || !known.startsWith(path + sep))) continue;
       inode.close();

@@ -16,12 +16,12 @@ const isRoot = (): boolean => process.getuid?.() === 0;
 export async function asOwnerOf<T>(dir: string, act: () => Promise<T>): Promise<T> {
   const owner = statSync(dir);
   if (!isRoot() || owner.uid === 0) return act();
-  const isOwner = become(owner, dir);
+  const isOwner = switchUser(owner, dir);
   try {
     return await act();
   } finally {
-    becomeRoot();
-    if (!isOwner) giveIfAllowed(() => give(dir, owner));
+    switchToRoot();
+    if (!isOwner) tryChown(() => chownTree(dir, owner));
   }
 }
 
@@ -29,7 +29,7 @@ export async function asOwnerOf<T>(dir: string, act: () => Promise<T>): Promise<
  * Switches to the owner's user and group. Returns false and stays root if the owner cannot access `dir`, or if
  * switching is forbidden, as in some containers.
  */
-function become(owner: Owner, dir: string): boolean {
+function switchUser(owner: Owner, dir: string): boolean {
   try {
     // The group comes first, because only root may change it.
     process.setegid?.(owner.gid);
@@ -37,12 +37,12 @@ function become(owner: Owner, dir: string): boolean {
     readdirSync(dir);
     return true;
   } catch {
-    becomeRoot();
+    switchToRoot();
     return false;
   }
 }
 
-function becomeRoot(): void {
+function switchToRoot(): void {
   process.seteuid?.(0);
   process.setegid?.(process.getgid?.() ?? 0);
 }
@@ -54,11 +54,11 @@ function becomeRoot(): void {
  * If the parent belongs to root, like `/var/lib`, the owner of `original` is used instead.
  */
 export function inheritOwner(path: string, topmost = path, original?: string): void {
-  const around = statSync(dirname(resolve(topmost)));
-  const owner = around.uid === 0 && original !== undefined ? statSync(original) : around;
+  const parent = statSync(dirname(resolve(topmost)));
+  const owner = parent.uid === 0 && original !== undefined ? statSync(original) : parent;
   if (!isRoot() || owner.uid === 0) return;
-  giveIfAllowed(() => {
-    give(path, owner);
+  tryChown(() => {
+    chownTree(path, owner);
     for (let at = resolve(path); at !== resolve(topmost); ) {
       at = dirname(at);
       lchownSync(at, owner.uid, owner.gid);
@@ -70,7 +70,7 @@ export function inheritOwner(path: string, topmost = path, original?: string): v
  * Ignores a denied `chown`, which some containers and network file systems forbid even to root. The files are still
  * complete.
  */
-function giveIfAllowed(act: () => void): void {
+function tryChown(act: () => void): void {
   try {
     act();
   } catch (cause) {
@@ -81,7 +81,7 @@ function giveIfAllowed(act: () => void): void {
 /**
  * Changes the owner recursively. Each directory comes after its contents, so that nobody else can add files meanwhile.
  */
-function give(path: string, owner: Owner): void {
-  if (lstatSync(path).isDirectory()) for (const name of readdirSync(path)) give(join(path, name), owner);
+function chownTree(path: string, owner: Owner): void {
+  if (lstatSync(path).isDirectory()) for (const name of readdirSync(path)) chownTree(join(path, name), owner);
   lchownSync(path, owner.uid, owner.gid);
 }

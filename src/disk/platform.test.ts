@@ -11,11 +11,11 @@ import { utf8 } from '../base/bytes.js';
 import { BoltPlan, BoltWriter } from '../wire/bolt/bolt-writer.js';
 import { NodeDisk } from './disk.js';
 import { metaRecord, rewriteDatabase } from './offline/rewritten-database.js';
-import { renameNow, syncFolder, syncFolderNow, tryLock, whyNoLocks } from './platform.js';
+import { checkLockSupport, renameNow, syncFolder, syncFolderNow, tryLock } from './platform.js';
 import { replaceValues } from './values/replacement.js';
 import { committed, openStoredValues } from './values/stored-values.js';
 
-const refusal = (code: string) => Object.assign(new Error(code), { code });
+const errorOf = (code: string) => Object.assign(new Error(code), { code });
 
 /** Returns a folder. `mock` replaces functions of `fs` until the test ends. */
 function on(t: TestContext, platform: string, mock: () => void): string {
@@ -59,9 +59,9 @@ for (const [platform, code] of [
 ] as const) {
   test(`on ${platform}, a folder that answers a sync with ${code}`, async (t) => {
     const folder = on(t, platform, () => {
-      t.mock.method(fs, 'fsync', (_file: number, done: (error: Error) => void) => done(refusal(code)));
+      t.mock.method(fs, 'fsync', (_file: number, done: (error: Error) => void) => done(errorOf(code)));
       t.mock.method(fs, 'fsyncSync', () => {
-        throw refusal(code);
+        throw errorOf(code);
       });
     });
     const outcomes = await Promise.allSettled([syncFolder(folder), (async () => syncFolderNow(folder))()]);
@@ -77,7 +77,7 @@ test('only Windows repeats a rename that was refused', (t) => {
   let tries = 0;
   on(t, 'win32', () =>
     t.mock.method(fs, 'renameSync', () => {
-      if (++tries % 3 !== 0) throw refusal('EPERM');
+      if (++tries % 3 !== 0) throw errorOf('EPERM');
     }),
   );
   renameNow('a', 'b');
@@ -89,21 +89,21 @@ test('only Windows repeats a rename that was refused', (t) => {
 const isLinux = process.platform === 'linux';
 
 /** As Windows does, refuses to rename a folder with an open file in it, or to replace an open file. */
-function refuseOpenFiles(t: TestContext): void {
+function rejectOpenFiles(t: TestContext): void {
   // Only Linux lists a process's open files.
   if (!isLinux) return;
   const { renameSync } = fs;
   const targetOf = (descriptor: string) => (fs.existsSync(descriptor) ? [fs.readlinkSync(descriptor)] : []);
   t.mock.method(fs, 'renameSync', (from: string, to: string) => {
     const open = fs.readdirSync('/proc/self/fd').flatMap((number) => targetOf(`/proc/self/fd/${number}`));
-    if (open.some((path) => path === to || path.startsWith(`${from}/`))) throw refusal('EPERM');
+    if (open.some((path) => path === to || path.startsWith(`${from}/`))) throw errorOf('EPERM');
     renameSync(from, to);
   });
 }
 
 test('on Windows, a snapshot replaces values that a view still reads, and the view is lost', async (t) => {
   const folder = join(
-    on(t, 'win32', () => refuseOpenFiles(t)),
+    on(t, 'win32', () => rejectOpenFiles(t)),
     'values',
   );
   const options = { onFatal: (cause: unknown) => Promise.reject(cause) };
@@ -122,7 +122,7 @@ test('on Windows, a snapshot replaces values that a view still reads, and the vi
 
 test("on Windows, etcd's database can be rewritten in place", (t) => {
   const path = join(
-    on(t, 'win32', () => refuseOpenFiles(t)),
+    on(t, 'win32', () => rejectOpenFiles(t)),
     'db',
   );
   const plan = new BoltPlan(4096);
@@ -137,7 +137,7 @@ test("on Windows, etcd's database can be rewritten in place", (t) => {
 
 test("on Windows, a lock keeps other locks out, but leaves the file's content readable", { skip: !isLinux }, (t) => {
   // The library must be loaded for the real platform.
-  equal(whyNoLocks(), undefined);
+  equal(checkLockSupport(), undefined);
   const path = join(
     on(t, 'win32', () => {}),
     'pid',

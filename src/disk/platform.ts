@@ -43,7 +43,7 @@ export function syncFile(descriptor: number): Promise<void> {
  * A folder may be writable but not readable, and some network and virtual file systems cannot sync one. In those cases
  * we rely on the file system's journal.
  */
-const cannotSyncFolder = ['EACCES', 'EINVAL', 'ENOTSUP'];
+const unsyncableCodes = ['EACCES', 'EINVAL', 'ENOTSUP'];
 
 /** Syncs a folder, so that its entries are durable. */
 export function syncFolderNow(path: string): void {
@@ -53,7 +53,7 @@ export function syncFolderNow(path: string): void {
     descriptor = withDescriptor(() => fs.openSync(path, 'r'));
     fs.fsyncSync(descriptor);
   } catch (cause) {
-    if (!cannotSyncFolder.includes(codeOf(cause))) throw cause;
+    if (!unsyncableCodes.includes(codeOf(cause))) throw cause;
   } finally {
     if (descriptor !== undefined) fs.closeSync(descriptor);
   }
@@ -67,7 +67,7 @@ export async function syncFolder(path: string): Promise<void> {
     descriptor = opened;
     await new Promise<void>((resolve, reject) => fs.fsync(opened, (error) => (error ? reject(error) : resolve())));
   } catch (cause) {
-    if (!cannotSyncFolder.includes(codeOf(cause))) throw cause;
+    if (!unsyncableCodes.includes(codeOf(cause))) throw cause;
   } finally {
     if (descriptor !== undefined) fs.closeSync(descriptor);
   }
@@ -76,7 +76,7 @@ export async function syncFolder(path: string): Promise<void> {
 const renameTriesMax = 40;
 const renamePauseMs = 25;
 
-const mayRenameLater = (cause: unknown, tries: number): boolean =>
+const shouldRetryRename = (cause: unknown, tries: number): boolean =>
   process.platform === 'win32' && tries < renameTriesMax && ['EPERM', 'EACCES', 'EBUSY'].includes(codeOf(cause));
 
 /** Replaces `to` if it is a file. The new name is durable once its folder is synced. */
@@ -86,7 +86,7 @@ export function renameNow(from: string, to: string): void {
       fs.renameSync(from, to);
       return;
     } catch (cause) {
-      if (!mayRenameLater(cause, tries)) throw cause;
+      if (!shouldRetryRename(cause, tries)) throw cause;
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, renamePauseMs);
     }
   }
@@ -97,7 +97,7 @@ export async function rename(from: string, to: string): Promise<void> {
     try {
       return await fs.promises.rename(from, to);
     } catch (cause) {
-      if (!mayRenameLater(cause, tries)) throw cause;
+      if (!shouldRetryRename(cause, tries)) throw cause;
       await sleep(renamePauseMs);
     }
   }
@@ -161,20 +161,21 @@ function loadLockLibrary(): LockLibrary | string {
     const system = `${process.platform}-${process.arch}${fs.existsSync('/etc/alpine-release') ? '-musl' : ''}`;
     return createRequire(import.meta.url)(`${name}/prebuilds/${system}/${name}.node`) as LockLibrary;
   } catch (cause) {
-    const [why] = String(cause instanceof Error ? cause.message : cause).split('\n');
-    return `the package fs-native-extensions cannot be loaded on this system: ${why}`;
+    const [reason] = String(cause instanceof Error ? cause.message : cause).split('\n');
+    return `the package fs-native-extensions cannot be loaded on this system: ${reason}`;
   }
 }
 
 /** Why this process cannot lock files, or undefined if it can. */
-export function whyNoLocks(): string | undefined {
+export function checkLockSupport(): string | undefined {
   lockLibrary ??= loadLockLibrary();
   return typeof lockLibrary === 'string' ? lockLibrary : undefined;
 }
 
 /**
  * Locks an open file until it is closed or the process exits. Returns false if it is already locked, and throws if the
- * file system does not support locks. If locking is unavailable (see `whyNoLocks`), this is a no-op that returns true.
+ * file system does not support locks. If locking is unavailable (see `checkLockSupport`), this is a no-op that returns
+ * true.
  */
 export function tryLock(descriptor: number, kind: 'exclusive' | 'shared'): boolean {
   lockLibrary ??= loadLockLibrary();
@@ -203,7 +204,7 @@ const xfsType = 0x5846_5342;
  * been written, and truncating the original then frees nothing. Node cannot allocate blocks without writing them, so
  * this needs the `fallocate` program, and does nothing without it.
  */
-export function keepBlocksPrivate(path: string): void {
+export function preventReflinks(path: string): void {
   try {
     const { size } = fs.statSync(path);
     if (size === 0 || fs.statfsSync(path).type !== xfsType) return;

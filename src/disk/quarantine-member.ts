@@ -21,7 +21,7 @@ export interface MemberFolders {
  * Entries that stay in place, because they hold no member data. `wal` and `snap` may be mount points, so they are only
  * emptied.
  */
-const staying = new Set([
+const exemptNames = new Set([
   'pid',
   'lock',
   'format',
@@ -48,7 +48,7 @@ export function quarantineMember(folders: MemberFolders): string {
     join(unfinished, 'snap'),
     (name) => name !== 'lost+found' && name !== 'damaged',
   );
-  moveEntries(member, unfinished, (name) => !staying.has(name));
+  moveEntries(member, unfinished, (name) => !exemptNames.has(name));
   rmSync(finished, { recursive: true, force: true });
   renameNow(unfinished, finished);
   syncFolderNow(member);

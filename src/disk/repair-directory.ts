@@ -1,7 +1,7 @@
 /** Connects the repair logic to the local disk: locates the files, and recognizes errors that indicate damage. */
 import { join, resolve } from 'node:path';
 import type { Logger } from '../base/logger.js';
-import { RepairDirectory, refuseIncomplete } from '../member/damage/directory.js';
+import { RepairDirectory, rejectIncomplete } from '../member/damage/directory.js';
 import { identityFileIn, removeIdentity } from '../member/damage/identity-file.js';
 import type { Damage } from '../member/damage/status.js';
 import { isUnreadable } from '../member/repair/examination.js';
@@ -27,7 +27,7 @@ export interface RepairDirectoryConfig {
   readonly log: Logger;
 }
 
-/** The directory must be locked with `takeDataDir`. */
+/** The directory must be locked with `acquireDataDir`. */
 export function repairDirectory({
   io = nodeIo,
   dir,
@@ -53,7 +53,7 @@ export function repairDirectory({
     log,
     nowMs: () => io.nowMs(),
     wallMs: () => io.wallMs(),
-    keepEtcdOut() {
+    lockOutEtcd() {
       makeDurableFolders(snapFolderOf(dir), io);
       blockEtcdStartup(dir, io);
     },
@@ -62,18 +62,18 @@ export function repairDirectory({
 
 /** Extracts the damage from an exception: a failed integrity check or an unreadable sector. */
 export function damageIn(cause: unknown, { options }: RepairDirectory): Damage | undefined {
-  const found = (path: string, error: string, isReadError = false): Damage => {
+  const damageAt = (path: string, error: string, isReadError = false): Damage => {
     const isLog = path === options.logFolder || path.endsWith('.wal');
     return { cause: isLog ? 'log' : 'values', path, error, isReadError };
   };
-  if (cause instanceof DamagedFile) return found(cause.path, cause.what, codeOf(cause.cause) === 'EIO');
-  if (isUnreadable(cause)) return found(cause.path, cause.message, true);
+  if (cause instanceof DamagedFile) return damageAt(cause.path, cause.what, codeOf(cause.cause) === 'EIO');
+  if (isUnreadable(cause)) return damageAt(cause.path, cause.message, true);
   const isBadRead = cause instanceof Error && codeOf(cause) === 'EIO' && Reflect.get(cause, 'syscall') === 'read';
   const values = join(options.memberFolder, 'snap', 'values');
-  return isBadRead ? found(values, cause.message, true) : undefined;
+  return isBadRead ? damageAt(values, cause.message, true) : undefined;
 }
 
 /** Used by offline tools. Throws `Unservable` if a repair has left the directory incomplete. */
-export function refuseUnrepaired(dataDir: string): void {
-  if (nodeIo.exists(join(dataDir, 'member'))) refuseIncomplete(new NodeDisk(), join(dataDir, 'member'));
+export function rejectUnrepaired(dataDir: string): void {
+  if (nodeIo.exists(join(dataDir, 'member'))) rejectIncomplete(new NodeDisk(), join(dataDir, 'member'));
 }

@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 import { uint64Bytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { Unservable } from '../base/unservable.js';
-import { hasOldClientData, trustMembers } from '../member/records/trusted-members.js';
+import { hasOldClientData, reconcileMembers } from '../member/records/trusted-members.js';
 import { DatabaseImport } from '../member/snapshot/database-import.js';
 import { appliedKey, buckets, readRecordedNumber } from '../mvcc/buckets.js';
 import type { ValueStore } from '../mvcc/value-store.js';
@@ -32,15 +32,15 @@ export async function importDatabase(
 ): Promise<void> {
   const source = new DatabaseFile(path, io);
   try {
-    const taking = new DatabaseImport(new BoltFile(source), values);
+    const importer = new DatabaseImport(new BoltFile(source), values);
     let writing: Promise<void> = Promise.resolve();
     let uncommitted = 0;
-    let taken = 0;
-    while (!taking.step(io.scaled(sliceBytes))) {
+    let importedBytes = 0;
+    while (!importer.step(io.scaled(sliceBytes))) {
       uncommitted += sliceBytes;
-      taken += sliceBytes;
+      importedBytes += sliceBytes;
       reportProgress();
-      progress?.(Math.min(taken, source.sizeBytes), source.sizeBytes);
+      progress?.(Math.min(importedBytes, source.sizeBytes), source.sizeBytes);
       if (uncommitted >= commitBytes) {
         // The next part is imported while this one is written.
         await writing;
@@ -56,7 +56,7 @@ export async function importDatabase(
   }
 }
 
-export interface Restoration {
+export interface RestoreValuesOptions {
   readonly values: StoredValues;
   readonly folder: string;
   readonly options: StoredValuesOptions;
@@ -66,7 +66,7 @@ export interface Restoration {
 }
 
 /** Replaces all values atomically. A crash leaves either the old or the new ones. */
-export async function restoreValues({ values, folder, options, path, index }: Restoration): Promise<void> {
+export async function restoreValues({ values, folder, options, path, index }: RestoreValuesOptions): Promise<void> {
   const { io } = values;
   const history = { image: snapshotAt(dirname(path), index, io)?.data, entries: [] };
   if (hasOldClientData(history)) {
@@ -75,13 +75,13 @@ export async function restoreValues({ values, folder, options, path, index }: Re
       'remove this member, and migrate the cluster as described in docs/reference/v2.md',
     );
   }
-  await options.room?.ensureInodes();
+  await options.reserve?.ensureInodes();
   const fill = async (next: ValueStore) => {
     await importDatabase(databaseOfReceived(io, path), next, undefined, io);
     const recorded = readRecordedNumber(next, appliedKey);
     check(recorded <= index, "a snapshot's database is not ahead of the snapshot's index");
     // An etcd leader's database may contain stale membership records.
-    trustMembers(next, history);
+    reconcileMembers(next, history);
     // The snapshot may include later entries that change no values. The next start must not wait for them.
     next.setRecord(buckets.meta, appliedKey, uint64Bytes(index));
     await committed(next);
@@ -91,6 +91,6 @@ export async function restoreValues({ values, folder, options, path, index }: Re
     folder,
     options,
     fill,
-    isReceivedFolder(io, path) ? (next) => copyReceivedFiles(io, path, next, options.room) : undefined,
+    isReceivedFolder(io, path) ? (next) => copyReceivedFiles(io, path, next, options.reserve) : undefined,
   );
 }

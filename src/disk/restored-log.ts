@@ -37,8 +37,8 @@ export function restoredSegmentIn(directory: string, { evenIfUsed = false } = {}
   const [first, second] = listSegments(disk.list(directory) ?? []).segments;
   if (first?.name !== segmentName(0, 0)) return undefined;
   const found = readSegment(join(directory, first.name), evenIfUsed || second !== undefined);
-  const { restored, clusterId, lastIndex, isUnused, isWhole } = found;
-  if (restored === undefined || !isWhole) return undefined;
+  const { restored, clusterId, lastIndex, isUnused, isComplete } = found;
+  if (restored === undefined || !isComplete) return undefined;
   return {
     restoredIndex: restored.index,
     lastIndex,
@@ -54,7 +54,7 @@ function isForeign(directory: string, later: Segment, first: { lastIndex: number
   // A segment begins with the checksum of all earlier ones.
   const reader = new SegmentReader(checksum);
   for (const _ of new SegmentWindow(disk, windowBytes).records(join(directory, later.name), reader, true))
-    return reader.type === recordType.crc && reader.sum !== first.sum;
+    return reader.type === recordType.crc && reader.crc !== first.sum;
   return false;
 }
 
@@ -64,7 +64,7 @@ function readSegment(path: string, evenIfUsed: boolean) {
     clusterId: undefined as bigint | undefined,
     lastIndex: 0,
     isUnused: true,
-    isWhole: false,
+    isComplete: false,
     sum: 0,
   };
   const reader = new SegmentReader(checksum);
@@ -88,5 +88,5 @@ function readSegment(path: string, evenIfUsed: boolean) {
     }
     if (found.restored !== undefined && !found.isUnused && !evenIfUsed) return found;
   }
-  return { ...found, isWhole: reader.end?.kind === 'clean', sum: reader.sum };
+  return { ...found, isComplete: reader.end?.kind === 'clean', sum: reader.crc };
 }

@@ -6,12 +6,12 @@
 import { join } from 'node:path';
 import type { Bytes } from '../base/bytes.js';
 import { isBug } from '../base/check.js';
-import { faultText } from '../base/fault.js';
+import { errorText } from '../base/fault.js';
 import type { Logger } from '../base/logger.js';
 import {
   compactSaved,
-  fits,
   indexToSave,
+  isUsable,
   readSavedIndex,
   type SavedIndex,
   writeSavedIndex,
@@ -36,7 +36,7 @@ const replayBytesMin = 96 << 20;
 const ageMsMax = 4 * 60_000;
 /** The maximum fraction of time spent saving checkpoints. */
 const timeShareMax = 0.125;
-const failedRestMs = 30_000;
+const retryDelayMs = 30_000;
 const tickMs = 500;
 /** How long to wait for a commit. A checkpoint is usable only once the values are committed up to its revision. */
 const commitMs = 200;
@@ -44,7 +44,7 @@ const syncBytes = 8 << 20;
 
 export const savedIndexIn = (valuesFolder: string): string => join(valuesFolder, 'index');
 
-export interface IndexSaverParts {
+export interface IndexSaverDeps {
   readonly folder: string;
   readonly values: StoredValues;
   readonly log: Logger;
@@ -52,22 +52,22 @@ export interface IndexSaverParts {
 }
 
 export class IndexSaver {
-  readonly #parts: IndexSaverParts;
+  readonly #deps: IndexSaverDeps;
   readonly #io: Io;
   /** The state of the store at the last checkpoint. */
   #saved: { readonly revision: number; readonly cost: number; readonly atMs: number } | undefined;
-  #restsUntilMs = 0;
+  #pausedUntilMs = 0;
   #running: Promise<void> | undefined;
   #stopTimer: (() => void) | undefined;
 
-  constructor(parts: IndexSaverParts) {
-    this.#parts = parts;
-    this.#io = parts.values.io;
+  constructor(deps: IndexSaverDeps) {
+    this.#deps = deps;
+    this.#io = deps.values.io;
   }
 
   /** Loads the checkpoint. Returns undefined if it is missing or does not match the values. */
   load(): SavedIndex | undefined {
-    const { folder, values } = this.#parts;
+    const { folder, values } = this.#deps;
     const loaded = readIndex(savedIndexIn(folder), values);
     // Up to format 3, the file was one folder up.
     for (const path of [`${savedIndexIn(folder)}.tmp`, savedIndexIn(join(folder, '..'))]) this.#io.removeNow(path);
@@ -79,7 +79,7 @@ export class IndexSaver {
   /** Saves in the background from now on. `usableStore` returns undefined while the store must not be read. */
   start(usableStore: () => Store | undefined): void {
     this.#stopTimer = every(this.#io, tickMs, () => {
-      const store = this.#running === undefined && this.#io.nowMs() >= this.#restsUntilMs ? usableStore() : undefined;
+      const store = this.#running === undefined && this.#io.nowMs() >= this.#pausedUntilMs ? usableStore() : undefined;
       if (store === undefined || !this.#isDue(store)) return;
       this.#running = this.#save(store, commitMs).then(() => {
         this.#running = undefined;
@@ -88,7 +88,7 @@ export class IndexSaver {
   }
 
   /** Called before the values are replaced. Resolves when the folder is no longer written to. */
-  async forget(): Promise<void> {
+  async invalidate(): Promise<void> {
     await this.#running;
     this.#saved = undefined;
   }
@@ -102,31 +102,31 @@ export class IndexSaver {
 
   /** The cost of replaying everything appended since startup. */
   get #cost(): number {
-    const { appendedBytes, appendedRows } = this.#parts.values;
+    const { appendedBytes, appendedRows } = this.#deps.values;
     return appendedBytes + appendedRows * revisionBytes;
   }
 
   #isDue({ revision, compactedRevision, index, values }: Store): boolean {
     const saved = this.#saved;
     if (saved?.revision === revision) return false;
-    const isWorthIt = values.sizeInUseBytes() + index.liveKeys * revisionBytes >= this.#io.scaled(replayBytesMin);
+    const isLargeEnough = values.sizeInUseBytes() + index.liveKeys * revisionBytes >= this.#io.scaled(replayBytesMin);
     if (saved === undefined || compactedRevision > saved.revision || this.#io.nowMs() - saved.atMs > ageMsMax)
-      return isWorthIt;
+      return isLargeEnough;
     return this.#cost - saved.cost >= Math.max(this.#io.scaled(replayBytesMin), index.memoryBytes ?? 0);
   }
 
   async #save(store: Store, delayMs: number): Promise<void> {
-    const { folder, values, log } = this.#parts;
+    const { folder, values, log } = this.#deps;
     const path = savedIndexIn(folder);
-    const beganMs = this.#io.nowMs();
+    const startedMs = this.#io.nowMs();
     try {
       const saved = indexToSave(store);
       if (saved === undefined) return;
-      const state = { revision: saved.revision, cost: this.#cost, atMs: beganMs };
-      if (isBetterRebuilt(saved, values)) await this.#io.remove(path);
+      const state = { revision: saved.revision, cost: this.#cost, atMs: startedMs };
+      if (shouldRebuild(saved, values)) await this.#io.remove(path);
       else {
         await this.#write(`${path}.tmp`, saved);
-        this.#restsUntilMs = beganMs + (this.#io.nowMs() - beganMs) / timeShareMax;
+        this.#pausedUntilMs = startedMs + (this.#io.nowMs() - startedMs) / timeShareMax;
         await this.#io.sleep(delayMs);
         await this.#io.rename(`${path}.tmp`, path);
         await this.#io.syncFolder(folder);
@@ -134,8 +134,8 @@ export class IndexSaver {
       this.#saved = state;
     } catch (cause) {
       if (isBug(cause)) throw cause;
-      this.#restsUntilMs = this.#io.nowMs() + failedRestMs;
-      log.warn('failed to save the key index; the next start rebuilds it', { error: faultText(cause) });
+      this.#pausedUntilMs = this.#io.nowMs() + retryDelayMs;
+      log.warn('failed to save the key index; the next start rebuilds it', { error: errorText(cause) });
       await this.#io.remove(`${path}.tmp`).catch(() => {});
     }
   }
@@ -143,12 +143,12 @@ export class IndexSaver {
   /** Writes a checkpoint. Its content is captured before the first `await`. */
   async #write(path: string, saved: SavedIndex): Promise<void> {
     const io = this.#io;
-    if (this.#parts.freeBytes() < 2 * saved.index.sizeBytes) throw noSpaceError(`not enough room for ${path}`);
+    if (this.#deps.freeBytes() < 2 * saved.index.sizeBytes) throw noSpaceError(`not enough room for ${path}`);
     const opened = io.open(path, 'replace');
     let syncing = Promise.resolve();
     let [length, syncedLength] = [0, 0];
     try {
-      for (const parts of writeSavedIndex(saved.index, saved, { checksum, reuses: true })) {
+      for (const parts of writeSavedIndex(saved.index, saved, { checksum, reuseBuffers: true })) {
         const file = await opened;
         for (const part of parts) {
           await writeFully(file, part, length);
@@ -171,7 +171,7 @@ export class IndexSaver {
  * Whether to rebuild the index instead of loading it. Rebuilding frees the memory of deleted keys, but is not worth
  * reading gigabytes.
  */
-function isBetterRebuilt({ index }: SavedIndex, values: StoredValues): boolean {
+function shouldRebuild({ index }: SavedIndex, values: StoredValues): boolean {
   const isSparse = index.sizeBytes > 2 * index.usedBytes + unusedBytesMax;
   if (isSparse) return values.sizeInUseBytes() < 10 * replayBytesMin;
   return (
@@ -197,7 +197,7 @@ function readIndex(path: string, values: StoredValues): SavedIndex | undefined {
     }
   };
   try {
-    return readSavedIndex(fill, { checksum, isWanted: (marks) => fits(marks, values) }, file.sizeNow());
+    return readSavedIndex(fill, { checksum, accepts: (header) => isUsable(header, values) }, file.sizeNow());
   } finally {
     file.closeNow();
   }

@@ -2,7 +2,7 @@
 
 import { type Bytes, equalBytes } from '../base/bytes.js';
 import { sha256 } from '../base/digest.js';
-import { refuseGzip } from '../wire/bolt/bolt-file.js';
+import { rejectGzip } from '../wire/bolt/bolt-file.js';
 import { DatabaseFile } from './database-file.js';
 
 const digestBytes = 32;
@@ -19,7 +19,7 @@ export interface SnapshotDigest {
 export function digestOf(path: string): SnapshotDigest {
   const source = new DatabaseFile(path);
   try {
-    refuseGzip(source);
+    rejectGzip(source);
     const isRecorded = source.sizeBytes % sectorBytes === digestBytes;
     const size = source.sizeBytes - (isRecorded ? digestBytes : 0);
     const sum = sha256();
@@ -31,10 +31,12 @@ export function digestOf(path: string): SnapshotDigest {
 }
 
 /** Returns etcd's error message if the file fails its integrity check. */
-export function digestFault({ computed, recorded }: SnapshotDigest): string | undefined {
+export function checkDigest({ computed, recorded }: SnapshotDigest): string | undefined {
   if (recorded === undefined) return 'snapshot missing hash but --skip-hash-check=false';
-  return equalBytes(recorded, computed) ? undefined : `expected sha256 ${numbers(recorded)}, got ${numbers(computed)}`;
+  return equalBytes(recorded, computed)
+    ? undefined
+    : `expected sha256 ${goFormat(recorded)}, got ${goFormat(computed)}`;
 }
 
 /** Formats bytes as Go prints them. */
-const numbers = (bytes: Bytes): string => `[${[...bytes].join(' ')}]`;
+const goFormat = (bytes: Bytes): string => `[${[...bytes].join(' ')}]`;

@@ -4,9 +4,9 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Bytes } from '../base/bytes.js';
 import { sha256 } from '../base/digest.js';
 import type { DatabaseDump } from '../member/ports/database-dump.js';
-import { requireRoom } from './offline/tool-failure.js';
+import { requireSpace } from './offline/tool-failure.js';
 import type { Progress } from './offline/verify/findings.js';
-import { UnfinishedFile } from './unfinished-file.js';
+import { AtomicFile } from './unfinished-file.js';
 
 export interface SavedSnapshot {
   readonly revision: number;
@@ -24,7 +24,7 @@ export async function saveSnapshotFile(dump: DatabaseDump, path: string, progres
   try {
     const sizeBytes = await writeDump(dump, path, {
       progress,
-      wrote: (piece) => sum.update(piece),
+      onPiece: (piece) => sum.update(piece),
       tail: () => sum.digest(),
     });
     return { revision: dump.revision, index: dump.index, sizeBytes };
@@ -35,7 +35,7 @@ export async function saveSnapshotFile(dump: DatabaseDump, path: string, progres
 
 export interface WriteDumpOptions {
   readonly progress: Progress;
-  readonly wrote?: (piece: Bytes) => void;
+  readonly onPiece?: (piece: Bytes) => void;
   /** Bytes to add after the database. */
   readonly tail?: () => Bytes;
 }
@@ -44,18 +44,18 @@ export interface WriteDumpOptions {
 export async function writeDump(
   dump: DatabaseDump,
   path: string,
-  { progress, wrote, tail }: WriteDumpOptions,
+  { progress, onPiece, tail }: WriteDumpOptions,
 ): Promise<number> {
   while (!dump.plan(planBytes)) await nextTurn();
-  requireRoom(dirname(path), dump.sizeBytes);
-  const file = new UnfinishedFile(path, '.part');
+  requireSpace(dirname(path), dump.sizeBytes);
+  const file = new AtomicFile(path, '.part');
   const write = (piece: Bytes) => {
     file.write(piece);
     progress(file.sizeBytes, dump.sizeBytes);
   };
   try {
     for (let piece = dump.next(pieceBytes); piece !== undefined; piece = dump.next(pieceBytes)) {
-      wrote?.(piece);
+      onPiece?.(piece);
       write(piece);
       await nextTurn();
     }
@@ -63,6 +63,6 @@ export async function writeDump(
     file.finish();
     return file.sizeBytes;
   } finally {
-    file.drop();
+    file.discard();
   }
 }

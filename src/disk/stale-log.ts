@@ -19,10 +19,10 @@ import { logExists } from './wal.js';
  * Throws if `walDir` holds a log from before the restore. It accepts a copy of the restored log, and a member that has
  * run since the restore.
  */
-export function refuseStaleLog(dataDir: string, walDir: string): void {
-  const inside = logFolderOf({ dataDir, walDir: '' });
-  if (!logExists(inside) || !logExists(walDir)) return;
-  const restoredAt = restoredIndexOf(inside);
+export function rejectStaleLog(dataDir: string, walDir: string): void {
+  const defaultWalDir = logFolderOf({ dataDir, walDir: '' });
+  if (!logExists(defaultWalDir) || !logExists(walDir)) return;
+  const restoredAt = restoredIndexOf(defaultWalDir);
   if (restoredAt === undefined || restoredIndexOf(walDir) !== undefined) return;
   // After a copy there are two states, and either may be the restored one.
   const applied = [
@@ -31,8 +31,8 @@ export function refuseStaleLog(dataDir: string, walDir: string): void {
   ];
   if (applied.every((index) => index > restoredAt)) return;
   throw new Unservable(
-    `${dataDir} was restored with its log in ${inside}, but ${walDir} has the log from before the restore; nothing was changed`,
-    `move the old WAL out of ${walDir} and the files of ${inside} into it, or start without --wal-dir`,
+    `${dataDir} was restored with its log in ${defaultWalDir}, but ${walDir} has the log from before the restore; nothing was changed`,
+    `move the old WAL out of ${walDir} and the files of ${defaultWalDir} into it, or start without --wal-dir`,
   );
 }
 

@@ -16,7 +16,7 @@ import type { ScrubSettings } from './scrub/member-scrub.js';
 import type { LogHold } from './space/log-trimmer.js';
 import type { SnapshotSpace } from './space/snapshot-space.js';
 import type { ExportedFiles } from './transfer/exported-files.js';
-import type { FileIntake } from './transfer/incoming-files.js';
+import type { FileReceiver } from './transfer/incoming-files.js';
 
 export interface Identity {
   readonly memberId: MemberId;
@@ -24,11 +24,11 @@ export interface Identity {
 }
 
 /** Stores a database that is received with a snapshot, piece by piece. Errors are reported in one line. */
-export interface DatabaseIntake {
+export interface DatabaseReceiver {
   /** Calls `written` when ready for the next piece. On error, everything received is discarded. */
-  write(piece: Bytes, written: (failed: string | undefined) => void): void;
-  /** Finalizes the database. Calls `kept` when it is durable under its final name, `<index>.snap.db`. */
-  finish(kept: (failed: string | undefined) => void): void;
+  write(piece: Bytes, written: (error: string | undefined) => void): void;
+  /** Finalizes the database. Calls `done` when it is durable under its final name, `<index>.snap.db`. */
+  finish(done: (error: string | undefined) => void): void;
   /** Discards an incomplete database. Must not be called while a callback is pending. */
   abort(): void;
 }
@@ -58,8 +58,8 @@ export interface Storage {
   /** Writes a `.snap` file. See `World.saveSnapshot`. */
   saveSnapshot(snapshot: Snapshot, done: () => void, failed?: () => void): void;
   /** Receives the database of the snapshot at `index`, which `restore` uses later. */
-  receiveDatabase(index: number, transfer?: string): DatabaseIntake;
-  receiveFiles?(): FileIntake;
+  receiveDatabase(index: number, transfer?: string): DatabaseReceiver;
+  receiveFiles?(): FileReceiver;
   /** Exports the current value files, if they are large enough to send as files. Damage is reported to `failed`. */
   exportFiles?(failed: (cause: unknown) => void): ExportedFiles | undefined;
   /** Records that the cluster was founded without a quota, if `isWanted`. Returns whether that is recorded. */
@@ -75,7 +75,7 @@ export interface Storage {
   /** Segments of the log that end at or before `index` are no longer needed. */
   release(index: number): void;
   /** Rewrites the value files without dropped data, while reads continue. `failed` is a one-line error message. */
-  defragment(done: (failed: string | undefined) => void): void;
+  defragment(done: (error: string | undefined) => void): void;
   /** Lets `hold` briefly delay the early removal of segments, which happens on low space or damage. */
   holdLog?(hold: LogHold): void;
   /** Sets the handler for damage that a write finds. Without a handler, such damage ends the process. */
@@ -87,7 +87,7 @@ export interface Storage {
 }
 
 /** Values in memory. A commit is complete at the end of the turn. */
-class PromptValues extends MemoryValues {
+class AutoCommitValues extends MemoryValues {
   override commit(done: () => void): void {
     super.commit(done);
     setImmediate(() => this.finishCommits());
@@ -95,11 +95,11 @@ class PromptValues extends MemoryValues {
 }
 
 /** In-memory members cannot receive a database. One that is too far behind to catch up from the log stays behind. */
-function memoryIntake(): DatabaseIntake {
-  const failed = 'an in-memory member cannot receive a snapshot';
+function memoryReceiver(): DatabaseReceiver {
+  const error = 'an in-memory member cannot receive a snapshot';
   return {
-    write: (_piece, written) => setImmediate(written, failed),
-    finish: (kept) => setImmediate(kept, failed),
+    write: (_piece, written) => setImmediate(written, error),
+    finish: (done) => setImmediate(done, error),
     abort() {},
   };
 }
@@ -107,27 +107,27 @@ function memoryIntake(): DatabaseIntake {
 /** Storage in memory. Batches count as durable at the end of the turn, and everything is lost with the process. */
 export function memoryStorage(identity: Identity): Storage {
   let persisted: (batches: number) => void = () => {};
-  let waiting = 0;
+  let pending = 0;
   const report = () => {
-    const batches = waiting;
-    waiting = 0;
+    const batches = pending;
+    pending = 0;
     persisted(batches);
   };
   return {
     identity,
-    values: new PromptValues(),
+    values: new AutoCommitValues(),
     openFiles: 0,
     takeRecovered: () => emptyLog,
     loadIndex: () => undefined,
     saveIndex: async () => {},
     append() {
-      if (waiting++ === 0) setImmediate(report);
+      if (pending++ === 0) setImmediate(report);
     },
     onPersisted(listener) {
       persisted = listener;
     },
     saveSnapshot: (_snapshot, done) => setImmediate(done),
-    receiveDatabase: memoryIntake,
+    receiveDatabase: memoryReceiver,
     restore: () => check(false, 'an in-memory member has no received database to restore'),
     release() {},
     defragment: (done) => setImmediate(done, undefined),

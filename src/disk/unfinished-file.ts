@@ -4,21 +4,21 @@ import type { Bytes } from '../base/bytes.js';
 import type { OpenFile } from './io.js';
 import { nodeIo } from './node-io.js';
 
-export class UnfinishedFile {
+export class AtomicFile {
   readonly #path: string;
-  readonly #unfinished: string;
+  readonly #tempPath: string;
   readonly #file: OpenFile;
   #isOpen = true;
   sizeBytes = 0;
 
   constructor(
     path: string,
-    end: string,
+    suffix: string,
     private readonly io = nodeIo,
   ) {
     this.#path = path;
-    this.#unfinished = `${path}${end}`;
-    this.#file = io.openNow(this.#unfinished, 'replace');
+    this.#tempPath = `${path}${suffix}`;
+    this.#file = io.openNow(this.#tempPath, 'replace');
   }
 
   write(piece: Bytes): void {
@@ -29,14 +29,14 @@ export class UnfinishedFile {
   finish(): void {
     this.#file.syncNow();
     this.#close();
-    this.io.renameNow(this.#unfinished, this.#path);
+    this.io.renameNow(this.#tempPath, this.#path);
     this.io.syncFolderNow(dirname(this.#path));
   }
 
   /** Removes the file, unless it is finished. */
-  drop(): void {
+  discard(): void {
     this.#close();
-    this.io.removeNow(this.#unfinished);
+    this.io.removeNow(this.#tempPath);
   }
 
   #close(): void {

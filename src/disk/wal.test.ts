@@ -149,11 +149,11 @@ test('a torn tail is cut off and copied, and other damage is refused and left un
   const flipped = Buffer.from(sound);
   flipped[300] = (flipped[300] as number) ^ 4;
   writeFileSync(path, flipped);
-  const refused = startWal({ directory, metadata, log, persisted: () => {}, unsafeNoFsync: false, walsMax: 5 });
-  ok(!refused.ok);
+  const rejected = startWal({ directory, metadata, log, persisted: () => {}, unsafeNoFsync: false, walsMax: 5 });
+  ok(!rejected.ok);
   ok(
     /crc mismatch: expected: [0-9a-f]+ computed: [0-9a-f]+: in file '0{16}-0{16}.wal' at position: \d+; /.test(
-      refused.refusal.text,
+      rejected.refusal.text,
     ),
   );
   deepEqual(readFileSync(path), flipped);

@@ -9,7 +9,7 @@ import type { Bytes } from '../base/bytes.js';
 import type { Logger } from '../base/logger.js';
 import type { DiskFailure } from '../wire/wal/disk.js';
 import { segmentBytes as fullSegmentBytes } from '../wire/wal/format.js';
-import { createWal, type OpenWal, openWalAt, type WalRefusal, walExists } from '../wire/wal/open.js';
+import { createWal, type OpenWal, openWalAt, type WalOpenError, walExists } from '../wire/wal/open.js';
 import type { PayloadLimits, StartPosition } from '../wire/wal/replay.js';
 import { WalWriter } from '../wire/wal/writer.js';
 import { checksum } from './checksum.js';
@@ -69,7 +69,7 @@ export type WalStart =
       readonly writer: WalWriter;
       readonly stop: (stopped: () => void) => void;
     }
-  | { readonly ok: false; readonly refusal: WalRefusal };
+  | { readonly ok: false; readonly refusal: WalOpenError };
 
 /** Whether a log exists. If it does, the member restarts and ignores the bootstrap flags. */
 export function logExists(directory: string, io = nodeIo): boolean {
@@ -87,11 +87,11 @@ export function startWal(options: WalOptions): WalStart {
   const diskOptions = { io, unsafeNoFsync, observe, mayBlock, locksFiles: true };
   const disk = volume === undefined ? new NodeDisk(diskOptions) : new ReservedDisk(volume, diskOptions);
   const open = { disk, directory, checksum, segmentBytes, applied: options.applied, payloads: options.payloads };
-  const opening = walExists(disk, directory)
+  const result = walExists(disk, directory)
     ? openWalAt(open, options.from)
     : { ok: true as const, wal: createWal(open, options.metadata()) };
-  if (!opening.ok) return opening;
-  const { wal } = opening;
+  if (!result.ok) return result;
+  const { wal } = result;
   logOpened(wal, log);
   const failed = (failure: DiskFailure) => {
     if (failure.code === 'ENOENT' && options.missing !== undefined) return options.missing(failure);

@@ -7,10 +7,10 @@ import { WritePlacement } from './write-placement.js';
 function blocking(length: number, times: { diskMs: number; idleMs: number }, placement = new WritePlacement()): number {
   let count = 0;
   for (let i = 0; i < 2000; i++) {
-    if (placement.blocks(length)) {
-      placement.blocked(times.diskMs);
+    if (placement.shouldBlock(length)) {
+      placement.recordBlocked(times.diskMs);
       count++;
-    } else placement.pooled(times.idleMs);
+    } else placement.recordPooled(times.idleMs);
   }
   return count;
 }

@@ -10,7 +10,7 @@
 const shortBytesMax = 2048;
 const blockingBytesMax = 256 << 10;
 /** The write latency above which the disk counts as slow, unless the machine is busy. */
-const quickMs = 1;
+const fastWriteMs = 1;
 /** A blocking write that takes longer than this always counts as slow. */
 const blockingMsMax = 10;
 /** After a slow blocking write, the next writes go to the pool. Their number doubles each time, up to this limit. */
@@ -19,42 +19,42 @@ const pooledMax = 256;
 const pooledAfterLong = 3;
 /** On a busy machine, one in this many writes goes to the pool, to check whether it is still busy. */
 const sampleEvery = 16;
-const newestShare = 1 / 8;
+const sampleWeight = 1 / 8;
 
 export class WritePlacement {
   /** Moving averages: how long the main thread is idle during a write in the pool, and how long a blocking one takes. */
   #idleMs = 0;
   #blockedMs = 0;
   /** The pooled writes left before the next blocking write, and the value that this countdown started from. */
-  #pooled = 1;
+  #pooledLeft = 1;
   #pooledLast = 1;
   #sinceSample = 0;
 
   /** Whether pooled writes are slow, due to a busy machine or a slow disk. Only a blocking write can tell which. */
-  get #waitsLong(): boolean {
-    return this.#idleMs > quickMs && this.#idleMs < 2 * blockingMsMax;
+  get #isPoolSlow(): boolean {
+    return this.#idleMs > fastWriteMs && this.#idleMs < 2 * blockingMsMax;
   }
 
-  blocks(length: number): boolean {
-    if (length > (this.#waitsLong ? blockingBytesMax : shortBytesMax)) {
-      this.#pooled = Math.max(this.#pooled, pooledAfterLong);
+  shouldBlock(length: number): boolean {
+    if (length > (this.#isPoolSlow ? blockingBytesMax : shortBytesMax)) {
+      this.#pooledLeft = Math.max(this.#pooledLeft, pooledAfterLong);
       return false;
     }
-    if (this.#waitsLong && ++this.#sinceSample >= sampleEvery) return false;
-    return this.#pooled-- <= 0;
+    if (this.#isPoolSlow && ++this.#sinceSample >= sampleEvery) return false;
+    return this.#pooledLeft-- <= 0;
   }
 
   /** Records a completed pool write, during which the main thread was idle for `idleMs`. */
-  pooled(idleMs: number): void {
+  recordPooled(idleMs: number): void {
     this.#sinceSample = 0;
-    this.#idleMs += (idleMs - this.#idleMs) * newestShare;
+    this.#idleMs += (idleMs - this.#idleMs) * sampleWeight;
   }
 
-  blocked(tookMs: number): void {
-    this.#blockedMs = this.#blockedMs === 0 ? tookMs : this.#blockedMs + (tookMs - this.#blockedMs) * newestShare;
-    const beatsPool = this.#waitsLong && tookMs <= blockingMsMax && 1.3 * this.#blockedMs < this.#idleMs;
-    const isSlow = tookMs > quickMs && !beatsPool;
+  recordBlocked(tookMs: number): void {
+    this.#blockedMs = this.#blockedMs === 0 ? tookMs : this.#blockedMs + (tookMs - this.#blockedMs) * sampleWeight;
+    const beatsPool = this.#isPoolSlow && tookMs <= blockingMsMax && 1.3 * this.#blockedMs < this.#idleMs;
+    const isSlow = tookMs > fastWriteMs && !beatsPool;
     this.#pooledLast = isSlow ? Math.min(this.#pooledLast * 2, pooledMax) : 1;
-    this.#pooled = isSlow ? this.#pooledLast : 0;
+    this.#pooledLeft = isSlow ? this.#pooledLast : 0;
   }
 }

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { BackupError } from '../backup/errors.js';
 import type { CreateBackups } from '../backup/member/service.js';
 import type { BackupOptions } from '../backup/options.js';
-import { ownFolderFault } from '../backup/store/own-folders.js';
+import { checkOutsideOwnFolders } from '../backup/store/own-folders.js';
 import { memoryLimitBytes } from './process/memory-limit.js';
 
 export interface HostBackup extends BackupOptions {
@@ -27,8 +27,8 @@ export async function loadBackups(options: BackupHostOptions): Promise<CreateBac
   const { dataDir } = options.urls;
   const forcedId = forcedIdOf(dataDir, forceNewCluster && backup !== undefined);
   if (backup === undefined) return undefined;
-  const inside = ownFolderFault(backup.to, { ...backup, dataDir });
-  if (inside !== undefined) throw new BackupError(`the backup location is invalid: ${inside}`);
+  const error = checkOutsideOwnFolders(backup.to, { ...backup, dataDir });
+  if (error !== undefined) throw new BackupError(`the backup location is invalid: ${error}`);
   const { prepareBackups } = await import('../backup/member/service.js');
   const limitBytes = Math.min(options.member.memoryLimitBytes, memoryLimitBytes());
   return prepareBackups({ ...backup, dataDir, forcedId, memoryLimitBytes: limitBytes });
@@ -41,12 +41,12 @@ export async function loadBackups(options: BackupHostOptions): Promise<CreateBac
 function forcedIdOf(dataDir: string, isForced: boolean): string {
   // A rollback refuses unknown files unless they are hidden, and that of 0.4.0 does not know this one.
   const path = join(dataDir, 'member', '.forced-start');
-  const fresh = randomBytes(6).toString('hex');
+  const newId = randomBytes(6).toString('hex');
   try {
     if (!isForced) rmSync(path, { force: true });
-    else if (!existsSync(path) && existsSync(join(dataDir, 'member', 'format'))) writeFileSync(path, fresh);
-    return isForced ? readFileSync(path, 'utf8') || fresh : '';
+    else if (!existsSync(path) && existsSync(join(dataDir, 'member', 'format'))) writeFileSync(path, newId);
+    return isForced ? readFileSync(path, 'utf8') || newId : '';
   } catch {
-    return isForced ? fresh : '';
+    return isForced ? newId : '';
   }
 }

@@ -12,8 +12,8 @@ const layout = /^\$[\0-2](?:\$|[^$].)([\d+]\d).([./A-Za-z\d]{21})([./A-Za-z\d])(
 
 /** Returns the hash as Go would write it, or undefined if no password can match it. */
 export function canonicalHash(stored: string): string | undefined {
-  const [, written, salt, last = '', sum] = layout.exec(stored) ?? [];
-  const cost = Number(written);
+  const [, costText, salt, last = '', sum] = layout.exec(stored) ?? [];
+  const cost = Number(costText);
   if (!(cost >= bcryptCosts.min && cost <= bcryptCosts.max)) return undefined;
   // The salt has 128 bits, so only two bits of its last digit count.
   return `$2a$${String(cost).padStart(2, '0')}$${salt}${digits[digits.indexOf(last) & 0x30]}${sum}`;

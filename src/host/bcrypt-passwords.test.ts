@@ -96,8 +96,8 @@ test('a user who does not exist, or has no valid hash, costs as much work as a w
 test('programs that log in together cost one check for each thread, but guesses cost one each', async (t) => {
   const sent = t.mock.method(Worker.prototype, 'postMessage');
   const [password = '', hashed] = hashesOfGo[2] ?? [];
-  const answers = await Promise.all(Array.from({ length: 250 }, () => check(password, hashed)));
-  deepEqual([[...new Set(answers)], sent.mock.callCount()], [[true], 2]);
+  const results = await Promise.all(Array.from({ length: 250 }, () => check(password, hashed)));
+  deepEqual([[...new Set(results)], sent.mock.callCount()], [[true], 2]);
   await Promise.all([password, 'a', password].map((guess) => check(guess, hashed)));
   equal(sent.mock.callCount(), 5);
 });
@@ -111,10 +111,10 @@ test('a host that sends wrong passwords gets all threads, because honest clients
 
 test('hosts take turns, whatever the number of their connections', async () => {
   const order: string[] = [];
-  const asked = ['[::1]:1', '[::1]:2', '[::1]:3', '10.0.0.2:1'].map(
+  const checks = ['[::1]:1', '[::1]:2', '[::1]:3', '10.0.0.2:1'].map(
     (peer) => new Promise((resolve) => passwords.check(from(peer), 'a', undefined, () => resolve(order.push(peer)))),
   );
-  await Promise.all(asked);
+  await Promise.all(checks);
   deepEqual(order, ['[::1]:1', '[::1]:2', '10.0.0.2:1', '[::1]:3']);
 });
 
@@ -133,19 +133,19 @@ test('only the host that fills the queue is refused, and the passwords of client
 test('each result begins a turn of the server, and nothing comes after the end', async () => {
   let results = 0;
   const own = passwordsFor(() => results++);
-  const told: unknown[] = [];
+  const outcomes: unknown[] = [];
   await new Promise<void>((resolve) =>
     own.hash(client, 'a', (hashed) => {
-      told.push(results, typeof hashed);
+      outcomes.push(results, typeof hashed);
       resolve();
     }),
   );
   await new Promise(setImmediate);
-  deepEqual([...told, results], [0, 'string', 1]);
-  own.check(client, 'a', undefined, () => told.push('late'));
+  deepEqual([...outcomes, results], [0, 'string', 1]);
+  own.check(client, 'a', undefined, () => outcomes.push('late'));
   await own.close();
   await new Promise(setImmediate);
-  equal(told.length, 2);
+  equal(outcomes.length, 2);
 });
 
 for (const fails of [false, true])

@@ -10,20 +10,20 @@ import { availableParallelism } from 'node:os';
 import { Worker } from 'node:worker_threads';
 import type { PasswordCall, Passwords } from '../auth/passwords.js';
 import { hostOfPeer } from '../base/usage.js';
-import { nativeFault } from '../disk/native-packages.js';
+import { checkNativePackage } from '../disk/native-packages.js';
 import { fullPlan } from '../member/config/memory-plan.js';
 import { bcryptCosts, canonicalHash } from './bcrypt-hash.js';
 import type { PasswordTask } from './password-worker.js';
 import { canReserveFreely } from './process/process-stats.js';
 
 /** The queue limit across all hosts. A request counts as one, plus one per KiB. */
-const waitingMax = 5000;
+const queueWeightMax = 5000;
 /** A host with fewer queued requests than this is never refused. */
 const shareMin = 20;
 /** The number of queued passwords per additional thread. */
-const waitingPerThread = 4;
+const queuedPerThread = 4;
 
-interface Waiting {
+interface QueuedTask {
   readonly call: PasswordCall;
   readonly task: PasswordTask;
   /** A digest that identifies a password and hash pair. Comparing digests reveals nothing about either. */
@@ -32,9 +32,9 @@ interface Waiting {
   readonly done: (result: string | boolean) => void;
 }
 
-interface Host {
+interface ClientHost {
   readonly name: string;
-  queue: Waiting[];
+  queue: QueuedTask[];
   weight: number;
   running: number;
 }
@@ -45,21 +45,21 @@ export class BcryptPasswords implements Passwords {
   /** Called after each result, so that the server can act on it. */
   readonly #onResult: () => void;
   /** Hosts with queued or running requests, in round-robin order. */
-  readonly #hosts = new Map<string, Host>();
+  readonly #hosts = new Map<string, ClientHost>();
   readonly #threads = new Set<Worker>();
   #idle: Worker | undefined;
   #isPrepared = false;
   #weight = 0;
   /** A hash that matches no password. It is used for unknown users and for users without a valid hash. */
-  readonly #decoy: string;
+  readonly #dummyHash: string;
 
   /** Throws if bcrypt cannot be loaded. Otherwise the worker would crash the member at the first password. */
   constructor(cost: number, onResult: () => void, threadsMax = fullPlan.passwordThreads) {
-    const fault = nativeFault('@node-rs/bcrypt');
-    if (fault !== undefined) throw new Error(fault);
+    const error = checkNativePackage('@node-rs/bcrypt');
+    if (error !== undefined) throw new Error(error);
     this.#cost = cost;
     this.#threadsMax = Math.max(2, Math.min(threadsMax, availableParallelism() - 1));
-    this.#decoy = `$2a$${String(cost).padStart(2, '0')}$${'.'.repeat(53)}`;
+    this.#dummyHash = `$2a$${String(cost).padStart(2, '0')}$${'.'.repeat(53)}`;
     this.#onResult = onResult;
   }
 
@@ -87,17 +87,17 @@ export class BcryptPasswords implements Passwords {
     }
   }
 
-  hash(call: PasswordCall, password: string, done: (hash: string | undefined) => void, present = ''): void {
-    const known = canonicalHash(present);
+  hash(call: PasswordCall, password: string, done: (hash: string | undefined) => void, oldHash = ''): void {
+    const canonical = canonicalHash(oldHash);
     // A client may have stored a hash of any cost, and checking that could take hours.
-    const isCheckable = Number(known?.slice(4, 6)) <= Math.max(this.#cost, bcryptCosts.default);
-    const task = { kind: 'hash', password, cost: this.#cost, present: isCheckable ? known : undefined } as const;
+    const isCheckable = Number(canonical?.slice(4, 6)) <= Math.max(this.#cost, bcryptCosts.default);
+    const task = { kind: 'hash', password, cost: this.#cost, oldHash: isCheckable ? canonical : undefined } as const;
     if (!this.#add(call, task, (hash) => done(String(hash)))) done(undefined);
   }
 
-  check(call: PasswordCall, password: string, hash = '', done: (right: boolean | undefined) => void): void {
-    const task = { kind: 'check', password, hash: canonicalHash(hash) ?? this.#decoy } as const;
-    if (!this.#add(call, task, (right) => done(right === true))) done(undefined);
+  check(call: PasswordCall, password: string, hash = '', done: (isMatch: boolean | undefined) => void): void {
+    const task = { kind: 'check', password, hash: canonicalHash(hash) ?? this.#dummyHash } as const;
+    if (!this.#add(call, task, (isMatch) => done(isMatch === true))) done(undefined);
   }
 
   async close(): Promise<void> {
@@ -107,12 +107,12 @@ export class BcryptPasswords implements Passwords {
   }
 
   /** Queues a task. Returns false if the queue is full and this host has used up its share. */
-  #add(call: PasswordCall, task: PasswordTask, done: Waiting['done']): boolean {
+  #add(call: PasswordCall, task: PasswordTask, done: QueuedTask['done']): boolean {
     const name = hostOfPeer(call.peer);
     const host = this.#hosts.get(name) ?? { name, queue: [], weight: 0, running: 0 };
     const weight = 1 + Math.floor((call.requestBytes ?? task.password.length) / 1024);
-    const share = Math.max(shareMin, waitingMax / (2 * Math.max(1, this.#hosts.size)));
-    if (this.#weight >= waitingMax && host.weight + weight > share) return false;
+    const share = Math.max(shareMin, queueWeightMax / (2 * Math.max(1, this.#hosts.size)));
+    if (this.#weight >= queueWeightMax && host.weight + weight > share) return false;
     const digest =
       task.kind === 'check'
         ? createHash('sha256')
@@ -122,19 +122,19 @@ export class BcryptPasswords implements Passwords {
     host.queue.push({ call, task, digest, weight, done });
     this.#addWeight(host, weight);
     this.#hosts.set(name, host);
-    this.#startWaiting();
+    this.#dispatch();
     return true;
   }
 
-  #addWeight(host: Host, weight: number): void {
+  #addWeight(host: ClientHost, weight: number): void {
     host.weight += weight;
     this.#weight += weight;
   }
 
-  #startWaiting(): void {
+  #dispatch(): void {
     for (const host of this.#hosts.values()) {
       const { size } = this.#threads;
-      if (this.#idle === undefined && (size >= this.#threadsMax || this.#weight < size * waitingPerThread)) return;
+      if (this.#idle === undefined && (size >= this.#threadsMax || this.#weight < size * queuedPerThread)) return;
       const next = host.queue.shift();
       if (next === undefined) continue;
       this.#addWeight(host, -next.weight);
@@ -144,19 +144,19 @@ export class BcryptPasswords implements Passwords {
       // A prepared thread's failure must not be ignored once a password waits for it.
       const thread = this.#idle?.removeAllListeners('error') ?? this.#startThread();
       this.#idle = undefined;
-      thread.once('message', (result) => this.#finished(thread, host, next, result)).postMessage(next.task);
+      thread.once('message', (result) => this.#onTaskDone(thread, host, next, result)).postMessage(next.task);
     }
   }
 
-  #finished(thread: Worker, host: Host, checked: Waiting, result: string | boolean): void {
+  #onTaskDone(thread: Worker, host: ClientHost, checked: QueuedTask, result: string | boolean): void {
     host.running--;
     // Failed checks are not shared: all unknown users have the same hash, so the timing would reveal which users exist.
-    const alike = this.#take(result === true ? checked : undefined);
+    const dequeued = this.#dequeueResolved(result === true ? checked : undefined);
     if (this.#idle === undefined) this.#idle = thread;
     else if (this.#threads.delete(thread)) void thread.terminate();
-    this.#startWaiting();
+    this.#dispatch();
     checked.done(result);
-    for (const { call, done } of alike) if (!call.ended) done(result);
+    for (const { call, done } of dequeued) if (!call.ended) done(result);
     this.#onResult();
   }
 
@@ -164,14 +164,14 @@ export class BcryptPasswords implements Passwords {
    * Dequeues the calls that have ended, and those with the `right` password. Only each host's first guess for that hash
    * counts. Otherwise another client's login would test thousands of guesses for an attacker.
    */
-  #take(right: Waiting | undefined): Waiting[] {
-    const hashOf = ({ task }: Waiting) => (task.kind === 'check' ? task.hash : undefined);
+  #dequeueResolved(verified: QueuedTask | undefined): QueuedTask[] {
+    const hashOf = ({ task }: QueuedTask) => (task.kind === 'check' ? task.hash : undefined);
     return [...this.#hosts.values()].flatMap((host) => {
-      const first = right && host.queue.find((waiting) => hashOf(waiting) === hashOf(right));
-      const isTaken = ({ call, digest }: Waiting) =>
-        call.ended || (digest === right?.digest && digest === first?.digest);
+      const first = verified && host.queue.find((queued) => hashOf(queued) === hashOf(verified));
+      const isTaken = ({ call, digest }: QueuedTask) =>
+        call.ended || (digest === verified?.digest && digest === first?.digest);
       const taken = host.queue.filter(isTaken);
-      if (taken.length > 0) host.queue = host.queue.filter((waiting) => !isTaken(waiting));
+      if (taken.length > 0) host.queue = host.queue.filter((queued) => !isTaken(queued));
       for (const { weight } of taken) this.#addWeight(host, -weight);
       if (host.queue.length + host.running === 0) this.#hosts.delete(host.name);
       return taken;

@@ -6,7 +6,7 @@ import type { Logger } from '../base/logger.js';
 import { DamagedFile } from '../disk/damage.js';
 import { damagedMessage } from '../disk/faults.js';
 import { every } from '../disk/io.js';
-import { type DirectoryLost, OwnDirectory } from '../disk/own-directory.js';
+import { DirectoryGuard, type DirectoryLost } from '../disk/own-directory.js';
 import type { MemberFolders } from '../disk/quarantine-member.js';
 
 const checkEveryMs = 100;
@@ -23,34 +23,34 @@ export interface WatchedMember {
 }
 
 export class DirectoryWatch {
-  readonly own: OwnDirectory;
+  readonly guard: DirectoryGuard;
   member: WatchedMember | undefined;
   readonly #stopChecking: () => void;
   /** The missing part that stops the member. It is logged as damage, as it would be if a write had found it. */
   #damage: DamagedFile | undefined;
 
   constructor(folders: MemberFolders, { log, isEmbedded }: { readonly log: Logger; readonly isEmbedded: boolean }) {
-    this.own = new OwnDirectory(folders, (cause) => {
+    this.guard = new DirectoryGuard(folders, (cause) => {
       const fields = { path: cause.path, error: this.#damage?.what ?? cause.message, 'what-to-do': cause.whatToDo };
       log.error(this.#damage === undefined ? lostMessage : damagedMessage, fields);
       if (this.member !== undefined) this.member.failed(cause);
-      else if (!isEmbedded) this.own.io.exit(lostExitCode);
+      else if (!isEmbedded) this.guard.io.exit(lostExitCode);
     });
     let checks = 0;
-    this.#stopChecking = every(this.own.io, checkEveryMs, () => {
-      if (++checks % checksPerRound !== 0 && this.own.isLogInPlace) return;
-      const found = this.own.check();
+    this.#stopChecking = every(this.guard.io, checkEveryMs, () => {
+      if (++checks % checksPerRound !== 0 && this.guard.isLogInPlace) return;
+      const found = this.guard.check();
       if (found.state !== 'incomplete') return;
       const damage = new DamagedFile(found.path, 'it is missing');
       const advice = this.member?.missing(damage);
       if (advice === undefined) return;
       this.#damage = damage;
-      this.own.giveUp(found.path, advice);
+      this.guard.markLost(found.path, advice);
     });
   }
 
   close(): void {
     this.#stopChecking();
-    this.own.close();
+    this.guard.close();
   }
 }

@@ -44,11 +44,11 @@ export interface MisplacedOption {
 export const authAdvice = 'add users and enable authentication through a client';
 
 /**
- * Returns the first security setting in `given` that the `effective` options lack. Settings that are disabled, or also
+ * Returns the first security setting in `input` that the `effective` options lack. Settings that are disabled, or also
  * set in the right place, are ignored.
  */
-export function findMisplaced(given: object, effective: object): MisplacedOption | undefined {
-  for (const [name, value] of Object.entries(given)) {
+export function findMisplaced(input: object, effective: object): MisplacedOption | undefined {
+  for (const [name, value] of Object.entries(input)) {
     const correctPath = correctPaths.get(normalize(name));
     if (value && correctPath !== undefined && !valueAt(effective, correctPath)) return { name, correctPath };
   }

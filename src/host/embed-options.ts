@@ -1,5 +1,5 @@
 /** The options of `startMember`, and their validation. Each error is one line that names the option. */
-import { type BackupOptions, backupFaults, type S3Options } from '../backup/options.js';
+import { type BackupOptions, type S3Options, validateBackupOptions } from '../backup/options.js';
 import { quote } from '../base/go-text.js';
 import { type Logger, silentLogger } from '../base/logger.js';
 import { type ClientLogger, loggerOf } from '../client/log.js';
@@ -68,28 +68,28 @@ export interface EmbedOptions {
   readonly member?: Partial<Omit<MemberOptions, 'memberId' | 'clusterId' | 'name' | 'clientUrls'>>;
 }
 
-type Fault = string | undefined;
-type Check = (value: unknown) => Fault;
+type Problem = string | undefined;
+type Validator = (value: unknown) => Problem;
 
 /** A validator for each option, which returns an error message for an invalid value. */
-const faults: Readonly<Record<keyof EmbedOptions, Check>> = {
-  dir: textFault,
-  listenClientUrls: (value) => (value === '' ? mustBe('at least one URL', value) : urlsFault(value)),
-  name: textFault,
-  listenPeerUrls: urlsFault,
-  advertisePeerUrls: urlsFault,
-  initialCluster: textFault,
-  discovery: discoveryFault,
+const checks: Readonly<Record<keyof EmbedOptions, Validator>> = {
+  dir: checkString,
+  listenClientUrls: (value) => (value === '' ? mustBe('at least one URL', value) : checkUrls(value)),
+  name: checkString,
+  listenPeerUrls: checkUrls,
+  advertisePeerUrls: checkUrls,
+  initialCluster: checkString,
+  discovery: checkDiscovery,
   initialClusterState: (value) =>
     value === 'new' || value === 'existing' ? undefined : mustBe('"new" or "existing"', value),
-  initialClusterToken: (value) => (typeof value === 'number' ? undefined : textFault(value)),
-  authToken: textFault,
-  isBackground: booleanFault,
-  backup: backupFault,
-  tls: tlsFault,
-  peerTls: tlsFault,
-  log: logFault,
-  member: objectFault,
+  initialClusterToken: (value) => (typeof value === 'number' ? undefined : checkString(value)),
+  authToken: checkString,
+  isBackground: checkBoolean,
+  backup: checkBackup,
+  tls: checkTlsFields,
+  peerTls: checkTlsFields,
+  log: checkLogger,
+  member: checkObject,
 };
 
 /** `false` turns these off, as in `tls: isSecure && { ... }`. */
@@ -99,25 +99,25 @@ const switchable: readonly string[] = ['tls', 'peerTls', 'discovery', 'backup'];
  * Returns the options that are set, and throws if one is invalid. `null` counts as not set. Unknown properties are
  * ignored with a warning, because programs pass objects that also hold their own settings.
  */
-export function readOptions(given: EmbedOptions): EmbedOptions & { readonly log: Logger } {
-  if (objectFault(given) !== undefined) refuse(`cannot use its options: ${objectFault(given)}`);
-  const options = setIn(given, Object.keys(faults), (name, value) => value === false && switchable.includes(name));
+export function readOptions(input: EmbedOptions): EmbedOptions & { readonly log: Logger } {
+  if (checkObject(input) !== undefined) fail(`cannot use its options: ${checkObject(input)}`);
+  const options = pickSet(input, Object.keys(checks), (name, value) => value === false && switchable.includes(name));
   for (const [name, value] of Object.entries(options)) {
-    const fault = faults[name as keyof EmbedOptions](value);
-    if (fault !== undefined) refuse(`cannot use ${name}: ${fault}`);
+    const error = checks[name as keyof EmbedOptions](value);
+    if (error !== undefined) fail(`cannot use ${name}: ${error}`);
   }
-  refuseMisplaced(given, '', options);
-  refuseMisplaced(options.member ?? {}, 'member.', options);
+  rejectMisplaced(input, '', options);
+  rejectMisplaced(options.member ?? {}, 'member.', options);
   checkRelations(options);
   const log = memberLogger(options.log ?? silentLogger);
-  warnOfMistakes(given, Object.keys(faults), log);
-  return { ...options, log, member: setIn(options.member ?? {}, Object.keys(memberDefaults)) };
+  warnOfMistakes(input, Object.keys(checks), log);
+  return { ...options, log, member: pickSet(options.member ?? {}, Object.keys(memberDefaults)) };
 }
 
-function refuseMisplaced(given: object, prefix: string, options: EmbedOptions): void {
-  const found = findMisplaced(given, options);
+function rejectMisplaced(input: object, prefix: string, options: EmbedOptions): void {
+  const found = findMisplaced(input, options);
   if (found === undefined) return;
-  refuse(`has no option ${quote(prefix + found.name)}: ${found.correctPath ? `use ${found.correctPath}` : authAdvice}`);
+  fail(`has no option ${quote(prefix + found.name)}: ${found.correctPath ? `use ${found.correctPath}` : authAdvice}`);
 }
 
 /** Adapts a third-party logger. Debug lines are off, because a member writes one for every request. */
@@ -127,7 +127,7 @@ function memberLogger(log: Logger | ClientLogger): Logger {
   return adapted;
 }
 
-function setIn<Options extends object>(
+function pickSet<Options extends object>(
   options: Options,
   names: readonly string[],
   isOff = (_name: string, _value: unknown) => false,
@@ -139,153 +139,153 @@ function setIn<Options extends object>(
 
 function checkRelations(options: EmbedOptions): void {
   const { initialCluster, discovery, listenPeerUrls = '' } = options;
-  checkTls('tls', options.tls, 'listenClientUrls', options.listenClientUrls ?? defaultClientUrls(options));
-  checkTls('peerTls', options.peerTls, 'listenPeerUrls', listenPeerUrls);
+  requireTlsUrls('tls', options.tls, 'listenClientUrls', options.listenClientUrls ?? defaultClientUrls(options));
+  requireTlsUrls('peerTls', options.peerTls, 'listenPeerUrls', listenPeerUrls);
   if (options.backup !== undefined && (options.dir ?? 'memory') === 'memory')
-    refuse('needs dir for backup, because the changes are read from the log on disk');
+    fail('needs dir for backup, because the changes are read from the log on disk');
   if (initialCluster !== undefined && discovery !== undefined)
-    refuse('cannot use discovery: initialCluster already names the members');
+    fail('cannot use discovery: initialCluster already names the members');
   if (discovery !== undefined && listenPeerUrls === '')
-    refuse('needs listenPeerUrls, because discovered members must be able to connect to this one');
+    fail('needs listenPeerUrls, because discovered members must be able to connect to this one');
 }
 
 export const defaultClientUrls = ({ tls }: EmbedOptions): string =>
   tls === undefined ? 'http://127.0.0.1:0' : 'https://127.0.0.1:0';
 
 /** Checks that TLS settings have a secure URL, and vice versa. */
-function checkTls(name: string, tls: TlsSettings | undefined, urlsName: string, urls: string): void {
+function requireTlsUrls(name: string, tls: TlsSettings | undefined, urlsName: string, urls: string): void {
   const secure = urls.split(',').find(isSecure);
   if (tls !== undefined && secure === undefined)
-    refuse(`cannot use ${name}: no URL in ${urlsName} begins with "https:" or "unixs:"`);
+    fail(`cannot use ${name}: no URL in ${urlsName} begins with "https:" or "unixs:"`);
   if (secure !== undefined && (tls?.cert === undefined || tls.key === undefined))
-    refuse(`needs ${name}.cert and ${name}.key for ${secure}`);
+    fail(`needs ${name}.cert and ${name}.key for ${secure}`);
 }
 
-function refuse(what: string): never {
+function fail(what: string): never {
   throw new Error(`startMember ${what}`);
 }
 
-function textFault(value: unknown): Fault {
+function checkString(value: unknown): Problem {
   return typeof value === 'string' ? undefined : mustBe('a string', value);
 }
 
-function urlsFault(value: unknown): Fault {
+function checkUrls(value: unknown): Problem {
   if (typeof value !== 'string') return mustBe('a comma-separated string of URLs', value);
   const bad = value.split(',').find((url) => !URL.canParse(url));
   return bad === undefined || value === '' ? undefined : mustBe('a URL such as "http://127.0.0.1:2379"', bad);
 }
 
-function booleanFault(value: unknown): Fault {
+function checkBoolean(value: unknown): Problem {
   return typeof value === 'boolean' ? undefined : mustBe('a boolean', value);
 }
 
-function logFault(value: unknown): Fault {
+function checkLogger(value: unknown): Problem {
   const hasMethod = (name: string) => typeof Reflect.get(Object(value), name) === 'function';
   const isLogger = hasMethod('named') || ['debug', 'info', 'warn', 'error'].every(hasMethod);
   return isLogger ? undefined : 'it must have debug, info, warn and error methods, like console';
 }
 
-function objectFault(value: unknown): Fault {
+function checkObject(value: unknown): Problem {
   return typeof value === 'object' && value !== null ? undefined : mustBe('an object', value);
 }
 
-const textOrBytes = (value: unknown): Fault =>
+const checkPem = (value: unknown): Problem =>
   value instanceof Uint8Array || typeof value === 'string' ? undefined : mustBe('a path or PEM', value);
-const numberFault = (value: unknown): Fault =>
+const checkNumber = (value: unknown): Problem =>
   typeof value === 'number' && value >= 0 ? undefined : mustBe('a number of milliseconds', value);
-const listFault = (value: unknown): Fault =>
+const checkStrings = (value: unknown): Problem =>
   Array.isArray(value) && value.every((item) => typeof item === 'string')
     ? undefined
     : mustBe('an array of strings', value);
-const versionFault = (value: unknown): Fault =>
+const checkTlsVersion = (value: unknown): Problem =>
   value === 'TLSv1.2' || value === 'TLSv1.3' ? undefined : mustBe('"TLSv1.2" or "TLSv1.3"', value);
 
-const tlsFaults: Readonly<Record<keyof TlsSettings, Check>> = {
-  cert: textOrBytes,
-  key: textOrBytes,
-  ca: textOrBytes,
-  requestCert: booleanFault,
-  crl: textOrBytes,
-  allowedCommonNames: listFault,
-  allowedHosts: listFault,
-  clientCert: textOrBytes,
-  clientKey: textOrBytes,
-  skipAddressCheck: booleanFault,
-  isSelfSigned: booleanFault,
-  cipherSuites: listFault,
-  minVersion: versionFault,
-  maxVersion: versionFault,
+const tlsFields: Readonly<Record<keyof TlsSettings, Validator>> = {
+  cert: checkPem,
+  key: checkPem,
+  ca: checkPem,
+  requestCert: checkBoolean,
+  crl: checkPem,
+  allowedCommonNames: checkStrings,
+  allowedHosts: checkStrings,
+  clientCert: checkPem,
+  clientKey: checkPem,
+  skipAddressCheck: checkBoolean,
+  isSelfSigned: checkBoolean,
+  cipherSuites: checkStrings,
+  minVersion: checkTlsVersion,
+  maxVersion: checkTlsVersion,
 };
 
 type DiscoverySetting = keyof TokenDiscovery | keyof SrvDiscovery | keyof UrlDiscovery;
-const discoveryFaults: Readonly<Record<DiscoverySetting, Check>> = {
-  srv: textFault,
-  srvName: textFault,
-  url: textFault,
-  proxy: textFault,
-  token: textFault,
-  endpoints: listFault,
-  tls: tlsFault,
-  serverName: textFault,
-  user: textFault,
-  password: textFault,
-  authToken: textFault,
-  dialTimeoutMs: numberFault,
-  requestTimeoutMs: numberFault,
-  keepaliveTimeMs: numberFault,
-  keepaliveTimeoutMs: numberFault,
+const discoveryFields: Readonly<Record<DiscoverySetting, Validator>> = {
+  srv: checkString,
+  srvName: checkString,
+  url: checkString,
+  proxy: checkString,
+  token: checkString,
+  endpoints: checkStrings,
+  tls: checkTlsFields,
+  serverName: checkString,
+  user: checkString,
+  password: checkString,
+  authToken: checkString,
+  dialTimeoutMs: checkNumber,
+  requestTimeoutMs: checkNumber,
+  keepaliveTimeMs: checkNumber,
+  keepaliveTimeoutMs: checkNumber,
 };
 
-const s3Faults: Readonly<Record<keyof S3Options, Check>> = {
-  endpoint: textFault,
-  region: textFault,
-  addressingStyle: textFault,
-  caFile: textFault,
-  credentialsFile: textFault,
-  sse: textFault,
-  sseKmsKeyId: textFault,
-  partBytes: numberFault,
+const s3Fields: Readonly<Record<keyof S3Options, Validator>> = {
+  endpoint: checkString,
+  region: checkString,
+  addressingStyle: checkString,
+  caFile: checkString,
+  credentialsFile: checkString,
+  sse: checkString,
+  sseKmsKeyId: checkString,
+  partBytes: checkNumber,
 };
 
-const backupTypeFaults: Readonly<Record<keyof BackupOptions, Check>> = {
-  to: textFault,
-  intervalMs: numberFault,
-  snapshotIntervalMs: numberFault,
-  retentionMs: numberFault,
-  verifyIntervalMs: numberFault,
-  encryptionKeyFile: textFault,
-  allowUnencrypted: booleanFault,
-  compressAboveBytes: numberFault,
-  s3: (value) => settingsFault(value, s3Faults),
+const backupFields: Readonly<Record<keyof BackupOptions, Validator>> = {
+  to: checkString,
+  intervalMs: checkNumber,
+  snapshotIntervalMs: checkNumber,
+  retentionMs: checkNumber,
+  verifyIntervalMs: checkNumber,
+  encryptionKeyFile: checkString,
+  allowUnencrypted: checkBoolean,
+  compressAboveBytes: checkNumber,
+  s3: (value) => checkFields(value, s3Fields),
 };
 
-function backupFault(value: unknown): Fault {
-  const fault = settingsFault(value, backupTypeFaults);
-  if (fault !== undefined) return fault;
+function checkBackup(value: unknown): Problem {
+  const error = checkFields(value, backupFields);
+  if (error !== undefined) return error;
   const options = value as Partial<BackupOptions>;
-  const [first] = backupFaults({ ...options, to: options.to ?? '' });
+  const [first] = validateBackupOptions({ ...options, to: options.to ?? '' });
   return first?.join(': ');
 }
 
-function tlsFault(value: unknown): Fault {
-  return settingsFault(value, tlsFaults);
+function checkTlsFields(value: unknown): Problem {
+  return checkFields(value, tlsFields);
 }
 
-function discoveryFault(value: unknown): Fault {
-  const fault = settingsFault(value, discoveryFaults);
-  if (fault !== undefined || typeof value !== 'object' || value === null) return fault;
-  const ways = ['srv' in value, 'url' in value, 'token' in value && 'endpoints' in value];
-  const isWhole = ways.filter(Boolean).length === 1;
-  return isWhole ? undefined : 'it needs either "srv", or "url", or "token" and "endpoints"';
+function checkDiscovery(value: unknown): Problem {
+  const error = checkFields(value, discoveryFields);
+  if (error !== undefined || typeof value !== 'object' || value === null) return error;
+  const methods = ['srv' in value, 'url' in value, 'token' in value && 'endpoints' in value];
+  const hasOneMethod = methods.filter(Boolean).length === 1;
+  return hasOneMethod ? undefined : 'it needs either "srv", or "url", or "token" and "endpoints"';
 }
 
 /** Validates the fields of a nested option. */
-function settingsFault(value: unknown, faultOf: Readonly<Record<string, Check>>): Fault {
-  if (typeof value !== 'object' || value === null) return objectFault(value);
+function checkFields(value: unknown, fields: Readonly<Record<string, Validator>>): Problem {
+  if (typeof value !== 'object' || value === null) return checkObject(value);
   for (const [name, setting] of Object.entries(value)) {
-    if (!Object.hasOwn(faultOf, name)) return `it has no setting ${quote(name)}`;
-    const fault = setting === undefined ? undefined : faultOf[name]?.(setting);
-    if (fault !== undefined) return `${name}: ${fault}`;
+    if (!Object.hasOwn(fields, name)) return `it has no setting ${quote(name)}`;
+    const error = setting === undefined ? undefined : fields[name]?.(setting);
+    if (error !== undefined) return `${name}: ${error}`;
   }
   return undefined;
 }

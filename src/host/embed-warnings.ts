@@ -6,7 +6,7 @@
  */
 import { quote } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
-import { nearest } from '../base/nearest.js';
+import { closestName } from '../base/nearest.js';
 import { memberDefaults } from '../member/config/options.js';
 import type { EmbedOptions } from './embed-options.js';
 
@@ -23,16 +23,17 @@ const synonyms: readonly (readonly [RegExp, keyof EmbedOptions])[] = [
 export function warnOfMistakes(options: EmbedOptions, optionNames: readonly string[], log: Logger): void {
   const memberNames = Object.keys(memberDefaults);
   const known = [...optionNames, ...[...memberNames, ...derived].map(inMember)];
-  const given = [...Object.keys(options), ...Object.keys(options.member ?? {}).map(inMember)];
-  for (const path of given.filter((each) => !known.includes(each))) {
+  const passed = [...Object.keys(options), ...Object.keys(options.member ?? {}).map(inMember)];
+  for (const path of passed.filter((each) => !known.includes(each))) {
     log.warn('ignored unknown option', { option: path });
     const name = path.replace(/^member\./, '');
-    const ofMember = nearest(name, memberNames);
-    const meant =
-      nearest(name, optionNames) ??
-      (ofMember && inMember(ofMember)) ??
+    const memberName = closestName(name, memberNames);
+    const closest =
+      closestName(name, optionNames) ??
+      (memberName && inMember(memberName)) ??
       synonyms.find(([pattern]) => pattern.test(name))?.[1];
-    if (meant !== undefined && !given.includes(meant)) warn(`ignores ${quote(path)}. Did you mean ${quote(meant)}?`);
+    if (closest !== undefined && !passed.includes(closest))
+      warn(`ignores ${quote(path)}. Did you mean ${quote(closest)}?`);
   }
   if (!options.listenPeerUrls && memberCount(options.initialCluster ?? '') > 1)
     warn('has no listenPeerUrls, so the other members in initialCluster cannot connect to it.');

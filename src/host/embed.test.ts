@@ -129,7 +129,7 @@ test('an invalid option is named in the error', async () => {
       'cannot use discovery: initialCluster already names the members',
     ],
   ];
-  for (const [options, why] of wrong) await rejects(startMember(options), { message: `startMember ${why}` });
+  for (const [options, reason] of wrong) await rejects(startMember(options), { message: `startMember ${reason}` });
 });
 
 test('an in-memory member serves until it is disposed', async () => {

@@ -185,11 +185,11 @@ test('the last member to stop does not wait for a lost quorum', async (t) => {
   for (const each of others) await each.close();
   using client = await UnaryClient.dial(last.clientUrl);
   const waiting = client.call('/etcdserverpb.KV/Put', toBinary(PutRequestSchema, create(PutRequestSchema, key('x'))));
-  const refused = rejects(waiting, { message: 'etcdserver: server stopped' });
+  const rejected = rejects(waiting, { message: 'etcdserver: server stopped' });
   // This call is answered after the put on the same connection has been received.
   await client.call('/etcdserverpb.Maintenance/Status', toBinary(StatusRequestSchema, create(StatusRequestSchema)));
   await last.close();
-  await refused;
+  await rejected;
 });
 
 test('a start with options that contradict the membership is refused and changes nothing', async (t) => {

@@ -1,7 +1,7 @@
 /** Implements `startMember`. */
-import { faultText } from '../base/fault.js';
+import { errorText } from '../base/fault.js';
 import { defaultClusterToken } from '../cluster/initial.js';
-import { takeDataDir } from '../disk/data-dir.js';
+import { acquireDataDir } from '../disk/data-dir.js';
 import type { DataDirLock } from '../disk/data-dir-lock.js';
 import { memberDefaults, requestDefaults } from '../member/config/options.js';
 import type { Server } from '../server/server.js';
@@ -13,15 +13,15 @@ import { startHost } from './host.js';
 import type { HostOptions } from './host-options.js';
 
 /** The placeholder peer URL of a standalone member. Nothing listens on it. */
-const somePeerUrl = 'http://localhost:2380';
+const placeholderPeerUrl = 'http://localhost:2380';
 
 /** Starts a member. Also returns its `server`, so that tests can inject faults. */
 export async function startEmbedded(
-  given: EmbedOptions,
+  input: EmbedOptions,
 ): Promise<{ readonly member: EmbeddedMember; readonly server: Server }> {
-  const options = readOptions(given);
+  const options = readOptions(input);
   const { dir = 'memory', listenClientUrls = defaultClientUrls(options), name = 'default', log } = options;
-  const { listenPeerUrls = '', advertisePeerUrls = listenPeerUrls || somePeerUrl } = options;
+  const { listenPeerUrls = '', advertisePeerUrls = listenPeerUrls || placeholderPeerUrl } = options;
   const urls = listenClientUrls.split(',');
   const peerUrls = advertisePeerUrls.split(',');
   let lock: DataDirLock | undefined;
@@ -41,7 +41,7 @@ export async function startEmbedded(
     }),
     disk: dir === 'memory' ? undefined : { walDir: '', unsafeNoFsync: false, walsMax: 5, snapshotsMax: 5 },
     async lockDataDir() {
-      lock = await takeDataDir(dir, log);
+      lock = await acquireDataDir(dir, log);
     },
     isEmbedded: true,
     isBackground: options.isBackground ?? false,
@@ -85,7 +85,7 @@ export async function startEmbedded(
   const left = host.left.then(close, async (cause: unknown) => {
     await close();
     // A program without a log that ignores `left` would otherwise lose its member without a word.
-    if (given.log === undefined) process.emitWarning(`the embedded member has stopped: ${faultText(cause)}`, 'Quorate');
+    if (input.log === undefined) process.emitWarning(`the embedded member has stopped: ${errorText(cause)}`, 'Quorate');
     throw cause;
   });
   // Callers may ignore `left`, so a rejection must not count as unhandled.

@@ -11,7 +11,7 @@ import type { Credentials } from './bootstrap/replacement/admin-client.js';
 import type { MemberUrls } from './logging/lifecycle-log.js';
 import type { MemberTls } from './ports.js';
 
-export interface HostOptions extends Omit<ServerOptions, 'member' | 'httpApart' | 'bodyBytesMax'> {
+export interface HostOptions extends Omit<ServerOptions, 'member' | 'hasHttpPorts' | 'bodyBytesMax'> {
   readonly member: Omit<MemberOptions, 'memberId' | 'clusterId'>;
   readonly urls: MemberUrls;
   readonly tls: MemberTls;
@@ -30,7 +30,7 @@ export interface HostOptions extends Omit<ServerOptions, 'member' | 'httpApart' 
   /** No quota was configured. `member.quotaBytes` holds the default, which a cluster founded without a quota ignores. */
   readonly isQuotaDefault?: boolean;
   /** Called with the effective quota each time the server starts. */
-  quotaKnown?(bytes: number): void;
+  onQuota?(bytes: number): void;
   /** Other processes may listen on the same ports. */
   readonly reusePort?: boolean;
   /** If true, the member does not keep the process alive. */

@@ -7,7 +7,7 @@ import type { Io } from '../disk/io.js';
 import { nodeIo } from '../disk/node-io.js';
 import type { Identity, Storage } from '../disk/storage.js';
 import { connectionBytesOf, memoryPlanOf } from '../member/config/memory-plan.js';
-import { shareDescriptors } from '../net/connections.js';
+import { createLimiters } from '../net/connections.js';
 import { http1Limits } from '../net/http1/server.js';
 import { type PeerEvents, streamTimeoutMsMin } from '../net/peers/peer-setup.js';
 import { PeerTransport } from '../net/peers/transport.js';
@@ -20,11 +20,11 @@ import type { HostOptions } from './host-options.js';
 import { Ports } from './ports.js';
 import { fdLimit, ProcessWatch } from './process/process-stats.js';
 
-const followMemoryMs = 2000;
+const memoryPollMs = 2000;
 
-type Loaded = Pick<HostParts, 'log' | 'counters' | 'createBackups' | 'replacement'>;
+type Preloaded = Pick<HostDeps, 'log' | 'counters' | 'createBackups' | 'replacement'>;
 
-export class HostParts {
+export class HostDeps {
   readonly log: Logger;
   readonly counters: Counters;
   readonly createBackups: CreateBackups | undefined;
@@ -33,7 +33,7 @@ export class HostParts {
   readonly dialing: SecureDialing;
   readonly ports: Ports;
   readonly passwords: BcryptPasswords;
-  readonly watch: ProcessWatch;
+  readonly processWatch: ProcessWatch;
   /** The storage that is open now. Its files count against the limit of descriptors. */
   storage: Storage | undefined;
   /** Set once the data directory is locked. It outlasts `close`, because the storage is closed after that. */
@@ -42,7 +42,7 @@ export class HostParts {
   readonly #memoryTimer: NodeJS.Timeout;
   #closing: Promise<void> | undefined;
 
-  constructor(options: HostOptions, { log, counters, createBackups, replacement }: Loaded) {
+  constructor(options: HostOptions, { log, counters, createBackups, replacement }: Preloaded) {
     const { member, urls, reusePort = false, isBackground = false } = options;
     const { turn } = this;
     this.#options = options;
@@ -50,7 +50,7 @@ export class HostParts {
     this.counters = counters;
     this.createBackups = createBackups;
     this.replacement = replacement;
-    const { followMemory, ...shares } = shareDescriptors({
+    const { enforceMemoryLimit, ...shares } = createLimiters({
       limit: fdLimit(),
       files: () => this.storage?.openFiles ?? 0,
       memoryBytes: () => this.#connectionBytes(),
@@ -60,12 +60,12 @@ export class HostParts {
       log,
       nowMs: () => performance.now(),
     });
-    this.#memoryTimer = setInterval(followMemory, followMemoryMs).unref();
+    this.#memoryTimer = setInterval(enforceMemoryLimit, memoryPollMs).unref();
     this.dialing = new SecureDialing(options.tls.peer ?? {}, log, options.localAddress);
     const limits = http1Limits(member.maxRequestBytes);
     this.ports = new Ports({ log, turn, limits, reusePort, isBackground, ...shares });
     this.passwords = new BcryptPasswords(options.bcryptCost, () => turn.begin(), memoryPlanOf(member).passwordThreads);
-    this.watch = new ProcessWatch({
+    this.processWatch = new ProcessWatch({
       clientConnections: () => shares.clients.count,
       waitingPasswords: () => this.passwords.waiting,
     });
@@ -82,7 +82,7 @@ export class HostParts {
 
   /** The way to the files of the data directory. */
   get io(): Io {
-    return this.directoryWatch?.own.io ?? nodeIo;
+    return this.directoryWatch?.guard.io ?? nodeIo;
   }
 
   connect({ memberId, clusterId }: Identity, events: PeerEvents): PeerTransport {
@@ -111,7 +111,7 @@ export class HostParts {
 
   async #close(): Promise<void> {
     clearInterval(this.#memoryTimer);
-    this.watch.close();
+    this.processWatch.close();
     await this.passwords.close();
     await this.ports.close();
   }

@@ -13,80 +13,80 @@
 import { Counters } from '../base/counters.js';
 import type { Logger } from '../base/logger.js';
 import { timerDelayMs } from '../base/timer-limit.js';
-import { missingData } from '../disk/data-dir.js';
+import { missingDataError } from '../disk/data-dir.js';
 import { diskStorage } from '../disk/disk-storage.js';
-import { settleCopiedRestore } from '../disk/offline/copied-restore.js';
+import { resolveCopiedRestore } from '../disk/offline/copied-restore.js';
 import { finishQuarantine, hasQuarantine, quarantineMember } from '../disk/quarantine-member.js';
 import { repairDirectory } from '../disk/repair-directory.js';
 import { type Identity, memoryStorage, type Storage } from '../disk/storage.js';
-import { replicaFaults, requestTimeoutMsOf } from '../member/config/options.js';
+import { replicaOptionErrors, requestTimeoutMsOf } from '../member/config/options.js';
 import type { LifecycleLink } from '../member/lifecycle/boundary.js';
 import { isFromBackup } from '../member/log/recovered-log.js';
 import type { Server } from '../server/server.js';
 import { loadBackups } from './backups.js';
 import { type Bootstrap, bootstrapCluster } from './bootstrap/bootstrap.js';
 import { warnIfCopied } from './bootstrap/copied-directory.js';
-import { answerWhileComparing } from './bootstrap/peer-states.js';
+import { serveWhileComparing } from './bootstrap/peer-states.js';
 import { isEmpty, releaseEntries, type StartState, startStateOf } from './bootstrap/start-state.js';
 import { DirectoryWatch } from './directory-watch.js';
 import type { HostOptions } from './host-options.js';
-import { HostParts } from './host-parts.js';
+import { HostDeps } from './host-parts.js';
 import { RunningServer } from './running-server.js';
 import { type Host, SupervisedHost } from './supervised-host.js';
 
 /** Resolves when a server runs, or when the member has halted on damaged files. Rejects if it cannot start. */
 export async function startHost(options: HostOptions, log: Logger): Promise<Host> {
-  for (const fault of replicaFaults(options.member)) throw new Error(fault);
+  for (const error of replicaOptionErrors(options.member)) throw new Error(error);
   const { member, urls, disk, forceNewCluster = false } = options;
   const counters = new Counters();
   const createBackups = await loadBackups(options);
   const replacement = await loadReplacement(options, log, counters);
-  const parts = new HostParts(options, { log, counters, createBackups, replacement });
+  const deps = new HostDeps(options, { log, counters, createBackups, replacement });
   const folders = { dataDir: urls.dataDir, walDir: disk?.walDir ?? '' };
   const isEnabled = member.autoRepair && !forceNewCluster;
-  const openDirectory = () => disk && repairDirectory({ ...disk, io: parts.io, dir: urls.dataDir, isEnabled, log });
+  const openDirectory = () => disk && repairDirectory({ ...disk, io: deps.io, dir: urls.dataDir, isEnabled, log });
   try {
     // 1. Bind the ports, so that a busy one stops the start before any data is written. Connections wait until
     //    their port is served, but a restarted member of a cluster sends clients away while another voter serves.
-    await parts.ports.bind(urls, options.tls);
+    await deps.ports.bind(urls, options.tls);
 
     // 2. Look for a restore that was copied over the data directory, and read what the last process has left
     //    unfinished there: a quarantine, a repair or a conflict.
     if (disk !== undefined) {
       await options.lockDataDir?.();
-      settleCopiedRestore(folders, log);
-      parts.directoryWatch = new DirectoryWatch(folders, { log, isEmbedded: options.isEmbedded === true });
+      resolveCopiedRestore(folders, log);
+      deps.directoryWatch = new DirectoryWatch(folders, { log, isEmbedded: options.isEmbedded === true });
     }
     if (replacement !== undefined) finishQuarantine(folders);
     const directory = openDirectory();
 
     // 3. The lifecycle decides what comes next (`member/lifecycle/lifecycle.ts`). Without damage, that is `open`.
-    const host = new SupervisedHost(options, parts, directory, {
-      open: (link) => openServer(options, parts, link),
+    const host = new SupervisedHost(options, deps, directory, {
+      open: (link) => openServer(options, deps, link),
       quarantine() {
-        parts.directoryWatch?.own.require();
+        deps.directoryWatch?.guard.requireOwned();
         return { path: quarantineMember(folders), directory: openDirectory() };
       },
     });
-    await host.begun;
+    await host.started;
     return host;
   } catch (cause) {
-    await parts.close();
-    parts.directoryWatch?.close();
+    await deps.close();
+    deps.directoryWatch?.close();
     throw cause;
   }
 }
 
-async function openServer(options: HostOptions, parts: HostParts, link: LifecycleLink): Promise<RunningServer> {
+async function openServer(options: HostOptions, deps: HostDeps, link: LifecycleLink): Promise<RunningServer> {
   const { member, urls, forceNewCluster = false } = options;
-  const { log, dialing, ports } = parts;
-  const first = new FirstStart(options, parts);
+  const { log, dialing, ports } = deps;
+  const firstStart = new FirstStart(options, deps);
 
   // 4. Open the log and the values. A member that has none asks its peers whether the cluster exists already,
   //    because a new log needs the IDs of the member and the cluster. It answers peers and probes meanwhile.
-  parts.storage = undefined;
-  const storage = await openStorage(options, parts, async () => (await first.bootstrap(undefined)).identity);
-  parts.storage = storage;
+  deps.storage = undefined;
+  const storage = await openStorage(options, deps, async () => (await firstStart.bootstrap(undefined)).identity);
+  deps.storage = storage;
   let running: RunningServer | undefined;
   try {
     // 5. Take the membership from the log, or from the flags and the peers if the log is empty.
@@ -97,15 +97,15 @@ async function openServer(options: HostOptions, parts: HostParts, link: Lifecycl
       dataDir: urls.dataDir,
       peerUrls: urls.advertisePeerUrls,
       directory: link.directory,
-      isReplacing: parts.replacement !== undefined,
+      isReplacing: deps.replacement !== undefined,
       initialCluster: () => options.cluster().initialCluster,
-      bootstrap: () => first.bootstrap(storage.identity),
+      bootstrap: () => firstStart.bootstrap(storage.identity),
     });
     const { advertisePeerUrls } = urls;
     warnIfCopied(storage, { name: member.name, advertisePeerUrls, isForced: forceNewCluster }, log);
 
     // 6. Build the server, which loads the key index, the leases and the users, and connect to the peers.
-    running = new RunningServer(withQuota(options, storage, first.result, startState), parts, {
+    running = new RunningServer(withQuota(options, storage, firstStart.result, startState), deps, {
       storage,
       startState,
       link,
@@ -115,7 +115,7 @@ async function openServer(options: HostOptions, parts: HostParts, link: Lifecycl
     const hasOwnData = !isEmpty(startState.recovered) && link.directory?.progress.isActive !== true;
     releaseEntries(startState.recovered);
     if (options.initialCorruptCheck === true && hasOwnData) {
-      answerWhileComparing(ports, running.server.http.peer);
+      serveWhileComparing(ports, running.server.http.peer);
       await compareWithPeers(running.server);
     }
   } catch (cause) {
@@ -142,20 +142,20 @@ async function loadReplacement({ replacement }: HostOptions, log: Logger, { serv
   return new Replacement({
     log,
     counters,
-    connect: (cluster, own) => connectTo(cluster, own, replacement.credentials),
+    connect: (cluster, base) => connectTo(cluster, base, replacement.credentials),
   });
 }
 
-async function openStorage(options: HostOptions, parts: HostParts, identity: () => Promise<Identity>) {
-  const { log, counters, io, directoryWatch } = parts;
+async function openStorage(options: HostOptions, deps: HostDeps, identity: () => Promise<Identity>) {
+  const { log, counters, io, directoryWatch } = deps;
   const { disk, urls, forceNewCluster = false } = options;
   if (disk === undefined) return memoryStorage(await identity());
   options.beforeOpen?.();
   const { servesV2, quotaBytes, memoryLimitBytes } = options.member;
   const limits = { quotaBytes, memoryLimitBytes };
-  const own = { dir: urls.dataDir, servesV2, forceNewCluster, log, counters: counters.disk };
-  const isLost = () => directoryWatch?.own.check().state === 'lost';
-  return diskStorage({ ...disk, ...limits, ...own, io, isLost }, identity);
+  const base = { dir: urls.dataDir, servesV2, forceNewCluster, log, counters: counters.disk };
+  const isLost = () => directoryWatch?.guard.check().state === 'lost';
+  return diskStorage({ ...disk, ...limits, ...base, io, isLost }, identity);
 }
 
 /** Determines this member's identity and its peers, at most once, and only if the log does not contain them. */
@@ -164,14 +164,14 @@ class FirstStart {
 
   constructor(
     readonly options: HostOptions,
-    readonly parts: HostParts,
+    readonly deps: HostDeps,
   ) {}
 
-  /** `logged` is the identity in the log, if an earlier start created a log that is still empty. */
-  async bootstrap(logged: Identity | undefined): Promise<Bootstrap> {
+  /** `walIdentity` is the identity in the log, if an earlier start created a log that is still empty. */
+  async bootstrap(walIdentity: Identity | undefined): Promise<Bootstrap> {
     const { member, urls } = this.options;
-    const { log, dialing, ports, replacement } = this.parts;
-    if (this.options.requireData === true) throw missingData(urls.dataDir);
+    const { log, dialing, ports, replacement } = this.deps;
+    if (this.options.requireData === true) throw missingDataError(urls.dataDir);
     this.result ??= await bootstrapCluster({
       ...this.options.cluster(),
       isRejoining: replacement !== undefined && hasQuarantine(urls.dataDir),
@@ -183,7 +183,7 @@ class FirstStart {
       log,
       dialing,
       ports,
-      logged,
+      walIdentity,
       replacement,
     });
     return this.result;
@@ -194,22 +194,22 @@ class FirstStart {
 function withQuota(
   options: HostOptions,
   storage: Storage,
-  begun: Bootstrap | undefined,
+  bootstrap: Bootstrap | undefined,
   { recovered }: StartState,
 ): HostOptions {
   const { member, endpoints, isQuotaDefault = false } = options;
-  const isFounder = isFromBackup(recovered) || (begun !== undefined && begun.founders.length > 0);
-  const hasNoQuota = storage.markNoQuota?.(isFounder ? isQuotaDefault : begun?.hasNoQuota === true) === true;
+  const isFounder = isFromBackup(recovered) || (bootstrap !== undefined && bootstrap.founders.length > 0);
+  const hasNoQuota = storage.markNoQuota?.(isFounder ? isQuotaDefault : bootstrap?.hasNoQuota === true) === true;
   const quotaBytes = hasNoQuota && isQuotaDefault ? Number.POSITIVE_INFINITY : member.quotaBytes;
   if (quotaBytes !== member.quotaBytes) storage.liftQuota?.();
-  options.quotaKnown?.(quotaBytes);
+  options.onQuota?.(quotaBytes);
   return { ...options, member: { ...member, quotaBytes }, endpoints: { ...endpoints, hasNoQuota } };
 }
 
 /** Rejects if this member must not serve. Its loop does not run yet, so the hashing is driven here. */
 async function compareWithPeers(server: Server): Promise<void> {
   let next: NodeJS.Timeout | undefined;
-  const fault = await new Promise<string | undefined>((resolve, reject) => {
+  const error = await new Promise<string | undefined>((resolve, reject) => {
     const work = () => {
       try {
         workAfter(server.work());
@@ -222,10 +222,10 @@ async function compareWithPeers(server: Server): Promise<void> {
       if (ms < Number.POSITIVE_INFINITY) next = setTimeout(work, timerDelayMs(ms));
     };
     server.onWork(() => workAfter(0));
-    server.compareAtStart(resolve);
+    server.initialCorruptCheck(resolve);
   }).finally(() => {
     server.onWork(() => {});
     clearTimeout(next);
   });
-  if (fault !== undefined) throw new Error(fault);
+  if (error !== undefined) throw new Error(error);
 }

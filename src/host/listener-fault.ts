@@ -5,19 +5,19 @@
  * Here they stop the start before anything is written, with the same log line.
  */
 import { isBug } from '../base/check.js';
-import { faultText } from '../base/fault.js';
+import { errorText } from '../base/fault.js';
 import { ListenError } from '../net/address.js';
 
-export class ListenerFault extends Error {
+export class ListenerError extends Error {
   override readonly name = 'ListenerFault';
 }
 
 /** Runs one step of opening a client port. A `ListenError`, such as a port in use, passes through unchanged. */
-export async function openToClients<T>(step: () => T | Promise<T>): Promise<T> {
+export async function asListenerError<T>(step: () => T | Promise<T>): Promise<T> {
   try {
     return await step();
   } catch (cause) {
     if (cause instanceof ListenError || isBug(cause)) throw cause;
-    throw new ListenerFault(faultText(cause), { cause });
+    throw new ListenerError(errorText(cause), { cause });
   }
 }

@@ -20,7 +20,7 @@ export class Loop {
   readonly #server: DrivenServer;
   readonly #clock: ThreadClock;
   readonly #ticker: Ticker;
-  #rest: NodeJS.Timeout | undefined;
+  #sleepTimer: NodeJS.Timeout | undefined;
   /** The next call of `work`, if it is due immediately. */
   #slice: NodeJS.Immediate | undefined;
   #stopped = false;
@@ -47,21 +47,21 @@ export class Loop {
   readonly #work = () => {
     this.#slice = undefined;
     if (this.#stopped) return;
-    this.#turn.settle();
+    this.#turn.endNow();
     const restMs = this.#clock.work(() => this.#server.work(this.#endSlice));
     this.#wakeAfter(restMs);
     // This runs after the event loop has polled the sockets again.
     if (restMs === 0) this.#slice ??= setImmediate(this.#work);
   };
 
-  readonly #endSlice = () => this.#turn.settle();
+  readonly #endSlice = () => this.#turn.endNow();
 
   #wakeAfter(restMs: number): void {
-    clearTimeout(this.#rest);
-    this.#rest = undefined;
+    clearTimeout(this.#sleepTimer);
+    this.#sleepTimer = undefined;
     if (restMs === 0) this.#turn.begin();
     // Rounded up, because Node drops the fraction and would wake the loop too early.
-    else if (restMs < Number.POSITIVE_INFINITY) this.#rest = setTimeout(this.#wake, timerDelayMs(restMs)).unref();
+    else if (restMs < Number.POSITIVE_INFINITY) this.#sleepTimer = setTimeout(this.#wake, timerDelayMs(restMs)).unref();
   }
 
   readonly #wake = () => this.#turn.begin();
@@ -75,7 +75,7 @@ export class Loop {
     this.#stopped = true;
     this.#turn.offEnd(this.#endTurn);
     this.#ticker.stop();
-    clearTimeout(this.#rest);
+    clearTimeout(this.#sleepTimer);
     clearImmediate(this.#slice);
   }
 }

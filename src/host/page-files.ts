@@ -21,14 +21,14 @@ const types: Readonly<Record<string, string>> = {
 const fileName = /^[\w-]+\.[a-z]+$/;
 
 export function loadDashboard(canChange: boolean, folder = builtFolder): Page {
-  const known = new Map<string, PageFile>();
+  const cache = new Map<string, PageFile>();
   return {
     canChange,
     file(name) {
       const type = types[extname(name)];
       if (type === undefined || !fileName.test(name)) return undefined;
-      const file = known.get(name) ?? readFile(join(folder, `${name}.gz`), type);
-      if (file !== undefined) known.set(name, file);
+      const file = cache.get(name) ?? readFile(join(folder, `${name}.gz`), type);
+      if (file !== undefined) cache.set(name, file);
       return file;
     },
   };

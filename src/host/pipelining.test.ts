@@ -14,10 +14,10 @@ const kinds = [
 ] as const;
 type Kind = (typeof kinds)[number];
 
-async function responsesTo(asked: readonly Kind[]): Promise<object[]> {
+async function responsesTo(batch: readonly Kind[]): Promise<object[]> {
   const socket = connect(Number(new URL(member.clientUrl).port), '127.0.0.1');
-  const requests = asked.map(([path, body], i) => {
-    const last = i === asked.length - 1 ? 'Connection: close\r\n' : '';
+  const requests = batch.map(([path, body], i) => {
+    const last = i === batch.length - 1 ? 'Connection: close\r\n' : '';
     return `POST /v3/kv/${path} HTTP/1.1\r\nHost: 127.0.0.1\r\n${last}Content-Length: ${body.length}\r\n\r\n${body}`;
   });
   socket.write(requests.join(''));
@@ -28,11 +28,11 @@ async function responsesTo(asked: readonly Kind[]): Promise<object[]> {
 
 test('any three requests in one write', async () => {
   await responsesTo([kinds[0]]);
-  for (const asked of kinds.flatMap((a) => kinds.flatMap((b) => kinds.map((c) => [a, b, c])))) {
-    const responses = await responsesTo(asked);
+  for (const batch of kinds.flatMap((a) => kinds.flatMap((b) => kinds.map((c) => [a, b, c])))) {
+    const responses = await responsesTo(batch);
     deepEqual(
       responses.map((response) => kinds.find(([, , field]) => field in response)),
-      asked,
+      batch,
     );
   }
 });

@@ -7,7 +7,7 @@
 import type { Logger } from '../base/logger.js';
 import type { Serve } from '../http/exchange.js';
 import { isSecure, type NetAddress } from '../net/address.js';
-import type { Connections } from '../net/connections.js';
+import type { ConnectionLimiter } from '../net/connections.js';
 import { type Http1Limits, type Http1Serve, Http1Server } from '../net/http1/server.js';
 import { Listener } from '../net/listener.js';
 import { checkHttp2Ciphers } from '../net/tls/cipher-suites.js';
@@ -15,11 +15,11 @@ import { hasCertificate, type TlsSettings } from '../net/tls/tls-settings.js';
 import { tlsWarnings } from '../net/tls/tls-warnings.js';
 import type { Turn } from '../net/turn.js';
 import type { Server } from '../server/server.js';
-import { openToClients } from './listener-fault.js';
+import { asListenerError } from './listener-fault.js';
 import type { MemberUrls } from './logging/lifecycle-log.js';
 
 /** The idle timeout of peer connections. Requests have no overall timeout, because snapshots can be slow. */
-const peerSilenceMs = 60_000;
+const peerIdleMs = 60_000;
 
 /** TLS settings for clients and peers. HTTP-only and metrics URLs use the client settings. */
 export interface MemberTls {
@@ -27,13 +27,13 @@ export interface MemberTls {
   readonly peer?: TlsSettings | undefined;
 }
 
-export interface PortsParts {
+export interface PortsDeps {
   readonly log: Logger;
   readonly turn: Turn;
   readonly limits: Http1Limits;
   /** Separate limits for client connections and for all other connections. */
-  readonly clients: Connections;
-  readonly others: Connections;
+  readonly clients: ConnectionLimiter;
+  readonly others: ConnectionLimiter;
   readonly reusePort: boolean;
   /** If true, the open ports do not keep the process alive. */
   readonly isBackground: boolean;
@@ -54,10 +54,10 @@ export class Ports {
   /** The configured client URLs, with the ports that the system chose. */
   readonly clientUrls: string[] = [];
 
-  constructor({ log, turn, limits, clients, others, reusePort, isBackground }: PortsParts) {
+  constructor({ log, turn, limits, clients, others, reusePort, isBackground }: PortsDeps) {
     this.#limits = limits;
     this.#turn = turn;
-    const ofClients = { turn, warnings: tlsWarnings(log, 'client'), reusePort, isBackground };
+    const common = { turn, warnings: tlsWarnings(log, 'client'), reusePort, isBackground };
     this.#peer = new Listener({
       // After a pause, the peers' new streams wait behind all the requests that they have given up on.
       acceptsAtOnce: 128,
@@ -68,27 +68,27 @@ export class Ports {
       reusePort,
       isBackground,
     });
-    this.#client = new Listener({ ...ofClients, connections: clients });
-    this.#clientHttp = new Listener({ ...ofClients, connections: clients });
-    this.#metrics = new Listener({ ...ofClients, connections: others, checksAddresses: true });
+    this.#client = new Listener({ ...common, connections: clients });
+    this.#clientHttp = new Listener({ ...common, connections: clients });
+    this.#metrics = new Listener({ ...common, connections: others, checksAddresses: true });
   }
 
   async bind(urls: MemberUrls, { client = {}, peer = {} }: MemberTls): Promise<void> {
     for (const url of urls.listenPeerUrls) this.peerAddresses.push(await this.#peer.listen({ url, tls: peer }));
     const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls } = urls;
-    const uncertified = [...listenClientUrls, ...listenClientHttpUrls].find(isSecure);
-    if (uncertified !== undefined && !hasCertificate(client))
+    const secureUrl = [...listenClientUrls, ...listenClientHttpUrls].find(isSecure);
+    if (secureUrl !== undefined && !hasCertificate(client))
       throw new Error(
-        `TLS key/cert (--cert-file, --key-file) must be provided for client url ${uncertified} with HTTPS scheme`,
+        `TLS key/cert (--cert-file, --key-file) must be provided for client url ${secureUrl} with HTTPS scheme`,
       );
     for (const url of listenClientUrls) {
-      const address = await openToClients(() => this.#client.listen({ url, tls: client }));
+      const address = await asListenerError(() => this.#client.listen({ url, tls: client }));
       this.clientAddresses.push(address);
       this.clientUrls.push(withPort(url, address.port));
     }
-    if (listenClientUrls.some(isSecure)) await openToClients(() => checkHttp2Ciphers(client));
+    if (listenClientUrls.some(isSecure)) await asListenerError(() => checkHttp2Ciphers(client));
     for (const url of listenClientHttpUrls)
-      this.clientHttpAddresses.push(await openToClients(() => this.#clientHttp.listen({ url, tls: client })));
+      this.clientHttpAddresses.push(await asListenerError(() => this.#clientHttp.listen({ url, tls: client })));
     if (listenMetricsUrls.some(isSecure) && !hasCertificate(client))
       throw new Error('client TLS key/cert (--cert-file, --key-file) must be provided for metrics secure url');
     for (const url of listenMetricsUrls) await this.#metrics.listen({ url, tls: isSecure(url) ? client : undefined });
@@ -104,9 +104,9 @@ export class Ports {
     if (!isFirst) return;
     const limits = {
       ...this.#limits,
-      requestTimeoutMs: peerSilenceMs,
+      requestTimeoutMs: peerIdleMs,
       renewsTimeout: true,
-      idleMs: peerSilenceMs,
+      idleMs: peerIdleMs,
       // A message or snapshot that has arrived is of use even if its sender has left.
       halfCloseMs: undefined,
     };
@@ -123,8 +123,8 @@ export class Ports {
   }
 
   serveClients({ grpc, http }: Server): void {
-    const isApart = this.clientHttpAddresses.length > 0;
-    this.#client.serve({ grpc, ...(!isApart && { http1: this.#http1(http.client) }) });
+    const hasHttpPort = this.clientHttpAddresses.length > 0;
+    this.#client.serve({ grpc, ...(!hasHttpPort && { http1: this.#http1(http.client) }) });
     this.#clientHttp.serve({ http1: this.#http1(http.client), isForClients: true });
   }
 

@@ -7,10 +7,10 @@ import { readFile, stat } from 'node:fs/promises';
 import { createRequire } from 'node:module';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import type * as Yaml from 'yaml';
-import { faultText } from '../base/fault.js';
-import { type Parsed, refused } from '../base/go-text.js';
+import { errorText } from '../base/fault.js';
+import { type Parsed, parseFailure } from '../base/go-text.js';
 import type { Logger } from '../base/logger.js';
-import { lineAt, savedText } from '../base/saved-text.js';
+import { decodeTextFile, lineAt } from '../base/saved-text.js';
 import type { Work } from '../base/work.js';
 import { checksumOf, type Rule, type RulesSource, rulesOf } from '../quotas/rules.js';
 
@@ -20,9 +20,9 @@ const tooLarge = 'larger than 256 KiB';
 const lexemesPerSlice = 500;
 
 /** Parses YAML or JSON. It pauses now and then, because a thousand rules would hold up a running member. */
-export function* parseRules(given: string): Work<Parsed<readonly Rule[]>> {
-  if (given.length > fileBytesMax) return refused(tooLarge);
-  const text = given.replace(/\r\n?/g, '\n');
+export function* parseRules(content: string): Work<Parsed<readonly Rule[]>> {
+  if (content.length > fileBytesMax) return parseFailure(tooLarge);
+  const text = content.replace(/\r\n?/g, '\n');
   try {
     const yaml = createRequire(import.meta.url)('yaml') as typeof Yaml;
     const parser = new yaml.Parser();
@@ -37,14 +37,14 @@ export function* parseRules(given: string): Work<Parsed<readonly Rule[]>> {
     const composer = new yaml.Composer({ schema: 'failsafe', customTags: [missing], merge: true, logLevel: 'error' });
     const documents = [...composer.compose([...tokens, ...parser.end()])];
     const [error] = documents.flatMap(({ errors }) => errors);
-    if (error !== undefined) return refused(`line ${lineAt(text, error.pos[0])}: ${error.message}`);
+    if (error !== undefined) return parseFailure(`line ${lineAt(text, error.pos[0])}: ${error.message}`);
     yield;
     const values = documents
       .map((document) => document.toJS({ maxAliasCount: 10_000 }))
       .filter((value) => value !== null);
-    return values.length > 1 ? refused('more than one YAML document') : rulesOf(values[0]);
+    return values.length > 1 ? parseFailure('more than one YAML document') : rulesOf(values[0]);
   } catch (cause) {
-    return refused(faultText(cause));
+    return parseFailure(errorText(cause));
   }
 }
 
@@ -55,7 +55,7 @@ export class QuotasFile implements RulesSource {
   readonly #log: Logger;
   #warningsOf: (rules: readonly Rule[]) => readonly string[] = () => [];
   #lastRead: Parsed<string> | undefined;
-  #adopted: Parsed<string> | undefined;
+  #applied: Parsed<string> | undefined;
 
   constructor(path: string, log: Logger) {
     this.#path = path;
@@ -81,26 +81,26 @@ export class QuotasFile implements RulesSource {
 
   async poll(): Promise<void> {
     const read = await this.#read();
-    const isSettled = isSame(read, this.#lastRead ?? read);
+    const isStable = isSame(read, this.#lastRead ?? read);
     this.#lastRead = read;
-    if (!isSettled || isSame(read, this.#adopted)) return;
-    this.#adopted = read;
-    this.#adopt(read.ok ? await inTurns(parseRules(read.value)) : read);
+    if (!isStable || isSame(read, this.#applied)) return;
+    this.#applied = read;
+    this.#apply(read.ok ? await runInSlices(parseRules(read.value)) : read);
   }
 
   async #read(): Promise<Parsed<string>> {
     try {
       // Opening a pipe would block a thread that the log needs.
       const found = await stat(this.#path);
-      if (!found.isFile()) return refused('not a regular file');
+      if (!found.isFile()) return parseFailure('not a regular file');
       // UTF-16 takes two bytes for each character.
-      return found.size > 2 * fileBytesMax ? refused(tooLarge) : savedText(await readFile(this.#path));
+      return found.size > 2 * fileBytesMax ? parseFailure(tooLarge) : decodeTextFile(await readFile(this.#path));
     } catch (cause) {
-      return refused(faultText(cause));
+      return parseFailure(errorText(cause));
     }
   }
 
-  #adopt(parsed: Parsed<readonly Rule[]>): void {
+  #apply(parsed: Parsed<readonly Rule[]>): void {
     const path = this.#path;
     this.fault = parsed.ok ? undefined : parsed.why;
     if (!parsed.ok)
@@ -119,7 +119,7 @@ export class QuotasFile implements RulesSource {
 const isSame = (a: Parsed<string>, b: Parsed<string> | undefined): boolean =>
   a.ok ? b?.ok === true && a.value === b.value : b?.ok === false && a.why === b.why;
 
-async function inTurns<T>(work: Work<T>): Promise<T> {
+async function runInSlices<T>(work: Work<T>): Promise<T> {
   for (let step = work.next(); ; step = work.next()) {
     if (step.done === true) return step.value;
     await nextTurn();

@@ -11,7 +11,7 @@ import type { ClusterId, MemberId } from '../base/ids.js';
 import { silentLogger } from '../base/logger.js';
 import { TaskQueue } from '../base/task-queue.js';
 import { openStoredValues, type StoredValues } from '../disk/values/stored-values.js';
-import { type Assembled, assemble } from '../member/assembly.js';
+import { type AssembledMember, assemble } from '../member/assembly.js';
 import { memberDefaults } from '../member/config/options.js';
 import { emptyLog } from '../member/log/recovered-log.js';
 import { backgroundContext } from '../member/ports/member-api.js';
@@ -37,7 +37,7 @@ const options = {
 /** A member whose log is a list that survives crashes, and whose values are on disk. */
 class Run {
   readonly values: StoredValues;
-  readonly parts: Assembled;
+  readonly parts: AssembledMember;
   #nowMs = 0;
   readonly #unwritten: WalBatch[] = [];
 
@@ -82,16 +82,16 @@ class Run {
   propose(field: (typeof requestField)[keyof typeof requestField], write: (to: Writer) => void): void {
     const request = new Writer();
     write(request);
-    let answered = false;
+    let hasResponded = false;
     this.parts.member.propose(field, request.bytes, 0, request.at, {
       context: backgroundContext,
       applied: ({ kind }) => {
-        answered = kind !== 'refused';
+        hasResponded = kind !== 'rejected';
       },
       failed: (error) => Promise.reject(new Error(error)),
     });
     this.settle();
-    ok(answered);
+    ok(hasResponded);
   }
 
   put(key: string, value: string): void {
@@ -123,7 +123,7 @@ class Run {
     const keys: string[] = [];
     store.index.scan(new Uint8Array(0), undefined, 0, (key, { create, main, version }) => {
       const kv = new KeyValue();
-      const stored = store.stored(main, 0);
+      const stored = store.getStored(main, 0);
       kv.decode(stored, 0, stored.length);
       keys.push(`${text(key)}=${text(kv.value)} ${create}/${main}/${version}`);
       return true;

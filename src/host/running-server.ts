@@ -16,7 +16,7 @@ import type { StartState } from './bootstrap/start-state.js';
 import { watchCertificates } from './credentials/certificate-watch.js';
 import { watchPeerTrust } from './credentials/peer-trust.js';
 import type { HostOptions } from './host-options.js';
-import type { HostParts } from './host-parts.js';
+import type { HostDeps } from './host-parts.js';
 import { LifecycleLog } from './logging/lifecycle-log.js';
 import { Loop } from './loop.js';
 import { closeStorage, snapshotStoreOf, watchStorage } from './server-storage.js';
@@ -25,9 +25,9 @@ import { ThreadClock } from './thread-clock.js';
 /** The grace period for in-flight calls at shutdown. */
 const closeGraceMs = 5000;
 /** The time allowed for sending errors to calls that are still unfinished at shutdown. */
-const lastWordsMs = 200;
+const errorGraceMs = 200;
 /** The time allowed for the last messages of a halted server, which are written at the end of the turn. */
-const lastMessagesMs = 5;
+const flushDelayMs = 5;
 
 interface Opened {
   readonly storage: Storage;
@@ -39,21 +39,21 @@ export class RunningServer {
   readonly server: Server;
   readonly #clock = new ThreadClock();
   readonly #options: HostOptions;
-  readonly #parts: HostParts;
+  readonly #deps: HostDeps;
   readonly #opened: Opened;
   readonly #lifecycle: LifecycleLog;
   readonly #peers: PeerTransport;
   #loop: Loop | undefined;
   #backups: BackupService | undefined;
 
-  constructor(options: HostOptions, parts: HostParts, opened: Opened) {
+  constructor(options: HostOptions, deps: HostDeps, opened: Opened) {
     const { storage, startState } = opened;
     this.#options = options;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#opened = opened;
-    this.#lifecycle = new LifecycleLog(parts.log, options.member.name, options.urls);
+    this.#lifecycle = new LifecycleLog(deps.log, options.member.name, options.urls);
     this.#lifecycle.opened(storage.identity, startState.recovered, options.forceNewCluster === true);
-    this.#peers = parts.connect(storage.identity, this.#peerEvents());
+    this.#peers = deps.connect(storage.identity, this.#peerEvents());
     try {
       this.server = this.#createServer();
     } catch (cause) {
@@ -62,14 +62,14 @@ export class RunningServer {
     }
     storage.onPersisted((batches) => {
       this.server.persisted(batches);
-      parts.turn.begin();
+      deps.turn.begin();
     });
   }
 
   /** Starts the timers and the peer port. */
   begin(): void {
     const { server } = this;
-    const { turn, ports, createBackups } = this.#parts;
+    const { turn, ports, createBackups } = this.#deps;
     const { storage, link } = this.#opened;
     this.#loop = new Loop(turn, server, this.#clock, this.#options.member.heartbeatMs);
     if (this.#options.isBackground === true) this.#loop.unref();
@@ -79,34 +79,34 @@ export class RunningServer {
     this.#lifecycle.restored(storage.identity, store.revision, members.version);
     ports.servePeers((exchange) => this.#peers.serve(exchange) ?? server.http.peer(exchange));
     this.#lifecycle.servingPeers(ports.peerAddresses);
-    watchStorage(storage, server, link, { io: this.#parts.io, isEmbedded: this.#options.isEmbedded === true });
+    watchStorage(storage, server, link, { io: this.#deps.io, isEmbedded: this.#options.isEmbedded === true });
   }
 
   serveClients(): void {
-    const { ports } = this.#parts;
+    const { ports } = this.#deps;
     this.#lifecycle.ready();
     this.#backups?.start();
     ports.serveMetrics(this.server.http.metrics);
     ports.serveClients(this.server);
-    const isApart = ports.clientHttpAddresses.length > 0;
-    this.#lifecycle.servingClients(ports.clientAddresses, isApart ? 'grpc' : 'grpc+http');
+    const hasHttpPort = ports.clientHttpAddresses.length > 0;
+    this.#lifecycle.servingClients(ports.clientAddresses, hasHttpPort ? 'grpc' : 'grpc+http');
     this.#lifecycle.servingClients(ports.clientHttpAddresses, 'http');
   }
 
   /** Shuts down gracefully, and closes the ports. */
-  async stop(handsOver: boolean): Promise<void> {
+  async stop(transfersLeader: boolean): Promise<void> {
     const { server } = this;
-    const { ports } = this.#parts;
+    const { ports } = this.#deps;
     this.#lifecycle.closing();
     // Without a leader, most calls in flight would never be answered.
-    const isLeaderless = new Promise<void>((resolve) => server.drain(resolve));
-    await Promise.race([ports.closeToClients(closeGraceMs), isLeaderless]);
-    if (handsOver) await new Promise<void>((resolve) => server.handOver(resolve));
+    const leaderLost = new Promise<void>((resolve) => server.drain(resolve));
+    await Promise.race([ports.closeToClients(closeGraceMs), leaderLost]);
+    if (transfersLeader) await new Promise<void>((resolve) => server.transferLeadership(resolve));
     server.stop();
-    await Promise.all([ports.closeToClients(lastWordsMs), this.#backups?.stop()]);
+    await Promise.all([ports.closeToClients(errorGraceMs), this.#backups?.stop()]);
     this.#loop?.stop();
     this.disconnect();
-    await this.#parts.close();
+    await this.#deps.close();
     await closeStorage(this.#opened.storage, server);
     this.#lifecycle.closed();
   }
@@ -115,7 +115,7 @@ export class RunningServer {
   async release(): Promise<void> {
     await this.#backups?.stop();
     this.#loop?.stop();
-    await sleep(lastMessagesMs);
+    await sleep(flushDelayMs);
     this.disconnect();
     await this.#opened.storage.close(undefined);
   }
@@ -126,7 +126,7 @@ export class RunningServer {
 
   #createServer(): Server {
     const options = this.#options;
-    const { ports, log, counters, passwords, watch } = this.#parts;
+    const { ports, log, counters, passwords, processWatch } = this.#deps;
     const { storage, startState, link } = this.#opened;
     const { urls, member, tokens } = options;
     const clientUrls = member.clientUrls.map((url) => ports.clientUrls[urls.listenClientUrls.indexOf(url)] ?? url);
@@ -141,7 +141,7 @@ export class RunningServer {
           advertisePeerUrls: urls.advertisePeerUrls,
         },
         grpc: { inflate: inflaters, ...options.grpc },
-        httpApart: urls.listenClientHttpUrls.length > 0,
+        hasHttpPorts: urls.listenClientHttpUrls.length > 0,
         bodyBytesMax: http1Limits(member.maxRequestBytes).bodyBytesMax,
       },
       {
@@ -150,7 +150,7 @@ export class RunningServer {
         link,
         log,
         counters,
-        around: watch,
+        processView: processWatch,
         defragment: (done) => storage.defragment(done),
         tokens,
         passwords,
@@ -159,7 +159,7 @@ export class RunningServer {
   }
 
   #world(): World {
-    const [{ turn }, { storage }, peers] = [this.#parts, this.#opened, this.#peers];
+    const [{ turn }, { storage }, peers] = [this.#deps, this.#opened, this.#peers];
     const guard = (done: () => void) => () => this.server.assembled.boundary.run(done);
     return {
       nowMs: () => performance.now(),
@@ -195,8 +195,8 @@ export class RunningServer {
     return {
       received: (message) => this.server.received(message),
       unreachable: (id) => this.server.assembled.loop.unreachable(id),
-      removedByPeer: (peer) => this.server.assembled.departure.removedByPeer(peer),
-      ...snapshotStoreOf(storage, () => this.server, directory, this.#parts.io),
+      removedByPeer: (peer) => this.server.assembled.permanentStop.removedByPeer(peer),
+      ...snapshotStoreOf(storage, () => this.server, directory, this.#deps.io),
       exportFiles: () => storage.exportFiles?.((cause) => this.server.assembled.boundary.caught(cause)),
       isRemoved: (id) => this.server.assembled.members.isRemoved(id),
     };

@@ -38,9 +38,9 @@ test('two members over TLS form a cluster, and a third one joins', async (t) => 
     const name = `m${i}`;
     const member = { heartbeatMs: 20, electionMs: 1000, strictReconfigCheck: false };
     const cluster = { listenPeerUrls: urls[i], peerTls: peerTls(name), member };
-    const begun = await startMember({ name, ...cluster, ...options });
-    t.after(() => begun.close());
-    return begun;
+    const started = await startMember({ name, ...cluster, ...options });
+    t.after(() => started.close());
+    return started;
   };
   const founders = { initialCluster: named.slice(0, 2).join() };
   const [first, second] = await Promise.all([started(0, founders), started(1, founders)]);

@@ -55,7 +55,7 @@ const largest = 2n ** 63n - 1n;
 const putA = { request: { case: 'requestPut' as const, value: create(PutRequestSchema, { key: a }) } };
 
 /** The answers of etcd 3.7.1. `''` means success. */
-const answers: readonly (readonly [path: string, request: Uint8Array, answer: string])[] = [
+const cases: readonly (readonly [path: string, request: Uint8Array, answer: string])[] = [
   [paths.put, put({}), '3 etcdserver: key is not provided'],
   [paths.range, range({}), '3 etcdserver: key is not provided'],
   [paths.delete, encoded(DeleteRangeRequestSchema, {}), '3 etcdserver: key is not provided'],
@@ -105,7 +105,7 @@ const answers: readonly (readonly [path: string, request: Uint8Array, answer: st
   ['nope', a, '12 malformed method name: "nope"'],
 ];
 
-async function answerOf(client: UnaryClient, path: string, request: Uint8Array): Promise<string> {
+async function responseOf(client: UnaryClient, path: string, request: Uint8Array): Promise<string> {
   try {
     await client.call(path, request);
     return '';
@@ -114,7 +114,7 @@ async function answerOf(client: UnaryClient, path: string, request: Uint8Array):
   }
 }
 
-async function ask<Schema extends DescMessage>(
+async function send<Schema extends DescMessage>(
   client: UnaryClient,
   path: string,
   request: Uint8Array,
@@ -126,10 +126,10 @@ async function ask<Schema extends DescMessage>(
 test('invalid requests on one connection get the answers of etcd', async () => {
   await using member = await startMember();
   using client = await UnaryClient.dial(member.clientUrl);
-  for (const [path, request, answer] of answers) {
+  for (const [path, request, response] of cases) {
     equal(
-      await answerOf(client, path, request),
-      answer,
+      await responseOf(client, path, request),
+      response,
       `${path} ${Buffer.from(request.subarray(0, 40)).toString('hex')}`,
     );
   }
@@ -141,11 +141,11 @@ test('keys may contain any bytes', async () => {
   for (let byte = 0; byte < 256; byte++) {
     const key = Uint8Array.of(byte, 255, 0, byte);
     await client.call(paths.put, put({ key, value: key }));
-    const { kvs } = await ask(client, paths.range, range({ key }), RangeResponseSchema);
+    const { kvs } = await send(client, paths.range, range({ key }), RangeResponseSchema);
     deepEqual([...(kvs[0]?.key ?? []), ...(kvs[0]?.value ?? [])], [...key, ...key]);
   }
   const zero = new Uint8Array(1);
-  const { count } = await ask(client, paths.range, range({ key: zero, rangeEnd: zero }), RangeResponseSchema);
+  const { count } = await send(client, paths.range, range({ key: zero, rangeEnd: zero }), RangeResponseSchema);
   equal(count, 256n);
 });
 
@@ -163,11 +163,11 @@ test('a stopping member does not wait for blocked locks and watches', async () =
   await client.call('/v3lockpb.Lock/Lock', lock());
   const watch = encoded(WatchRequestSchema, { requestUnion: { case: 'createRequest', value: { key: a } } });
   const calls = ['/v3lockpb.Lock/Lock', '/etcdserverpb.Watch/Watch', '/etcdserverpb.Watch/Watch'];
-  const waiting = calls.map((path, i) => answerOf(client, path, i === 0 ? lock() : watch));
+  const waiting = calls.map((path, i) => responseOf(client, path, i === 0 ? lock() : watch));
   // This call is answered after the others on the same connection have been received.
   await client.call(paths.put, put({ key: a }));
   await member.close();
-  for (const answer of await Promise.all(waiting)) equal(answer, '14 etcdserver: server stopped');
+  for (const response of await Promise.all(waiting)) equal(response, '14 etcdserver: server stopped');
 });
 
 test('a full member refuses writes, raises an alarm, and recovers as in the manual of etcd', async (t) => {
@@ -176,14 +176,15 @@ test('a full member refuses writes, raises an alarm, and recovers as in the manu
   const quotaBytes = 2_000_000;
   await using member = await startMember({ dir, member: { quotaBytes } });
   using client = await UnaryClient.dial(member.clientUrl);
-  const status = () => ask(client, paths.status, new Uint8Array(0), StatusResponseSchema);
+  const status = () => send(client, paths.status, new Uint8Array(0), StatusResponseSchema);
   const value = new Uint8Array(100_000);
-  let answer = '';
-  for (let i = 0; answer === ''; i++) answer = await answerOf(client, paths.put, put({ key: utf8(`${i % 4}`), value }));
-  equal(answer, '8 etcdserver: mvcc: database space exceeded');
-  equal(await answerOf(client, paths.put, put({ key: a })), answer);
-  equal(await answerOf(client, paths.grant, encoded(LeaseGrantRequestSchema, { TTL: 10n })), answer);
-  const alarms = () => ask(client, paths.alarm, encoded(AlarmRequestSchema, {}), AlarmResponseSchema);
+  let response = '';
+  for (let i = 0; response === ''; i++)
+    response = await responseOf(client, paths.put, put({ key: utf8(`${i % 4}`), value }));
+  equal(response, '8 etcdserver: mvcc: database space exceeded');
+  equal(await responseOf(client, paths.put, put({ key: a })), response);
+  equal(await responseOf(client, paths.grant, encoded(LeaseGrantRequestSchema, { TTL: 10n })), response);
+  const alarms = () => send(client, paths.alarm, encoded(AlarmRequestSchema, {}), AlarmResponseSchema);
   const raised = await alarms();
   deepEqual(
     raised.alarms.map(({ alarm }) => AlarmType[alarm]),
@@ -193,8 +194,8 @@ test('a full member refuses writes, raises an alarm, and recovers as in the manu
   match(await metrics(member.clientUrl), /^etcd_debugging_server_alarms\{alarm_type="NOSPACE",server_id="\w+"\} 1$/m);
 
   // Reads, deletions and requests that free space are still served.
-  equal(await answerOf(client, paths.range, range({ key: utf8('1') })), '');
-  equal(await answerOf(client, paths.delete, encoded(DeleteRangeRequestSchema, { key: utf8('1') })), '');
+  equal(await responseOf(client, paths.range, range({ key: utf8('1') })), '');
+  equal(await responseOf(client, paths.delete, encoded(DeleteRangeRequestSchema, { key: utf8('1') })), '');
   const before = await status();
   const revision = before.header?.revision ?? 0n;
   await client.call(paths.compact, encoded(CompactionRequestSchema, { revision, physical: true }));
@@ -205,7 +206,7 @@ test('a full member refuses writes, raises an alarm, and recovers as in the manu
   const memberID = raised.alarms[0]?.memberID ?? 0n;
   await client.call(paths.alarm, encoded(AlarmRequestSchema, { action: 2, memberID, alarm: AlarmType.NOSPACE }));
   equal((await alarms()).alarms.length, 0);
-  equal(await answerOf(client, paths.put, put({ key: a })), '');
+  equal(await responseOf(client, paths.put, put({ key: a })), '');
 });
 
 test("a member with a quota of a few pages, as in etcd's own tests, recovers again and again", async (t) => {
@@ -214,16 +215,16 @@ test("a member with a quota of a few pages, as in etcd's own tests, recovers aga
     t.after(() => rmSync(dir, { recursive: true }));
     await using member = await startMember({ dir, member: { quotaBytes } });
     using client = await UnaryClient.dial(member.clientUrl);
-    const answerTo = (valueBytes: number) =>
-      answerOf(client, paths.put, put({ key: a, value: new Uint8Array(valueBytes) }));
+    const responseTo = (valueBytes: number) =>
+      responseOf(client, paths.put, put({ key: a, value: new Uint8Array(valueBytes) }));
     for (let round = 0; round < 3; round++) {
-      equal(await answerTo(64), '', `${quotaBytes} bytes, round ${round}`);
-      while ((await answerTo(4096)) === '');
-      const { header } = await ask(client, paths.status, new Uint8Array(0), StatusResponseSchema);
+      equal(await responseTo(64), '', `${quotaBytes} bytes, round ${round}`);
+      while ((await responseTo(4096)) === '');
+      const { header } = await send(client, paths.status, new Uint8Array(0), StatusResponseSchema);
       const revision = header?.revision ?? 0n;
       await client.call(paths.compact, encoded(CompactionRequestSchema, { revision, physical: true }));
       await client.call(paths.defragment, new Uint8Array(0));
-      const { alarms } = await ask(client, paths.alarm, encoded(AlarmRequestSchema, {}), AlarmResponseSchema);
+      const { alarms } = await send(client, paths.alarm, encoded(AlarmRequestSchema, {}), AlarmResponseSchema);
       for (const { memberID, alarm } of alarms)
         await client.call(paths.alarm, encoded(AlarmRequestSchema, { action: 2, memberID, alarm }));
     }
@@ -242,7 +243,7 @@ test('a defragmentation also frees what an unfinished compaction will drop', asy
     return { request: { case: 'requestPut' as const, value } };
   });
   for (let i = 0; i < 80; i++) await client.call(paths.txn, encoded(TxnRequestSchema, { success }));
-  const status = () => ask(client, paths.status, new Uint8Array(0), StatusResponseSchema);
+  const status = () => send(client, paths.status, new Uint8Array(0), StatusResponseSchema);
   const { header, dbSize } = await status();
   ok(dbSize > 10_000_000n);
   await client.call(paths.compact, encoded(CompactionRequestSchema, { revision: header?.revision ?? 0n }));

@@ -10,7 +10,7 @@ import type { LifecycleLink } from '../member/lifecycle/boundary.js';
 import type { SnapshotStore } from '../net/peers/peer-setup.js';
 import type { Server } from '../server/server.js';
 import { adviceFor } from './repair/damage-advice.js';
-import { reportingFileIntake, reportingIntake } from './repair/repair-intake.js';
+import { reportingFileReceiver, reportingReceiver } from './repair/repair-intake.js';
 
 /** Starts the scrub and the saving of the key index, which run until the storage is closed, and reports damage. */
 export function watchStorage(
@@ -36,7 +36,7 @@ export function watchStorage(
   if (directory === undefined) return;
   // Background writes have no caller to throw to.
   storage.onDamage?.({
-    repairs(found) {
+    tryRepair(found) {
       // A shutdown in progress would wait forever for the failed writes.
       if (directory.canRepair && link?.lifecycle.state !== 'stopping') boundary.caught(found);
       return mode.current === 'halted';
@@ -58,8 +58,8 @@ export function snapshotStoreOf(
   io = nodeIo,
 ): SnapshotStore {
   return {
-    receiveDatabase: (index, transfer) => reportingIntake(storage.receiveDatabase(index, transfer), directory, io),
-    receiveFiles: () => reportingFileIntake(storage.receiveFiles?.(), directory, io),
+    receiveDatabase: (index, transfer) => reportingReceiver(storage.receiveDatabase(index, transfer), directory, io),
+    receiveFiles: () => reportingFileReceiver(storage.receiveFiles?.(), directory, io),
     removeFiles: () => storage.snapshotSpace?.removeFiles(),
     space: storage.snapshotSpace,
     position() {

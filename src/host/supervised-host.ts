@@ -15,18 +15,18 @@ import { requestTimeoutMsOf } from '../member/config/options.js';
 import type { RepairDirectory } from '../member/damage/directory.js';
 import type { Damage } from '../member/damage/status.js';
 import type { LifecycleLink } from '../member/lifecycle/boundary.js';
-import type { Ending } from '../member/lifecycle/lifecycle.js';
-import { Verdicts } from '../member/proposals/admission.js';
+import type { StopReason } from '../member/lifecycle/lifecycle.js';
+import { AdmissionDecisions } from '../member/proposals/admission.js';
 import type { PeerConnection } from '../member/repair/contacts.js';
 import { warnOfReportedRemoval } from '../member/state/permanent-stop.js';
-import { type Stored, type SupervisedMachine, type SupervisedMember, Supervisor } from '../member/supervisor.js';
+import { type MemberStorage, type SupervisedMachine, type SupervisedMember, Supervisor } from '../member/supervisor.js';
 import type { PeerTransport } from '../net/peers/transport.js';
 import { Ticker } from '../net/wake-ups.js';
 import type { Server } from '../server/server.js';
 import { damageAdvice } from '../wire/wal/open.js';
-import { doesAnotherVoterServe, holdOrSendAway } from './bootstrap/waiting-clients.js';
+import { holdOrDisconnect, isAnyVoterServing } from './bootstrap/waiting-clients.js';
 import type { HostOptions } from './host-options.js';
-import type { HostParts } from './host-parts.js';
+import type { HostDeps } from './host-parts.js';
 import { adviceFor, failureOf } from './repair/damage-advice.js';
 import { haltedSnapshotStore } from './repair/repair-intake.js';
 import type { RunningServer } from './running-server.js';
@@ -57,47 +57,54 @@ export interface StartSteps {
 
 export class SupervisedHost implements Host, SupervisedMachine {
   readonly #supervisor: Supervisor;
-  readonly #begun = deferred();
+  readonly #started = deferred();
   readonly #ready = deferred();
   readonly #left = deferred();
   readonly #stopped = deferred();
   /** Resolves when a server runs or the member has halted. Rejects if it cannot start. */
-  readonly begun = this.#begun.promise;
+  readonly started = this.#started.promise;
   readonly ready = this.#ready.promise;
   readonly left = this.#left.promise;
   readonly clientUrls: readonly string[];
   readonly #autoRepair: boolean;
-  readonly #parts: HostParts;
+  readonly #deps: HostDeps;
   readonly #steps: StartSteps;
   readonly #ticker: Ticker;
   readonly #peerPort: Serve;
   readonly #stopping = new AbortController();
-  #run: RunningServer | undefined;
+  #active: RunningServer | undefined;
   #peers: PeerTransport | undefined;
   /** True from a quarantine until the next server runs. */
   #isRejoining = false;
-  #clients: 'unserved' | 'served' | 'turnedAway' = 'unserved';
+  #clients: 'unserved' | 'served' | 'rejected' = 'unserved';
 
-  constructor(options: HostOptions, parts: HostParts, directory: RepairDirectory | undefined, steps: StartSteps) {
+  constructor(options: HostOptions, deps: HostDeps, directory: RepairDirectory | undefined, steps: StartSteps) {
     const { heartbeatMs, electionMs, autoRepair, readReplica } = options.member;
-    this.clientUrls = parts.ports.clientUrls;
+    this.clientUrls = deps.ports.clientUrls;
     this.#autoRepair = autoRepair;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#steps = steps;
     const replaces = options.replacement && (options.replacement.rejoins ? 'lostOrRemoved' : 'lost');
     const stored = this.#storedIn(directory);
-    this.#supervisor = new Supervisor({ machine: this, stored, log: parts.log, electionMs, replaces, readReplica });
+    this.#supervisor = new Supervisor({
+      machine: this,
+      storage: stored,
+      log: deps.log,
+      electionMs,
+      replaces,
+      readReplica,
+    });
     this.#peerPort = stoppedPeerPort(this.#supervisor);
-    this.#ticker = new Ticker(heartbeatMs, () => this.#attempt(() => this.#supervisor.tick()));
+    this.#ticker = new Ticker(heartbeatMs, () => this.#guard(() => this.#supervisor.tick()));
     if (options.isBackground === true) this.#ticker.unref();
-    if (directory?.knowsPeers === true && options.forceNewCluster !== true) this.#holdOrSendAway(directory, electionMs);
-    const missing = (damage: DamagedFile) => this.#missing(damage);
-    if (parts.directoryWatch !== undefined) parts.directoryWatch.member = { failed: this.#fail, missing };
+    if (directory?.knowsPeers === true && options.forceNewCluster !== true) this.#holdClients(directory, electionMs);
+    const missing = (damage: DamagedFile) => this.#onMissing(damage);
+    if (deps.directoryWatch !== undefined) deps.directoryWatch.member = { failed: this.#fail, missing };
     this.#supervisor.start(options.forceNewCluster === true);
   }
 
   /** Without a running server, the files are being opened, repaired or closed. */
-  #missing(damage: DamagedFile): string | undefined {
+  #onMissing(damage: DamagedFile): string | undefined {
     const { member } = this;
     if (member === undefined || member.mode.current === 'halted' || this.#stopping.signal.aborted) return undefined;
     const { directory } = this.#supervisor;
@@ -106,36 +113,36 @@ export class SupervisedHost implements Host, SupervisedMachine {
     return undefined;
   }
 
-  #holdOrSendAway({ identity }: RepairDirectory, electionMs: number): void {
+  #holdClients({ identity }: RepairDirectory, electionMs: number): void {
     check(identity !== undefined, 'a member with peers has a stored identity');
-    const { dialing, ports } = this.#parts;
+    const { dialing, ports } = this.#deps;
     const { signal } = this.#stopping;
-    holdOrSendAway({
+    holdOrDisconnect({
       isStarting: () => this.#clients === 'unserved' && !signal.aborted,
       isServedElsewhere: () =>
-        doesAnotherVoterServe(identity, { dialing, signal, timeoutMs: requestTimeoutMsOf(electionMs) }),
+        isAnyVoterServing(identity, { dialing, signal, timeoutMs: requestTimeoutMsOf(electionMs) }),
       pause: () => sleep(electionMs, undefined, { ref: false }),
       hold: (holds) => ports.holdClients(holds),
     }).catch(this.#fail);
   }
 
-  #storedIn(directory: RepairDirectory | undefined): Stored | undefined {
-    return directory && { directory, files: stoppedFiles(this.#parts.io, directory.options, this.#fail) };
+  #storedIn(directory: RepairDirectory | undefined): MemberStorage | undefined {
+    return directory && { directory, files: stoppedFiles(this.#deps.io, directory.options, this.#fail) };
   }
 
   stop(): Promise<void> {
-    this.#supervisor.report({ kind: 'end', ending: { why: 'asked' } });
+    this.#supervisor.report({ kind: 'end', reason: { kind: 'requested' } });
     // The member may wait for its cluster for ever. As at a first start, the program can exit at any moment.
     return this.#isRejoining ? Promise.resolve() : this.#stopped.promise;
   }
 
   get server(): Server {
-    check(this.#run !== undefined, 'a member that is ready has a server');
-    return this.#run.server;
+    check(this.#active !== undefined, 'a member that is ready has a server');
+    return this.#active.server;
   }
 
   get member(): SupervisedMember | undefined {
-    return this.#run?.server.assembled;
+    return this.#active?.server.assembled;
   }
 
   nowMs(): number {
@@ -148,15 +155,15 @@ export class SupervisedHost implements Host, SupervisedMachine {
   }
 
   open(done: (failure?: { readonly cause: unknown }) => void): void {
-    const { ports } = this.#parts;
-    const opened = (run: RunningServer) => {
-      this.#run = run;
+    const { ports } = this.#deps;
+    const opened = (running: RunningServer) => {
+      this.#active = running;
       this.#isRejoining = false;
       // Resume a repair that a crash interrupted.
       if (this.#supervisor.directory?.progress.isActive === true) this.standBy();
-      if (this.#clients === 'unserved') ports.serveMetrics(run.server.http.metrics);
-      run.server.start();
-      this.#begun.resolve();
+      if (this.#clients === 'unserved') ports.serveMetrics(running.server.http.metrics);
+      running.server.start();
+      this.#started.resolve();
       done();
     };
     this.#steps
@@ -167,7 +174,7 @@ export class SupervisedHost implements Host, SupervisedMachine {
 
   serveClients(): void {
     this.#clients = 'served';
-    this.#run?.serveClients();
+    this.#active?.serveClients();
     this.#ready.resolve();
   }
 
@@ -176,14 +183,14 @@ export class SupervisedHost implements Host, SupervisedMachine {
     // Read once, because there is no server during a repair.
     const { member, members } = this.server.assembled;
     const current = () => ({ id: member.clusterId, members: members.list() });
-    this.#parts.replacement?.promote(member.memberId, current, this.#stopping.signal).catch(this.#fail);
+    this.#deps.replacement?.promote(member.memberId, current, this.#stopping.signal).catch(this.#fail);
   }
 
-  quarantine(wasRemoved: boolean, done: (stored: Stored | undefined) => void): void {
-    this.#attempt(() => {
+  quarantine(wasRemoved: boolean, done: (stored: MemberStorage | undefined) => void): void {
+    this.#guard(() => {
       const { path, directory } = this.#steps.quarantine();
       const text = 'this member was removed from its cluster; its data is quarantined, and it is rejoining';
-      if (wasRemoved) this.#parts.log.warn(text, { path });
+      if (wasRemoved) this.#deps.log.warn(text, { path });
       this.#isRejoining = true;
       this.#clients = 'unserved';
       done(this.#storedIn(directory));
@@ -191,34 +198,34 @@ export class SupervisedHost implements Host, SupervisedMachine {
   }
 
   standBy(): void {
-    const { ports } = this.#parts;
-    if (this.#clients === 'turnedAway') return;
-    this.#clients = 'turnedAway';
+    const { ports } = this.#deps;
+    if (this.#clients === 'rejected') return;
+    this.#clients = 'rejected';
     const describe = () => this.#supervisor.describe();
     const families = () =>
       repairFamilies({ counts: this.#supervisor.directory?.progress.counts, status: describe().repair });
     const ownMetrics = bodiless(scrapeHandler(families, undefined));
-    const metrics: Serve = (exchange) => (this.#run?.server.http.metrics ?? ownMetrics)(exchange);
-    const verdicts = new Verdicts(this.#parts.counters.server, this.#parts.log);
-    const serve = repairingPort(describe, metrics, () => verdicts.record('repair'));
+    const metrics: Serve = (exchange) => (this.#active?.server.http.metrics ?? ownMetrics)(exchange);
+    const results = new AdmissionDecisions(this.#deps.counters.server, this.#deps.log);
+    const serve = repairingPort(describe, metrics, () => results.record('repair'));
     ports.serveMetrics(serve);
     ports.standBy(serve);
-    this.#begun.resolve();
+    this.#started.resolve();
   }
 
   connect(): PeerConnection {
     const { directory } = this.#supervisor;
-    const { ports } = this.#parts;
-    const counters = this.#parts.counters.disk;
+    const { ports } = this.#deps;
+    const counters = this.#deps.counters.disk;
     check(directory?.identity !== undefined, 'a member with peers has a stored identity');
-    const transport = this.#parts.connect(directory.identity, {
-      received: (message) => this.#attempt(() => this.#supervisor.received(message)),
+    const transport = this.#deps.connect(directory.identity, {
+      received: (message) => this.#guard(() => this.#supervisor.received(message)),
       unreachable() {},
       removedByPeer: (peer) => {
-        warnOfReportedRemoval(this.#parts.log, peer);
-        this.#supervisor.report({ kind: 'end', ending: { why: 'removed' } });
+        warnOfReportedRemoval(this.#deps.log, peer);
+        this.#supervisor.report({ kind: 'end', reason: { kind: 'removed' } });
       },
-      ...haltedSnapshotStore({ io: this.#parts.io, directory, counters }),
+      ...haltedSnapshotStore({ io: this.#deps.io, directory, counters }),
       isRemoved: () => false,
     });
     this.#peers = transport;
@@ -227,49 +234,53 @@ export class SupervisedHost implements Host, SupervisedMachine {
       add: (id, urls) => transport.add(id, urls),
       update: (id, urls) => transport.update(id, urls),
       send: (to, message) => transport.send(to, message),
-      ask: (id, request, answered) => transport.ask(id, request, (answer) => this.#attempt(() => answered(answer))),
+      request: (id, request, done) => transport.request(id, request, (response) => this.#guard(() => done(response))),
     };
   }
 
   close(done: () => void): void {
-    const [run, peers] = [this.#run, this.#peers];
-    this.#run = this.#peers = undefined;
-    this.#parts.ports.servePeers(this.#peerPort);
-    // Defer this, because the call may have come from inside `peers` or `run`.
+    const [running, peers] = [this.#active, this.#peers];
+    this.#active = this.#peers = undefined;
+    this.#deps.ports.servePeers(this.#peerPort);
+    // Defer this, because the call may have come from inside `peers` or `running`.
     Promise.resolve()
       .then(() => peers?.stop())
-      .then(() => run?.release())
+      .then(() => running?.release())
       .then(done)
       .catch(this.#fail);
   }
 
-  end(ending: Ending): void {
+  end(ending: StopReason): void {
     const { directory } = this.#supervisor;
-    const { ports } = this.#parts;
-    const failure = failureOf(ending, { directory, autoRepair: this.#autoRepair, hasServer: this.#run !== undefined });
+    const { ports } = this.#deps;
+    const failure = failureOf(ending, {
+      directory,
+      autoRepair: this.#autoRepair,
+      hasServer: this.#active !== undefined,
+    });
     this.#stopping.abort();
     this.#ticker.stop();
     // If the data must not be served, all sockets are closed before this returns, so that no further call is answered.
     if (failure !== undefined) void ports.close();
     const settle = () => {
       // `left` does not settle when the caller stops the member.
-      for (const each of ending.why === 'asked' ? [] : [this.#begun, this.#ready, this.#left]) {
+      for (const each of ending.kind === 'requested' ? [] : [this.#started, this.#ready, this.#left]) {
         if (failure === undefined) each.resolve();
         else each.reject(failure);
       }
     };
     Promise.resolve()
       .then(() => this.#peers?.stop())
-      .then(() => this.#run?.stop(ending.why === 'asked') ?? this.#parts.close())
-      .finally(() => this.#parts.directoryWatch?.close())
+      .then(() => this.#active?.stop(ending.kind === 'requested') ?? this.#deps.close())
+      .finally(() => this.#deps.directoryWatch?.close())
       .finally(settle)
       .then(this.#stopped.resolve, this.#stopped.reject);
   }
 
   /** Runs a repair step. A disk failure stops the member, but must not crash a program that embeds it. */
-  #attempt(act: () => void): void {
+  #guard(step: () => void): void {
     try {
-      act();
+      step();
     } catch (cause) {
       this.#fail(cause);
     }

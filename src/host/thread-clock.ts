@@ -23,9 +23,9 @@ export class ThreadClock {
 
   /** Runs this member's queued work. */
   work<T>(run: () => T): T {
-    const beganMs = this.#loopBusyMs();
+    const startedMs = this.#loopBusyMs();
     const result = run();
-    const tookMs = this.#loopBusyMs() - beganMs;
+    const tookMs = this.#loopBusyMs() - startedMs;
     allWorkMs += tookMs;
     this.#ownWorkMs += tookMs;
     return result;

@@ -24,14 +24,14 @@ test('watches of users get all events', async () => {
   // Ada may read exactly the prefix, and Bob everything.
   const permissions = { ada: [prefix, pastPrefix], bob: [everything, everything] } as const;
   for (const [name, [key, rangeEnd]] of Object.entries(permissions)) {
-    equal(await setup.call(userAdd, { name, password: name }).refusal, '');
-    equal(await setup.call(roleAdd, { name }).refusal, '');
-    equal(await setup.call(roleGrantPermission, { name, perm: { key, rangeEnd, permType: Type.READ } }).refusal, '');
-    equal(await setup.call(userGrantRole, { user: name, role: name }).refusal, '');
+    equal(await setup.call(userAdd, { name, password: name }).rejection, '');
+    equal(await setup.call(roleAdd, { name }).rejection, '');
+    equal(await setup.call(roleGrantPermission, { name, perm: { key, rangeEnd, permType: Type.READ } }).rejection, '');
+    equal(await setup.call(userGrantRole, { user: name, role: name }).rejection, '');
   }
-  equal(await setup.call(userAdd, { name: 'root', password: 'root' }).refusal, '');
-  equal(await setup.call(userGrantRole, { user: 'root', role: 'root' }).refusal, '');
-  equal(await setup.call(authEnable, {}).refusal, '');
+  equal(await setup.call(userAdd, { name: 'root', password: 'root' }).rejection, '');
+  equal(await setup.call(userGrantRole, { user: 'root', role: 'root' }).rejection, '');
+  equal(await setup.call(authEnable, {}).rejection, '');
 
   using root = await UserClient.login(url, 'root', 'root');
   using ada = await UserClient.login(url, 'ada', 'ada');
@@ -43,11 +43,11 @@ test('watches of users get all events', async () => {
       expected: what === 'a prefix' ? names : what === 'a key' ? ['app/2'] : ['app/1', 'app/2'],
     })),
   );
-  for (const { call } of watches) await call.answer(1);
-  for (const name of names) equal(await root.call(KV.method.put, { key: utf8(name) }).refusal, '');
+  for (const { call } of watches) await call.response(1);
+  for (const name of names) equal(await root.call(KV.method.put, { key: utf8(name) }).rejection, '');
   for (const { title, call, expected } of watches) {
-    await call.answer(1 + expected.length);
-    const events = call.answers.flatMap((answer) => answer.events.map(({ kv }) => text(kv?.key ?? everything)));
+    await call.response(1 + expected.length);
+    const events = call.responses.flatMap((response) => response.events.map(({ kv }) => text(kv?.key ?? everything)));
     deepEqual(events, expected, title);
   }
 });

@@ -8,7 +8,7 @@ import type { Logger } from '../base/logger.js';
 import { splitHostPort } from '../base/urls.js';
 import { bodiless, type Serve } from './exchange.js';
 import { errorResponse, type HttpHead, okEmpty } from './message.js';
-import { isOfPage } from './page-requests.js';
+import { isFromDashboard } from './page-requests.js';
 
 export type AccessRules = {
   /** Empty or `*` allows all. */
@@ -21,7 +21,7 @@ const oldPrefix = '/v3beta/';
 
 export function withAccess(rules: AccessRules, log: Logger, inner: Serve): Serve {
   const anyOrigin = allowsAll(rules.cors);
-  const permissions = new Map(rules.cors.map((origin) => [origin, permissionsOf(origin)]));
+  const corsByOrigin = new Map(rules.cors.map((origin) => [origin, corsHeadersOf(origin)]));
   const anyHost = allowsAll(rules.hostWhitelist);
   const hosts = new Set(rules.hostWhitelist);
   return (exchange) => {
@@ -32,39 +32,39 @@ export function withAccess(rules: AccessRules, log: Logger, inner: Serve): Serve
       return bodiless((_, respond) => respond(errorResponse(421, unknownHost(host))))(exchange);
     }
     const { origin = '' } = headers;
-    const permitting = anyOrigin ? allPermitted : permissions.get(origin);
-    if (permitting !== undefined) exchange.addHeaders(permitting);
+    const corsHeaders = anyOrigin ? anyOriginHeaders : corsByOrigin.get(origin);
+    if (corsHeaders !== undefined) exchange.addHeaders(corsHeaders);
     // A browser presents its certificate whichever page asks. Only the dashboard's header is proof against prefetches and history.
-    const mayBeForeign =
-      headers['sec-fetch-site'] === undefined ? isFromOtherSite(exchange.head) : !isOfPage(exchange.head);
-    if (exchange.head.commonName !== undefined && mayBeForeign && !permissions.has(origin))
+    const mayBeCrossSite =
+      headers['sec-fetch-site'] === undefined ? isCrossSite(exchange.head) : !isFromDashboard(exchange.head);
+    if (exchange.head.commonName !== undefined && mayBeCrossSite && !corsByOrigin.has(origin))
       exchange.head = { ...exchange.head, commonName: undefined };
     if (path.startsWith(oldPrefix)) {
       const newPath = `/v3/${path.slice(oldPrefix.length)}`;
       exchange.head = { ...exchange.head, path: newPath, escapedPath: undefined };
     }
-    return exchange.head.method === 'OPTIONS' ? permitted(exchange) : inner(exchange);
+    return exchange.head.method === 'OPTIONS' ? preflight(exchange) : inner(exchange);
   };
 }
 
 /** The handshake of a WebSocket has only `Origin`. */
-export function isFromOtherSite({ headers, host }: Pick<HttpHead, 'headers' | 'host'>): boolean {
+export function isCrossSite({ headers, host }: Pick<HttpHead, 'headers' | 'host'>): boolean {
   const { origin, 'sec-fetch-site': site } = headers;
   if (site !== undefined) return site === 'cross-site' || site === 'same-site';
   return origin !== undefined && origin.replace(/^[a-z]+:\/\//, '') !== host;
 }
 
-const permitted = bodiless((_, respond) => respond(okEmpty));
+const preflight = bodiless((_, respond) => respond(okEmpty));
 const allowsAll = (list: readonly string[]): boolean => list.length === 0 || list.includes('*');
 const hostName = (host: string): string => splitHostPort(host)?.host ?? host;
 
-const permissionsOf = (origin: string) => ({
+const corsHeadersOf = (origin: string) => ({
   'Access-Control-Allow-Headers': 'accept, content-type, authorization',
   'Access-Control-Allow-Methods': 'POST, GET, OPTIONS, PUT, DELETE',
   'Access-Control-Allow-Origin': origin,
 });
 
-const allPermitted = permissionsOf('*');
+const anyOriginHeaders = corsHeadersOf('*');
 
 const unknownHost = (host: string): string => `
 etcd received your request, but the Host header was unrecognized.

@@ -11,7 +11,7 @@ const auditedPaths = /^\/(v2|config|quorate)\//;
 const writingMethods = ['PUT', 'POST', 'DELETE', 'PATCH'];
 
 export const clientOf = (meter: Meter, { head, login }: Exchange): Usage =>
-  login?.isRight === true ? meter.ofUser(login.user) : meter.identify(credentialsOf(head));
+  login?.isValid === true ? meter.ofUser(login.user) : meter.identify(credentialsOf(head));
 
 /** A v2 request may have a value in its query, so only the path is recorded. */
 export function withAudit(meter: Meter, serve: Serve): Serve {
@@ -24,7 +24,7 @@ export function withAudit(meter: Meter, serve: Serve): Serve {
       const { login } = exchange;
       const { name } = clientOf(meter, exchange);
       const result = `,"result":"${status === 0 ? 'canceled' : status < 300 ? 'ok' : `status ${status}`}"`;
-      if (login?.isRight === false)
+      if (login?.isValid === false)
         audit.write(name, peer, 'Authenticate', textMember('user', utf8(login.user)) + result);
       if (!writingMethods.includes(method)) return;
       const key = textMember('key', utf8(path.slice(v2Keys.length)));

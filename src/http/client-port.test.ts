@@ -6,7 +6,7 @@ import { noBytes, text } from '../base/bytes.js';
 import { silentLogger } from '../base/logger.js';
 import { type AccessRules, withAccess } from './access.js';
 import { type ClientPort, clientPort, metricsPort } from './client-port.js';
-import { type Serve, whole } from './exchange.js';
+import { buffered, type Serve } from './exchange.js';
 import { ask as askValue } from './fixtures/value-exchange.js';
 import { HealthCounters } from './health.js';
 import type { HealthProbe } from './health-probe.js';
@@ -63,11 +63,11 @@ function request(method: string, target: string, change: Partial<HttpRequest> = 
   return { method, path, query, host: '127.0.0.1:2379', headers: {}, body: noBytes, secure: false, ...change };
 }
 
-function ask(serve: Serve, asked: HttpRequest): HttpResponse & { readonly body: string } {
-  const answers: HttpResponse[] = [];
-  askValue(serve, asked, (response) => answers.push(response));
-  equal(answers.length, 1);
-  const { status, headers, body } = answers[0] as HttpResponse;
+function ask(serve: Serve, req: HttpRequest): HttpResponse & { readonly body: string } {
+  const responses: HttpResponse[] = [];
+  askValue(serve, req, (response) => responses.push(response));
+  equal(responses.length, 1);
+  const { status, headers, body } = responses[0] as HttpResponse;
   const { 'Content-Length': length, ...others } = headers;
   equal(Number(length), body.length);
   return { status, headers: others, body: typeof body === 'string' ? body : text(body) };
@@ -211,21 +211,21 @@ const recorded: readonly (readonly [string, string, number, Readonly<Record<stri
 
 for (const [method, target, status, headers, body] of recorded) {
   test(`${method} ${target}`, () => {
-    const answer = ask(clientPort(portOf(new Probe()), anyone), request(method, target));
-    const own = Object.entries(answer.headers).filter(([name]) => !name.startsWith('Access-Control'));
-    equal(answer.status, status);
-    equal(answer.headers['Access-Control-Allow-Origin'], '*');
+    const response = ask(clientPort(portOf(new Probe()), anyone), request(method, target));
+    const own = Object.entries(response.headers).filter(([name]) => !name.startsWith('Access-Control'));
+    equal(response.status, status);
+    equal(response.headers['Access-Control-Allow-Origin'], '*');
     deepEqual(Object.fromEntries(own), headers);
-    equal(answer.body.length === 0 ? '' : answer.body, body);
+    equal(response.body.length === 0 ? '' : response.body, body);
   });
 }
 
 test('an alarm makes /health false unless it is excluded', () => {
   const probe = new Probe();
   probe.alarmsRaised = [2];
-  const answer = get(probe, '/health');
-  equal(answer.status, 503);
-  equal(answer.body, '{"health":"false","reason":"ALARM CORRUPT"}\n');
+  const response = get(probe, '/health');
+  equal(response.status, 503);
+  equal(response.body, '{"health":"false","reason":"ALARM CORRUPT"}\n');
   equal(get(probe, '/health?exclude=CORRUPT').status, 200);
   equal(get(probe, '/health?exclude=corrupt').status, 503);
 });
@@ -262,8 +262,8 @@ test('a learner or a corrupt member is not ready', () => {
 
 test('/version before the cluster has decided on a version', () => {
   const port = { ...portOf(new Probe()), versions: () => ({ cluster: undefined, storage: undefined }) };
-  const answer = ask(clientPort(port, anyone), request('GET', '/version'));
-  equal(answer.body, '{"etcdserver":"3.7.5","etcdcluster":"not_decided","storage":"unknown"}');
+  const response = ask(clientPort(port, anyone), request('GET', '/version'));
+  equal(response.body, '{"etcdserver":"3.7.5","etcdcluster":"not_decided","storage":"unknown"}');
 });
 
 test('/debug/vars', () => {
@@ -284,7 +284,7 @@ test('health checks are counted in the metrics; metrics sockets serve only metri
   equal(metrics.headers['Access-Control-Allow-Origin'], undefined);
 });
 
-const echo = whole((_, respond) => respond(okEmpty));
+const echo = buffered((_, respond) => respond(okEmpty));
 
 test('unknown host names are refused without TLS', () => {
   const handler = withAccess({ cors: ['*'], hostWhitelist: ['good', '::1'] }, silentLogger, echo);
@@ -305,7 +305,7 @@ test('only listed origins are allowed', () => {
 });
 
 test("a certificate's name counts for another site only if --cors names it", () => {
-  const named = whole(({ commonName = 'nobody' }, respond) => respond({ ...okEmpty, body: commonName }));
+  const named = buffered(({ commonName = 'nobody' }, respond) => respond({ ...okEmpty, body: commonName }));
   const handler = withAccess({ ...anyone, cors: ['*', 'https://admin'] }, silentLogger, named);
   const userOf = (headers: Record<string, string>) =>
     ask(handler, request('GET', '/', { headers, commonName: 'root' })).body;

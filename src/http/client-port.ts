@@ -4,7 +4,7 @@ import { type JsonOut, jsonText } from '../base/json.js';
 import type { Logger } from '../base/logger.js';
 import { apiVersion } from '../base/version.js';
 import { type AccessRules, withAccess } from './access.js';
-import { type DebugParts, debugRoutes } from './debug/debug-pages.js';
+import { type DebugDeps, debugRoutes } from './debug/debug-pages.js';
 import { logLevelHandler, logLevelPath } from './debug/log-level.js';
 import type { Serve } from './exchange.js';
 import { type HealthCounters, healthFamilies, healthRoutes } from './health.js';
@@ -12,7 +12,7 @@ import type { HealthProbe } from './health-probe.js';
 import { type Handler, jsonResponse } from './message.js';
 import type { Family } from './metrics/metrics-text.js';
 import { type Gzip, scrapeHandler } from './metrics/scrape.js';
-import { bodilessRoutes, onlyGet, portRouter, type Routes, wholeRoutes } from './router.js';
+import { bodilessRoutes, bufferedRoutes, onlyGet, portRouter, type Routes } from './router.js';
 import { pagePath, withRootRedirect } from './ui-api/page.js';
 
 /** What the endpoints need from the member and the process. It is read again for each request. */
@@ -25,18 +25,18 @@ export interface ClientPort {
   versions(): { readonly cluster: string | undefined; readonly storage: string | undefined };
   readonly gzip: Gzip | undefined;
   /** Missing if there are no debug pages. */
-  readonly debug: DebugParts | undefined;
+  readonly debug: DebugDeps | undefined;
   families(): readonly Family[];
   /** Named objects for `/debug/vars`: `cmdline`, `file_descriptor_limit`, `memstats`, `raft.status`. */
   vars(): Readonly<Record<string, JsonOut>>;
 }
 
-/** `gateway` serves everything below /v3/; `more` are routes that this port does not know itself. */
-export function clientPort(port: ClientPort, rules: AccessRules, gateway?: Serve, more: Routes = new Map()): Serve {
+/** `gateway` serves everything below /v3/; `extra` are routes that this port does not know itself. */
+export function clientPort(port: ClientPort, rules: AccessRules, gateway?: Serve, extra: Routes = new Map()): Serve {
   const routes = [...metricsRoutes(port), versionRoute(port), ['/debug/vars', onlyGet(varsHandler(port))] as const];
   const debug = port.debug === undefined ? [] : debugRoutes(port.debug);
-  const whole = wholeRoutes([[logLevelPath, logLevelHandler(port)]]);
-  const all = new Map([...bodilessRoutes(routes), ...whole, ...debug, ...more]);
+  const withBody = bufferedRoutes([[logLevelPath, logLevelHandler(port)]]);
+  const all = new Map([...bodilessRoutes(routes), ...withBody, ...debug, ...extra]);
   if (gateway !== undefined) all.set('/v3/', gateway);
   const serve = portRouter('client', all);
   return withAccess(rules, port.log, all.has(pagePath) ? withRootRedirect(serve) : serve);

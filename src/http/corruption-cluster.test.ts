@@ -9,15 +9,15 @@ import { silentLogger } from '../base/logger.js';
 import { TaskQueue } from '../base/task-queue.js';
 import { AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
 import { CorruptionChecker } from '../member/hashes/corruption.js';
-import { kvHashing } from '../member/hashes/kv-hashing.js';
+import { kvHasher } from '../member/hashes/kv-hashing.js';
 import type { Peers } from '../member/ports/peers.js';
 import { MemoryCluster, type TestMember } from '../server/fixtures/memory-cluster.js';
 import { hashKvHandler } from './hash-kv-peers.js';
 
 /** Computes hashes at once. */
-function hashingOf({ parts }: TestMember) {
+function hashingOf({ assembled }: TestMember) {
   const taskQueue = new TaskQueue();
-  const hashing = kvHashing(parts.store, taskQueue, () => 0);
+  const hashing = kvHasher(assembled.store, taskQueue, () => 0);
   return {
     hashKv(...[revision, done]: Parameters<typeof hashing.hashKv>) {
       hashing.hashKv(revision, done);
@@ -26,54 +26,54 @@ function hashingOf({ parts }: TestMember) {
   };
 }
 
-function peersOf(few: MemoryCluster): Pick<Peers, 'ask'> {
+function peersOf(few: MemoryCluster): Pick<Peers, 'request'> {
   return {
-    ask(id, { path, headers, body }, answered) {
-      const asked = few.member(Number(id));
-      if (!asked.isUp) return answered(undefined);
-      const { clusterId } = asked.replica;
+    request(id, { path, headers, body }, respond) {
+      const peer = few.member(Number(id));
+      if (!peer.isUp) return respond(undefined);
+      const { clusterId } = peer.localMember;
       const lower = Object.fromEntries(Object.entries(headers).map(([name, value]) => [name.toLowerCase(), value]));
       const request = { method: 'GET', path, query: '', host: '', headers: lower, body, secure: false };
-      hashKvHandler({ clusterId, hashing: hashingOf(asked), log: silentLogger })(request, (response) => {
-        const { status, body: answer } = response;
-        answered({ status, body: typeof answer === 'string' ? noBytes : answer });
+      hashKvHandler({ clusterId, hashing: hashingOf(peer), log: silentLogger })(request, (response) => {
+        const { status, body: reply } = response;
+        respond({ status, body: typeof reply === 'string' ? noBytes : reply });
       });
     },
   };
 }
 
 function checkerOf(few: MemoryCluster, peer: TestMember): CorruptionChecker {
-  const { member, members, store } = peer.parts;
+  const { member, members, store } = peer.assembled;
   const { memberId, clusterId, requestTimeoutMs } = member;
   const asks = { memberId, clusterId, members, peers: peersOf(few), log: silentLogger, requestTimeoutMs };
   const compactionHashes = () => store.hashes.all;
   return new CorruptionChecker({ ...asks, member, hashing: hashingOf(peer), compactionHashes });
 }
 
-const alarmsOf = ({ parts }: TestMember) =>
-  parts.alarms.list(AlarmType.CORRUPT).map(({ memberId }) => Number(memberId));
+const alarmsOf = ({ assembled }: TestMember) =>
+  assembled.alarms.list(AlarmType.CORRUPT).map(({ memberId }) => Number(memberId));
 
 test('a member whose values differ from the others', () => {
   const few = new MemoryCluster(3);
-  const leader = few.untilLed();
+  const leader = few.untilLeader();
   for (let i = 0; i < 20; i++) leader.put(`k${i % 5}`, String(i % 10));
   few.settle();
   const checker = checkerOf(few, leader);
   const check = () => {
-    let fault: string | undefined = 'not done';
+    let error: string | undefined = 'not done';
     checker.checkNow((each) => {
-      fault = each;
+      error = each;
     });
-    few.until(() => fault !== 'not done', 'the comparison');
+    few.until(() => error !== 'not done', 'the comparison');
     few.settle();
-    return fault;
+    return error;
   };
   equal(check(), undefined);
   deepEqual(few.members.flatMap(alarmsOf), []);
 
   const odd = few.member(leader.id === 2n ? 3 : 2);
-  const { revision } = odd.replica;
-  const bytes = odd.parts.store.values.get(revision, 0);
+  const { revision } = odd.localMember;
+  const bytes = odd.assembled.store.values.get(revision, 0);
   bytes?.set([bytes[bytes.length - 1] === 48 ? 49 : 48], bytes.length - 1);
   equal(check(), undefined);
   deepEqual(
@@ -89,8 +89,8 @@ test('a member whose values differ from the others', () => {
   equal(read[0], '6', 'reads are still served');
 
   let start: string | undefined;
-  checkerOf(few, odd).checkAtStart((fault) => {
-    start = fault;
+  checkerOf(few, odd).checkAtStart((error) => {
+    start = error;
   });
   equal(start, `${odd.id} found data inconsistency with peers`);
 });

@@ -31,10 +31,10 @@ const source = join(dirname(dirname(dirname(fileURLToPath(import.meta.url)))), '
 const raftPaths = [...Object.values(filePaths), ...new Set(readFileSync(source, 'utf8').match(/(?<=')\/raft[a-z/]*/g))];
 
 test('every row has a route', () => {
-  const { parts } = new MemoryCluster(1, { servesV2: true }).untilLed();
+  const { assembled } = new MemoryCluster(1, { servesV2: true }).untilLeader();
   const taskQueue = new TaskQueue();
-  const maintenance = storeMaintenance(parts, taskQueue, () => {});
-  const services = memberServices(parts, taskQueue, maintenance, {
+  const maintenance = storeMaintenance(assembled, taskQueue, () => {});
+  const services = memberServices(assembled, taskQueue, maintenance, {
     maxTxnOps: 1,
     progressNotifyMs: 1000,
     random: () => 0,
@@ -50,10 +50,10 @@ test('every row has a route', () => {
   const page = { canChange: false, file: () => undefined };
   const options = { rules, extensiveMetrics: false, gateway: true, features: [], profiler, page };
   const gateway = bodiless((_, respond) => respond(okEmpty));
-  const recorder = new Recorder(parts, () => 0);
+  const recorder = new Recorder(assembled, () => 0);
   const slowRequests = new SlowRequests(() => 0);
   const shared = {
-    probe: new MemberProbe(parts),
+    probe: new MemberProbe(assembled),
     services,
     recorder,
     slowRequests,
@@ -61,17 +61,17 @@ test('every row has a route', () => {
     taskQueue,
     passwords: plainPasswords,
   };
-  const endpoints = endpointsOf(parts, noProcess, options, shared);
+  const endpoints = endpointsOf(assembled, noProcess, options, shared);
   for (const port of ports) {
     for (const path of Object.keys(routeDemands[port])) {
       if (raftPaths.includes(path)) continue;
       // Every route refuses this method, but not with the response for an unknown path.
       const request = { method: 'PATCH', path, query: '', host: '', headers: {}, body: noBytes, secure: false };
-      let answered = '';
+      let output = '';
       ask(endpoints[port], request, ({ body }) => {
-        answered = typeof body === 'string' ? body : text(body);
+        output = typeof body === 'string' ? body : text(body);
       });
-      notEqual(answered, notFound.body, `${port} ${path}`);
+      notEqual(output, notFound.body, `${port} ${path}`);
     }
   }
 });

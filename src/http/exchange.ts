@@ -15,18 +15,18 @@ import { errorResponse, type Handler, type HttpHead, type HttpResponse } from '.
 /** Callbacks for what the client does during an exchange. */
 export interface Receiver {
   /** The request may go on for as long as its client likes. Others are ended if they take too long. */
-  readonly lasts?: boolean;
+  readonly isLongLived?: boolean;
   /** A piece of the body in `bytes[start, end)`. The receiver must copy what it needs after this call. */
   data?(bytes: Bytes, start: number, end: number): void;
   /** The body is complete. */
   received?(): void;
   /** The complete body in one piece, as most arrive. Takes the place of `data` and `received`. */
-  whole?(bytes: Bytes, start: number, end: number): void;
+  fullBody?(bytes: Bytes, start: number, end: number): void;
   /**
    * The client has ended its side of the connection before the body was complete, or the body is malformed. The client
    * may still read. Without this method, the exchange is aborted.
    */
-  brokenOff?(reason: string): void;
+  bodyFailed?(reason: string): void;
   /**
    * The client has ended its side of the connection after its request. It may have left, or still read. Endpoints that
    * would wait for long should not do that for nobody.
@@ -37,7 +37,7 @@ export interface Receiver {
   /** `exchange.writable` has become true again. */
   drained?(): void;
   /** The client left, or the server timed out or closed the connection, before the response was complete. The exchange has ended. */
-  gone?(byServer?: boolean): void;
+  canceled?(byServer?: boolean): void;
 }
 
 export type ResponseHeaders = Readonly<Record<string, string>>;
@@ -68,9 +68,9 @@ export abstract class Exchange implements RequestContext {
   /** Called once, with the status of the response and the number in its counter header. */
   onStatus: ((status: number, count: number) => void) | undefined = undefined;
   /** The size of a body that was gathered from pieces, whose head may not have announced it. */
-  gatheredBytes = 0;
+  bufferedBytes = 0;
   /** The v2 user whose password was sent, and whether it was right. */
-  login: { readonly user: string; readonly isRight: boolean } | undefined = undefined;
+  login: { readonly user: string; readonly isValid: boolean } | undefined = undefined;
   /** The v2 API sets these two when it admits the request. */
   caller = thisMember;
   isAllowed = always;
@@ -96,7 +96,7 @@ export abstract class Exchange implements RequestContext {
   }
 
   /** The length of the body as the client has announced it; 0 if it has not. */
-  get announcedBytes(): number {
+  get contentLength(): number {
     return 0;
   }
 
@@ -128,7 +128,7 @@ export abstract class Exchange implements RequestContext {
    * An endpoint that was chosen by nothing but the head calls this. If the client repeats the head on its connection,
    * `serve` gets the exchange at once, with the same `head` and common headers as this one.
    */
-  keep(_serve: Serve): void {}
+  cacheRoute(_serve: Serve): void {}
 
   begin(status: number, headers: ResponseHeaders): void {
     this.reportStatus(status);
@@ -148,12 +148,12 @@ export abstract class Exchange implements RequestContext {
    */
   reply({ status, headers, counter }: ReplyKind, body: Bytes, count = 0): void {
     this.reportStatus(status, count);
-    const counted = counter !== undefined && { [counter]: String(count) };
-    this.begin(status, { ...headers, ...counted, 'Content-Length': String(body.length) });
+    const counterHeader = counter !== undefined && { [counter]: String(count) };
+    this.begin(status, { ...headers, ...counterHeader, 'Content-Length': String(body.length) });
     this.end(body.slice());
   }
 
-  answer({ status, headers, body }: HttpResponse): void {
+  respond({ status, headers, body }: HttpResponse): void {
     if (this.ended) return;
     const bytes = typeof body === 'string' ? utf8(body) : body;
     this.begin(status, { ...headers, 'Content-Length': String(bytes.length) });
@@ -162,8 +162,8 @@ export abstract class Exchange implements RequestContext {
 }
 
 /** Collects the body, and calls the handler when it is complete. */
-export function whole(handler: Handler): Serve {
-  return (exchange) => new WholeRequest(exchange, handler, true);
+export function buffered(handler: Handler): Serve {
+  return (exchange) => new BufferedRequest(exchange, handler, true);
 }
 
 /**
@@ -171,11 +171,11 @@ export function whole(handler: Handler): Serve {
  * once.
  */
 export function bodiless(handler: Handler): Serve {
-  return (exchange) => new WholeRequest(exchange, handler, false);
+  return (exchange) => new BufferedRequest(exchange, handler, false);
 }
 
 /** The receiver of an exchange until `Serve` returns the real one. */
-export const unanswered: Receiver = {};
+export const pendingReceiver: Receiver = {};
 
 const bodyTooLarge: HttpResponse = {
   ...errorResponse(413, 'request body too large'),
@@ -183,7 +183,7 @@ const bodyTooLarge: HttpResponse = {
 };
 
 /** Collects the body, and refuses one that is too long. */
-export abstract class WholeBody implements Receiver {
+export abstract class BufferedBody implements Receiver {
   protected readonly exchange: Exchange;
   readonly #keepsBody: boolean;
   #pieces: Bytes[] = [];
@@ -205,17 +205,17 @@ export abstract class WholeBody implements Receiver {
     const { exchange } = this;
     if (exchange.ended) return;
     this.#length += end - start;
-    if (Math.max(this.#length, exchange.announcedBytes) <= this.bytesMax) {
+    if (Math.max(this.#length, exchange.contentLength) <= this.bytesMax) {
       if (this.#keepsBody) this.#pieces.push(bytes.slice(start, end));
       return;
     }
     this.#pieces = [];
-    exchange.answer(bodyTooLarge);
+    exchange.respond(bodyTooLarge);
   }
 
-  whole(bytes: Bytes, start: number, end: number): void {
+  fullBody(bytes: Bytes, start: number, end: number): void {
     if (this.exchange.ended) return;
-    if (end - start > this.bytesMax) this.exchange.answer(bodyTooLarge);
+    if (end - start > this.bytesMax) this.exchange.respond(bodyTooLarge);
     else this.handle(this.#keepsBody ? bytes.subarray(start, end) : noBytes);
   }
 
@@ -223,12 +223,12 @@ export abstract class WholeBody implements Receiver {
     if (this.exchange.ended) return;
     const body = this.#pieces.length === 0 ? noBytes : concatBytes(this.#pieces);
     this.#pieces = [];
-    this.exchange.gatheredBytes = body.length;
+    this.exchange.bufferedBytes = body.length;
     this.handle(body);
   }
 }
 
-class WholeRequest extends WholeBody {
+class BufferedRequest extends BufferedBody {
   readonly #handler: Handler;
 
   constructor(exchange: Exchange, handler: Handler, keepsBody: boolean) {
@@ -238,6 +238,6 @@ class WholeRequest extends WholeBody {
 
   protected handle(body: Bytes): void {
     const { exchange } = this;
-    this.#handler({ ...exchange.head, body: body.slice() }, (response) => exchange.answer(response));
+    this.#handler({ ...exchange.head, body: body.slice() }, (response) => exchange.respond(response));
   }
 }

@@ -4,18 +4,18 @@ import { test } from 'node:test';
 import { noBytes, text, utf8 } from '../base/bytes.js';
 import type { ClusterId } from '../base/ids.js';
 import { silentLogger } from '../base/logger.js';
-import type { HashKvAnswer } from '../member/hashes/kv-hashing.js';
+import type { HashKvResult } from '../member/hashes/kv-hashing.js';
 import { decodeHashKvResponse, encodeHashKvRequest } from '../wire/messages/hash-kv-json.js';
 import { hashKvHandler } from './hash-kv-peers.js';
 import type { HttpResponse } from './message.js';
 
-function ask(body: string, answer: HashKvAnswer, cluster = '', method = 'GET') {
+function ask(body: string, result: HashKvResult, cluster = '', method = 'GET') {
   let response: HttpResponse | undefined;
-  let asked: number | undefined;
+  let requested: number | undefined;
   const hashing = {
-    hashKv(revision: number, done: (answer: HashKvAnswer) => void) {
-      asked = revision;
-      done(answer);
+    hashKv(revision: number, done: (result: HashKvResult) => void) {
+      requested = revision;
+      done(result);
     },
   };
   const headers = { 'x-etcd-cluster-id': cluster };
@@ -25,17 +25,17 @@ function ask(body: string, answer: HashKvAnswer, cluster = '', method = 'GET') {
   });
   const shown = response?.body;
   return {
-    asked,
+    requested,
     headers: response?.headers,
     said: `${response?.status} ${typeof shown === 'string' ? shown : text(shown ?? noBytes)}`,
   };
 }
 
-const found: HashKvAnswer = { ok: true, hash: 1111663510, compactRevision: 23, revision: 35, current: 36 };
+const found: HashKvResult = { ok: true, hash: 1111663510, compactRevision: 23, revision: 35, current: 36 };
 
 test('a hash', () => {
-  const { asked, headers, said } = ask('{"revision":35}', found, 'c1');
-  equal(asked, 35);
+  const { requested, headers, said } = ask('{"revision":35}', found, 'c1');
+  equal(requested, 35);
   equal(said, '200 {"header":{"revision":36},"hash":1111663510,"compact_revision":23,"hash_revision":35}');
   deepEqual(headers, { 'X-Etcd-Cluster-ID': 'c1', 'Content-Type': 'application/json' });
   deepEqual(decodeHashKvResponse(utf8(said.slice(4))), {
@@ -50,12 +50,12 @@ test('a hash', () => {
 });
 
 test('bodies that Go accepts, and those that it refuses', () => {
-  equal(ask('{}', found).asked, 0);
-  equal(ask('null', found).asked, 0);
-  equal(ask('{"Revision":7,"other":[1]}', found).asked, 7);
-  equal(ask('{"revision":9223372036854775807}', found).asked, Number.MAX_SAFE_INTEGER);
+  equal(ask('{}', found).requested, 0);
+  equal(ask('null', found).requested, 0);
+  equal(ask('{"Revision":7,"other":[1]}', found).requested, 7);
+  equal(ask('{"revision":9223372036854775807}', found).requested, Number.MAX_SAFE_INTEGER);
   const negative = ask('{"revision":-3}', found);
-  equal(negative.asked, -3);
+  equal(negative.requested, -3);
   equal(negative.said.endsWith('"hash_revision":-3}'), true);
   for (const body of ['', '{', '[]', '7', '{"revision":"7"}', '{"revision":1.5}', '{"revision":[1]}', '\0']) {
     equal(ask(body, found).said, '400 error unmarshalling request\n', body);

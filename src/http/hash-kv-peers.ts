@@ -4,48 +4,49 @@
  */
 import { type ClusterId, idToHex } from '../base/ids.js';
 import type { Logger } from '../base/logger.js';
-import { checkYourselfPath, type HashCheck } from '../member/hashes/hash-check.js';
-import type { KvHashing } from '../member/hashes/kv-hashing.js';
-import { hashKvRefusals } from '../member/peers/peer-hashes.js';
+import { checkHashPath, type HashCheck } from '../member/hashes/hash-check.js';
+import type { KvHasher } from '../member/hashes/kv-hashing.js';
+import { hashKvErrors } from '../member/peers/peer-hashes.js';
 import { decodeHashKvRequest, encodeHashKvResponse } from '../wire/messages/hash-kv-json.js';
 import { errorResponse, type Handler, okEmpty } from './message.js';
 import { onlyGet } from './router.js';
 
-export interface HashKvPeerParts {
+export interface HashKvPeerDeps {
   readonly clusterId: ClusterId;
-  readonly hashing: KvHashing;
+  readonly hashing: KvHasher;
   readonly log: Logger;
 }
 
-export function hashKvHandler({ clusterId, hashing, log }: HashKvPeerParts): Handler {
+export function hashKvHandler({ clusterId, hashing, log }: HashKvPeerDeps): Handler {
   const cluster = idToHex(clusterId);
   return onlyGet(({ headers, body }, respond) => {
-    const theirs = headers['x-etcd-cluster-id'] ?? '';
-    if (theirs !== '' && theirs !== cluster) return respond(errorResponse(412, hashKvRefusals.clusterIdMismatch));
+    const peerCluster = headers['x-etcd-cluster-id'] ?? '';
+    if (peerCluster !== '' && peerCluster !== cluster)
+      return respond(errorResponse(412, hashKvErrors.clusterIdMismatch));
     const revision = decodeHashKvRequest(body);
     if (revision === undefined) {
       log.warn('failed to unmarshal request');
       return respond(errorResponse(400, 'error unmarshalling request'));
     }
-    hashing.hashKv(revision, (answer) => {
-      if (!answer.ok) {
-        const error = hashKvRefusals[answer.error];
+    hashing.hashKv(revision, (result) => {
+      if (!result.ok) {
+        const error = hashKvErrors[result.error];
         log.warn('failed to get hashKV', { 'requested-revision': revision, error });
         return respond(errorResponse(400, error));
       }
       // A negative revision hashes nothing, and is returned unchanged.
-      const shown = { ...answer, revision: revision < 0 ? revision : answer.revision };
-      const answered = { 'X-Etcd-Cluster-ID': cluster, 'Content-Type': 'application/json' };
-      respond({ status: 200, headers: answered, body: encodeHashKvResponse(shown) });
+      const reply = { ...result, revision: revision < 0 ? revision : result.revision };
+      const replyHeaders = { 'X-Etcd-Cluster-ID': cluster, 'Content-Type': 'application/json' };
+      respond({ status: 200, headers: replyHeaders, body: encodeHashKvResponse(reply) });
     });
   });
 }
 
 /** The route on the peer port by which a member tells another one that its data differs from that of a majority. */
-export function checkYourselfRoute(check: Pick<HashCheck, 'requested'>): readonly [string, Handler] {
+export function checkYourselfRoute(check: Pick<HashCheck, 'requestCheck'>): readonly [string, Handler] {
   const handler: Handler = ({ method }, respond) => {
     if (method !== 'POST') respond(errorResponse(405, 'Method Not Allowed', { Allow: 'POST' }));
-    else respond(check.requested() ? okEmpty : errorResponse(409, 'this member does not repair itself'));
+    else respond(check.requestCheck() ? okEmpty : errorResponse(409, 'this member does not repair itself'));
   };
-  return [checkYourselfPath, handler];
+  return [checkHashPath, handler];
 }

@@ -50,27 +50,27 @@ export class HealthCounters {
 
   count(kind: string, name: string, ok: boolean): void {
     const key = `${kind} ${name}`;
-    const known = this.checks.get(key) ?? { successes: 0, errors: 0, last: 0 };
-    if (ok) known.successes++;
-    else known.errors++;
-    known.last = ok ? 1 : 0;
-    this.checks.set(key, known);
+    const counts = this.checks.get(key) ?? { successes: 0, errors: 0, last: 0 };
+    if (ok) counts.successes++;
+    else counts.errors++;
+    counts.last = ok ? 1 : 0;
+    this.checks.set(key, counts);
   }
 }
 
-export type HealthParts = { readonly probe: HealthProbe; readonly counters: HealthCounters; readonly log: Logger };
+export type HealthDeps = { readonly probe: HealthProbe; readonly counters: HealthCounters; readonly log: Logger };
 
-export function healthRoutes(parts: HealthParts): readonly (readonly [path: string, handler: Handler])[] {
-  const routes: (readonly [string, Handler])[] = [['/health', healthHandler(parts)]];
+export function healthRoutes(deps: HealthDeps): readonly (readonly [path: string, handler: Handler])[] {
+  const routes: (readonly [string, Handler])[] = [['/health', healthHandler(deps)]];
   for (const [kind, list] of Object.entries<CheckList>(lists)) {
-    routes.push([`/${kind}`, checksHandler(parts, kind, list, true)]);
-    for (const each of list) routes.push([`/${kind}/${each[0]}`, checksHandler(parts, kind, [each], false)]);
+    routes.push([`/${kind}`, checksHandler(deps, kind, list, true)]);
+    for (const each of list) routes.push([`/${kind}/${each[0]}`, checksHandler(deps, kind, [each], false)]);
   }
   return routes;
 }
 
-function healthHandler({ probe, counters, log }: HealthParts): Handler {
-  const answer = (reason: string, respond: Respond) => {
+function healthHandler({ probe, counters, log }: HealthDeps): Handler {
+  const finish = (reason: string, respond: Respond) => {
     const ok = reason === '';
     const body = JSON.stringify({ health: String(ok), reason });
     if (ok) {
@@ -89,32 +89,32 @@ function healthHandler({ probe, counters, log }: HealthParts): Handler {
     const query = new URLSearchParams(request.query);
     const excluded = new Set(query.getAll('exclude'));
     const raised = probe.alarms().find((alarm) => !excluded.has(alarmName(alarm)));
-    if (raised !== undefined) return answer(`ALARM ${shownAlarm(alarmName(raised))}`, respond);
+    if (raised !== undefined) return finish(`ALARM ${alarmLabel(alarmName(raised))}`, respond);
     const serializable = query.get('serializable') === 'true';
-    if (!serializable && !probe.hasLeader()) return answer('RAFT NO LEADER', respond);
+    if (!serializable && !probe.hasLeader()) return finish('RAFT NO LEADER', respond);
     probe.read(serializable ? 'serializable' : 'linearizable', (error) => {
-      answer(error === undefined ? '' : `RANGE ERROR:${error}`, respond);
+      finish(error === undefined ? '' : `RANGE ERROR:${error}`, respond);
     });
   };
 }
 
-const shownAlarm = (name: string): string => (name === 'NOSPACE' || name === 'CORRUPT' ? name : 'UNKNOWN');
+const alarmLabel = (name: string): string => (name === 'NOSPACE' || name === 'CORRUPT' ? name : 'UNKNOWN');
 
 /** `root` is true for the path that runs all checks. Only that path lets clients exclude some. */
-function checksHandler(parts: HealthParts, kind: string, list: CheckList, root: boolean): Handler {
-  const { probe, counters, log } = parts;
+function checksHandler(deps: HealthDeps, kind: string, list: CheckList, root: boolean): Handler {
+  const { probe, counters, log } = deps;
   return (request, respond) => {
     if (request.method !== 'GET') {
       log.warn('Health request error', { path: request.path, 'status-code': 405 });
       return respond(methodNotAllowed);
     }
     const query = new URLSearchParams(request.query);
-    const chosen = root ? withoutExcluded(list, query, log) : list;
-    const errors: (string | undefined)[] = chosen.map(() => undefined);
-    let waiting = chosen.length;
-    const finish = () => respond(checksResponse(request, query.has('verbose'), reportOf(chosen, errors), log));
+    const selected = root ? withoutExcluded(list, query, log) : list;
+    const errors: (string | undefined)[] = selected.map(() => undefined);
+    let waiting = selected.length;
+    const finish = () => respond(checksResponse(request, query.has('verbose'), reportOf(selected, errors), log));
     if (waiting === 0) return finish();
-    for (const [i, [name, check]] of chosen.entries()) {
+    for (const [i, [name, check]] of selected.entries()) {
       check(probe, (error) => {
         errors[i] = error;
         counters.count(kind, name, error === undefined);
@@ -145,12 +145,12 @@ function checksResponse(request: HttpRequest, verbose: boolean, report: Report, 
 
 function withoutExcluded(list: CheckList, query: URLSearchParams, log: Logger): CheckList {
   const excluded = new Set(query.getAll('exclude').filter((name) => name !== ''));
-  const kept = list.filter(([name]) => !excluded.delete(name));
+  const included = list.filter(([name]) => !excluded.delete(name));
   if (excluded.size > 0) {
     const missing = [...excluded].map((name) => `"${name}"`).join(',');
     log.warn('some health checks cannot be excluded', { 'missing-health-checks': missing });
   }
-  return kept;
+  return included;
 }
 
 export function healthFamilies(counters: HealthCounters): readonly Family[] {

@@ -1,7 +1,7 @@
 /** HTTP/2 requests that are not gRPC, as exchanges. */
 import type { Bytes } from '../base/bytes.js';
 import type { PlainExchange, PlainHandler } from '../wire/grpc/plain.js';
-import { Exchange, type Receiver, type ResponseHeaders, type Serve, unanswered } from './exchange.js';
+import { Exchange, pendingReceiver, type Receiver, type ResponseHeaders, type Serve } from './exchange.js';
 import { badRequest, type HttpHead, readTarget } from './message.js';
 
 /** Endpoints that need the whole body refuse one that is longer than `bodyBytesMax`. */
@@ -11,37 +11,37 @@ export function plainHandler(serve: Serve, { bodyBytesMax }: { readonly bodyByte
     request(plain) {
       const exchange = new Http2Exchange(plain, bodyBytesMax);
       plain.state = exchange;
-      if (exchange.isReadable) exchange.receiver = serve(exchange);
-      else exchange.answer(badRequest);
+      if (exchange.hasValidTarget) exchange.receiver = serve(exchange);
+      else exchange.respond(badRequest);
     },
     data: (plain, bytes, start, end) => receiverOf(plain).data?.(bytes, start, end),
     requestEnded: (plain) => receiverOf(plain).received?.(),
     aborted(plain, byServer) {
       if (plain.state instanceof Http2Exchange) plain.state.reportStatus(0);
-      receiverOf(plain).gone?.(byServer);
+      receiverOf(plain).canceled?.(byServer);
     },
     drained: (plain) => receiverOf(plain).drained?.(),
   };
 }
 
 /** HTTP/1.1 headers about the connection, which are not allowed in HTTP/2. Source: RFC 9113, section 8.2.2. */
-const ofConnection = new Set(['connection', 'keep-alive', 'transfer-encoding']);
+const hopByHopHeaders = new Set(['connection', 'keep-alive', 'transfer-encoding']);
 
 class Http2Exchange extends Exchange {
   readonly #plain: PlainExchange;
-  readonly isReadable: boolean;
-  receiver = unanswered;
+  readonly hasValidTarget: boolean;
+  receiver = pendingReceiver;
 
   constructor(plain: PlainExchange, bodyBytesMax: number) {
     const target = readTarget(plain.path);
     const headers = headersOf(plain);
     const { host = '' } = headers;
-    super({ method: plain.method, path: '', query: '', ...target, host, headers, ...plain.facts }, bodyBytesMax);
+    super({ method: plain.method, path: '', query: '', ...target, host, headers, ...plain.info }, bodyBytesMax);
     this.#plain = plain;
-    this.isReadable = target !== undefined;
+    this.hasValidTarget = target !== undefined;
   }
 
-  override get announcedBytes(): number {
+  override get contentLength(): number {
     return Number(this.head.headers['content-length']) || 0;
   }
 
@@ -54,9 +54,9 @@ class Http2Exchange extends Exchange {
   }
 
   protected writeHead(status: number, headers: ResponseHeaders, common: ResponseHeaders): void {
-    this.#plain.begin(
+    this.#plain.writeHead(
       status,
-      Object.entries({ ...common, ...headers }).filter(([name]) => !ofConnection.has(name.toLowerCase())),
+      Object.entries({ ...common, ...headers }).filter(([name]) => !hopByHopHeaders.has(name.toLowerCase())),
     );
   }
 

@@ -38,10 +38,10 @@ class Leader {
     const whenApplied = (waiter: ReadWaiter) =>
       this.failure === undefined ? waiter.confirmed() : waiter.failed(this.failure);
     const catchUp = { whenApplied };
-    const proof = { isSure: true, whenSure: (waiter: ReadWaiter) => waiter.confirmed() };
+    const proof = { isConfirmed: true, whenConfirmed: (waiter: ReadWaiter) => waiter.confirmed() };
     const { store, deadlines } = this;
-    const parts = { store, deadlines, catchUp, proof, revocations: this.revocations };
-    const lessor = new Lessor({ ...parts, taskQueue: new TaskQueue(), leader: noOtherLeader });
+    const deps = { store, deadlines, catchUp, leadership: proof, revocations: this.revocations };
+    const lessor = new Lessor({ ...deps, taskQueue: new TaskQueue(), leader: noOtherLeader });
     this.#routes = new Map(leasePeerRoutes({ lessor }));
     this.deadlines.promote(0);
     store.grant(7n as LeaseId, 60);
@@ -49,12 +49,12 @@ class Leader {
   }
 
   ask(path: string, body: Bytes, method = 'POST'): HttpResponse | undefined {
-    let answer: HttpResponse | undefined;
+    let reply: HttpResponse | undefined;
     const request = { method, path, body, query: '', host: '', headers: {}, secure: false };
     this.#routes.get(path)?.(request, (response) => {
-      answer = response;
+      reply = response;
     });
-    return answer;
+    return reply;
   }
 
   renew(ID: bigint): HttpResponse | undefined {
@@ -94,7 +94,7 @@ test('a renewal', () => {
 test('a renewal of an expired lease is answered when the lease is revoked, or when this member steps down', () => {
   const leader = new Leader();
   leader.clockMs = 60_000;
-  let answer: HttpResponse | undefined;
+  let reply: HttpResponse | undefined;
   const body = toBinary(LeaseKeepAliveRequestSchema, create(LeaseKeepAliveRequestSchema, { ID: 7n }));
   const request = { method: 'POST', path: '/leases', body, query: '', host: '', headers: {}, secure: false };
   const routes = new Map(
@@ -103,9 +103,9 @@ test('a renewal of an expired lease is answered when the lease is revoked, or wh
     }),
   );
   routes.get('/leases')?.(request, (response) => {
-    answer = response;
+    reply = response;
   });
-  equal(shown(answer), '400 not a primary lessor\n');
+  equal(shown(reply), '400 not a primary lessor\n');
   equal(leader.renew(7n), undefined);
   leader.store.detach(utf8('a'));
   leader.store.revoke(7n as LeaseId);

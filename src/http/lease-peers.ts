@@ -28,21 +28,21 @@ const malformed = errorResponse(400, 'error unmarshalling request');
 const noSuchLease = errorResponse(404, leaseNotFound);
 const notAppliedInTime = errorResponse(408, 'waiting for node to catch up its applied index has timed out');
 
-export interface LeasePeerParts {
+export interface LeasePeerDeps {
   readonly lessor: Pick<Lessor, 'renewHere' | 'renewAllHere' | 'timeToLiveHere'>;
   /** A Go member passes on what its clients ask about any lease. */
   readonly internal?: InternalLeases;
 }
 
-export function leasePeerRoutes(parts: LeasePeerParts): readonly (readonly [path: string, handler: Handler])[] {
+export function leasePeerRoutes(deps: LeasePeerDeps): readonly (readonly [path: string, handler: Handler])[] {
   return [
-    [leasesPath, posted((body, respond) => renew(parts, body, respond))],
-    [leaseBatchPath, posted((body, respond) => renewAll(parts, body, respond))],
-    [leasesInternalPath, posted((body, respond) => timeToLive(parts, body, respond))],
+    [leasesPath, onlyPost((body, respond) => renew(deps, body, respond))],
+    [leaseBatchPath, onlyPost((body, respond) => renewAll(deps, body, respond))],
+    [leasesInternalPath, onlyPost((body, respond) => timeToLive(deps, body, respond))],
   ];
 }
 
-function posted(handle: (body: Uint8Array, respond: Respond) => void): Handler {
+function onlyPost(handle: (body: Uint8Array, respond: Respond) => void): Handler {
   return ({ method, body }, respond) => {
     if (method !== 'POST') return respond(wrongMethod);
     if (body.length > bodyBytesMax) return respond(tooLarge);
@@ -50,7 +50,7 @@ function posted(handle: (body: Uint8Array, respond: Respond) => void): Handler {
   };
 }
 
-function renew({ lessor, internal = noInternalLeases }: LeasePeerParts, body: Uint8Array, respond: Respond): void {
+function renew({ lessor, internal = noInternalLeases }: LeasePeerDeps, body: Uint8Array, respond: Respond): void {
   const decoded = decodeGenerated(LeaseKeepAliveRequestSchema, body, 0, body.length);
   if (!decoded.ok) return respond(malformed);
   const id = decoded.message.ID as LeaseId;
@@ -58,45 +58,45 @@ function renew({ lessor, internal = noInternalLeases }: LeasePeerParts, body: Ui
     renewed(ttlSeconds) {
       if (ttlSeconds === 0) return respond(noSuchLease);
       const renewed = create(LeaseKeepAliveResponseSchema, { ID: id, TTL: BigInt(ttlSeconds) });
-      respond(answerOf(toBinary(LeaseKeepAliveResponseSchema, renewed)));
+      respond(okResponse(toBinary(LeaseKeepAliveResponseSchema, renewed)));
     },
-    failed: (error) => respond(refusal(error, 400)),
+    failed: (error) => respond(failureResponse(error, 400)),
   });
 }
 
-function renewAll({ lessor, internal = noInternalLeases }: LeasePeerParts, body: Uint8Array, respond: Respond): void {
+function renewAll({ lessor, internal = noInternalLeases }: LeasePeerDeps, body: Uint8Array, respond: Respond): void {
   const ids = decodeLeaseBatch(body)?.map((id) => internal.visible(id as LeaseId));
   if (ids === undefined) return respond(malformed);
   lessor.renewAllHere(ids, {
-    renewed: (seconds) => respond(answerOf(encodeLeaseBatch(seconds.map((each) => BigInt(each ?? renewAlone))))),
-    failed: (error) => respond(refusal(error, 400)),
+    renewed: (seconds) => respond(okResponse(encodeLeaseBatch(seconds.map((each) => BigInt(each ?? renewAlone))))),
+    failed: (error) => respond(failureResponse(error, 400)),
   });
 }
 
-function timeToLive({ lessor, internal = noInternalLeases }: LeasePeerParts, body: Uint8Array, respond: Respond): void {
+function timeToLive({ lessor, internal = noInternalLeases }: LeasePeerDeps, body: Uint8Array, respond: Respond): void {
   const decoded = decodeGenerated(LeaseInternalRequestSchema, body, 0, body.length);
   // etcd's handler panics if the inner request is missing.
-  const question = decoded.ok ? decoded.message.LeaseTimeToLiveRequest : undefined;
-  if (question === undefined) return respond(malformed);
-  lessor.timeToLiveHere(internal.visible(question.ID as LeaseId), question.keys, {
-    answered(found) {
+  const request = decoded.ok ? decoded.message.LeaseTimeToLiveRequest : undefined;
+  if (request === undefined) return respond(malformed);
+  lessor.timeToLiveHere(internal.visible(request.ID as LeaseId), request.keys, {
+    resolved(found) {
       if (found.grantedSeconds === 0) return respond(noSuchLease);
       const writer = new Writer(found.keys.length + 64);
-      writeInternalTimeToLive(writer, question.ID as LeaseId, found);
-      respond(answerOf(writer.bytes.subarray(0, writer.at)));
+      writeInternalTimeToLive(writer, request.ID as LeaseId, found);
+      respond(okResponse(writer.bytes.subarray(0, writer.at)));
     },
     failed: (error) => {
       // etcd's text for a leader that steps down during the request.
-      if (error === 'leaderChanged') respond(refusal('notPrimaryLessor', 500));
-      else respond(refusal(error, 400));
+      if (error === 'leaderChanged') respond(failureResponse('notPrimaryLessor', 500));
+      else respond(failureResponse(error, 400));
     },
   });
 }
 
-function refusal(error: ErrorName, status: number): HttpResponse {
+function failureResponse(error: ErrorName, status: number): HttpResponse {
   return error === 'timeoutAppliedIndex' ? notAppliedInTime : errorResponse(status, errors[error].text);
 }
 
-function answerOf(body: Bytes): HttpResponse {
+function okResponse(body: Bytes): HttpResponse {
   return { status: 200, headers: { 'Content-Type': leaseBodyType }, body };
 }

@@ -8,17 +8,17 @@
 import type { HttpHead } from './message.js';
 
 /** Its value does not matter. */
-export const pageHeader = 'quorate-dashboard';
+export const dashboardHeader = 'quorate-dashboard';
 
 const proxyHeaders = ['forwarded', 'via', 'x-forwarded-for', 'x-forwarded-host', 'x-forwarded-proto', 'x-real-ip'];
 
-export function isOfPage({ headers }: Pick<HttpHead, 'headers'>): boolean {
-  return headers[pageHeader] !== undefined && (headers['sec-fetch-site'] ?? 'same-origin') === 'same-origin';
+export function isFromDashboard({ headers }: Pick<HttpHead, 'headers'>): boolean {
+  return headers[dashboardHeader] !== undefined && (headers['sec-fetch-site'] ?? 'same-origin') === 'same-origin';
 }
 
 /** Undefined if the request has no certificate, or if its name must not count. */
-export function certifiedName(head: Pick<HttpHead, 'headers' | 'commonName'>): string | undefined {
-  return isOfPage(head) && !isProxied(head) ? head.commonName || undefined : undefined;
+export function trustedCommonName(head: Pick<HttpHead, 'headers' | 'commonName'>): string | undefined {
+  return isFromDashboard(head) && !isProxied(head) ? head.commonName || undefined : undefined;
 }
 
 export const isProxied = ({ headers }: Pick<HttpHead, 'headers'>): boolean =>

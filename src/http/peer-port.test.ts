@@ -12,7 +12,7 @@ import type { ErrorName } from '../wire/errors.js';
 import { ask as askValue } from './fixtures/value-exchange.js';
 import type { HttpResponse } from './message.js';
 import { peerRoutes } from './peer-port.js';
-import { router, wholeRoutes } from './router.js';
+import { bufferedRoutes, router } from './router.js';
 
 const one: Member = { id: 0xa1n as MemberId, peerUrls: ['http://p'], isLearner: true, name: '', clientUrls: [] };
 const list = '[{"id":161,"peerURLs":["http://p"],"isLearner":true}]\n';
@@ -21,18 +21,18 @@ function ask(
   method: string,
   path: string,
   failure?: ErrorName,
-  asked: unknown[] = [],
+  calls: unknown[] = [],
   guard: Guard = allowAllGuard,
 ): HttpResponse | undefined {
   const serve = router(
-    wholeRoutes(
+    bufferedRoutes(
       peerRoutes({
         clusterId: 0xc1n,
         log: silentLogger,
         guard,
         listMembers: (done) => done([one]),
         promote(id, token, waiter) {
-          asked.push(id, token);
+          calls.push(id, token);
           if (failure === undefined) waiter.changed([one]);
           else waiter.failed(failure);
         },
@@ -45,17 +45,17 @@ function ask(
   let response: HttpResponse | undefined;
   const headers = { authorization: 'token' };
   const request = { method, path, query: '', host: '', headers, body: noBytes, secure: false };
-  askValue(serve, request, (answer) => {
-    response = answer;
+  askValue(serve, request, (reply) => {
+    response = reply;
   });
   return response;
 }
 
-const told = (response: HttpResponse | undefined) => [response?.status, text(response?.body as Bytes)];
+const summary = (response: HttpResponse | undefined) => [response?.status, text(response?.body as Bytes)];
 
 test('the list of members, with the id of the cluster', () => {
   const response = ask('GET', '/members');
-  deepEqual(told(response), [200, list]);
+  deepEqual(summary(response), [200, list]);
   equal(response?.headers['X-Etcd-Cluster-ID'], 'c1');
   equal(ask('POST', '/members')?.status, 405);
 });
@@ -66,24 +66,24 @@ test('a member tells its progress to whoever asks', () => {
 });
 
 test('a promotion on behalf of a user', () => {
-  const asked: unknown[] = [];
-  deepEqual(told(ask('POST', '/members/promote/161', undefined, asked)), [200, list]);
-  deepEqual(asked, [161n, 'token']);
+  const calls: unknown[] = [];
+  deepEqual(summary(ask('POST', '/members/promote/161', undefined, calls)), [200, list]);
+  deepEqual(calls, [161n, 'token']);
   equal(ask('GET', '/members/promote/161')?.headers.Allow, 'POST');
 });
 
 test('a promotion by a user without permission', () => {
   const guard = new RecordingGuard();
-  guard.refusals.set('root', 'permissionDenied');
-  const asked: unknown[] = [];
-  deepEqual(told(ask('POST', '/members/promote/161', undefined, asked, guard)), [
+  guard.rejections.set('root', 'permissionDenied');
+  const calls: unknown[] = [];
+  deepEqual(summary(ask('POST', '/members/promote/161', undefined, calls, guard)), [
     500,
     '{"message":"Internal Server Error"}',
   ]);
-  deepEqual([asked, guard.asked], [[], ['token@7 root']]);
+  deepEqual([calls, guard.checks], [[], ['token@7 root']]);
 });
 
-const refusals: readonly (readonly [string, ErrorName | undefined, number, string])[] = [
+const cases: readonly (readonly [string, ErrorName | undefined, number, string])[] = [
   ['x', undefined, 404, 'member x not found in cluster\n'],
   ['18446744073709551616', undefined, 404, 'member 18446744073709551616 not found in cluster\n'],
   ['1', 'memberNotFound', 404, 'membership: ID not found\n'],
@@ -92,14 +92,14 @@ const refusals: readonly (readonly [string, ErrorName | undefined, number, strin
   ['1', 'notEnoughStarted', 500, '{"message":"Internal Server Error"}'],
 ];
 
-for (const [id, failure, status, body] of refusals) {
+for (const [id, failure, status, body] of cases) {
   test(`a refused promotion of ${id}: ${failure ?? 'no id'}`, () => {
-    deepEqual(told(ask('POST', `/members/promote/${id}`, failure)), [status, body]);
+    deepEqual(summary(ask('POST', `/members/promote/${id}`, failure)), [status, body]);
   });
 }
 
 test('whether a downgrade is in progress, as a linearizable read', () => {
-  deepEqual(told(ask('GET', '/downgrade/enabled')), [200, 'true']);
+  deepEqual(summary(ask('GET', '/downgrade/enabled')), [200, 'true']);
   const failed = 'failed linearized read: etcdserver: request timed out\n';
-  deepEqual(told(ask('GET', '/downgrade/enabled', 'timeout')), [500, failed]);
+  deepEqual(summary(ask('GET', '/downgrade/enabled', 'timeout')), [500, failed]);
 });

@@ -8,13 +8,13 @@ import { idToHex, type MemberId } from '../base/ids.js';
 import { jsonText } from '../base/json.js';
 import type { Logger } from '../base/logger.js';
 import { type Member, memberJson } from '../cluster/member.js';
-import { membershipTexts } from '../cluster/texts.js';
+import { membershipErrors } from '../cluster/texts.js';
 import { progressPath } from '../member/membership/learner-progress.js';
 import type { ChangeWaiter } from '../member/membership/reconfiguration.js';
 import { backgroundContext, type ReadWaiter } from '../member/ports/member-api.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import { errorResponse, type Handler, jsonResponse } from './message.js';
-import { rootRefusal } from './root-refusal.js';
+import { checkRootAccess } from './root-refusal.js';
 import { onlyGet } from './router.js';
 
 export interface PeerPort {
@@ -40,7 +40,7 @@ export function peerRoutes(port: PeerPort): readonly (readonly [path: string, ha
   ];
 }
 
-const ofCluster = ({ clusterId }: PeerPort) => ({ 'X-Etcd-Cluster-ID': idToHex(clusterId) });
+const clusterHeader = ({ clusterId }: PeerPort) => ({ 'X-Etcd-Cluster-ID': idToHex(clusterId) });
 
 function membersHandler(port: PeerPort): Handler {
   return (_, respond) => port.listMembers((members) => respond(memberList(port, members)));
@@ -48,12 +48,12 @@ function membersHandler(port: PeerPort): Handler {
 
 function memberList(port: PeerPort, members: readonly Member[]) {
   const response = jsonResponse(`${jsonText(members.map(memberJson))}\n`);
-  return { ...response, headers: { ...response.headers, ...ofCluster(port) } };
+  return { ...response, headers: { ...response.headers, ...clusterHeader(port) } };
 }
 
 function downgradeHandler(port: PeerPort): Handler {
   return (_, respond) => {
-    const headers = ofCluster(port);
+    const headers = clusterHeader(port);
     port.readIndex({
       context: backgroundContext,
       confirmed() {
@@ -66,32 +66,32 @@ function downgradeHandler(port: PeerPort): Handler {
 }
 
 function promoteHandler(port: PeerPort): Handler {
-  return ({ method, path, headers: asked, peer = '' }, respond) => {
+  return ({ method, path, headers: received, peer = '' }, respond) => {
     if (method !== 'POST') return respond(errorResponse(405, 'Method Not Allowed', { Allow: 'POST' }));
-    const headers = ofCluster(port);
-    const written = path.slice(promotePrefix.length);
-    const id = /^\d+$/.test(written) ? BigInt(written) : -1n;
-    if (id < 0n || id > idMax) return respond(errorResponse(404, `member ${written} not found in cluster`, headers));
+    const headers = clusterHeader(port);
+    const idText = path.slice(promotePrefix.length);
+    const id = /^\d+$/.test(idText) ? BigInt(idText) : -1n;
+    if (id < 0n || id > idMax) return respond(errorResponse(404, `member ${idText} not found in cluster`, headers));
     const failed = (error: ErrorName) => {
-      const text = refusalTexts[error];
+      const text = peerErrorTexts[error];
       port.log.warn('failed to promote a member', { 'member-id': idToHex(id), error: text ?? errors[error].text });
       if (text !== undefined) return respond(errorResponse(error === 'memberNotFound' ? 404 : 412, text, headers));
       const body = jsonText({ message: 'Internal Server Error' });
       respond({ ...jsonResponse(body), status: 500, headers: { ...headers, 'Content-Type': 'application/json' } });
     };
     // Another member forwards this on behalf of a user, with the user's token. Its certificate names no user.
-    const context = { ...backgroundContext, authorize: () => rootRefusal(port.guard, { headers: asked, peer }) };
+    const context = { ...backgroundContext, authorize: () => checkRootAccess(port.guard, { headers: received, peer }) };
     const changed = (members: readonly Member[]) => respond(memberList(port, members));
-    const promote = () => port.promote(id as MemberId, asked.authorization, { context, changed, failed });
+    const promote = () => port.promote(id as MemberId, received.authorization, { context, changed, failed });
     // This member may not have applied the user's login yet.
-    if (port.guard.isOpen) promote();
+    if (port.guard.allowsAll) promote();
     else port.readIndex({ context, confirmed: promote, failed });
   };
 }
 
 /** Texts by which other members recognize an error. */
-const refusalTexts: { readonly [Name in ErrorName]?: string } = {
-  memberNotFound: membershipTexts.memberNotFound,
-  memberNotLearner: membershipTexts.memberNotLearner,
+const peerErrorTexts: { readonly [Name in ErrorName]?: string } = {
+  memberNotFound: membershipErrors.memberNotFound,
+  memberNotLearner: membershipErrors.memberNotLearner,
   learnerNotReady: errors.learnerNotReady.text,
 };

@@ -5,35 +5,35 @@ import type { ServerCounters } from '../base/counters.js';
 import { idFromHex, idToHex, type MemberId } from '../base/ids.js';
 import { jsonText, parseJson } from '../base/json.js';
 import type { RepairDirectory } from '../member/damage/directory.js';
-import { markIn } from '../member/damage/history.js';
+import { parseHistoryMark } from '../member/damage/history.js';
 import type { RepairProgress } from '../member/damage/progress.js';
 import { repairCauses, repairPhases } from '../member/damage/status.js';
-import type { Boundary } from '../member/lifecycle/boundary.js';
+import type { ErrorBoundary } from '../member/lifecycle/boundary.js';
 import type { Mode } from '../member/ports/mode.js';
 import type { Repair } from '../member/repair/repair.js';
-import { encodeRevisions, rangeIn, revisionsPath } from '../member/repair/revisions.js';
+import { encodeRevisions, parseRange, revisionsPath } from '../member/repair/revisions.js';
 import { historyHeader, type RepairReport, repairPath, reportJson } from '../member/repair/survey.js';
-import { bodiless, type Serve, unanswered, whole } from './exchange.js';
+import { bodiless, buffered, pendingReceiver, type Serve } from './exchange.js';
 import { errorResponse, type Handler, type HttpHead, type HttpResponse, jsonResponse, textType } from './message.js';
 import type { Family, Sample } from './metrics/metrics-text.js';
 
 const conflictText = 'the history of this member conflicts with that of another; an operator must decide';
 const unavailable = errorResponse(503, 'this member is being repaired; use another one', { 'Retry-After': '1' });
 
-type RepairFigures = Pick<RepairProgress, 'status'> & {
+type RepairStats = Pick<RepairProgress, 'status'> & {
   readonly counts: RepairProgress['counts'] | undefined;
   readonly hasDifferingFiles?: boolean;
 };
 type Route = readonly [string, Handler];
 
-export const repairFiguresOf = (directory: RepairDirectory | undefined): RepairFigures => ({
+export const repairStatsOf = (directory: RepairDirectory | undefined): RepairStats => ({
   status: directory?.progress.status,
   counts: directory?.progress.counts,
   hasDifferingFiles: directory?.hasDifferingFiles === true,
 });
 
 /** The replacement of a lost disk counts as a repair too. */
-export function repairFamilies(progress: RepairFigures | undefined, server?: ServerCounters): readonly Family[] {
+export function repairFamilies(progress: RepairStats | undefined, server?: ServerCounters): readonly Family[] {
   const status = progress?.status?.phase === 'done' ? undefined : progress?.status;
   const phases = repairPhases.filter((phase) => phase !== 'done');
   return [
@@ -76,8 +76,8 @@ export function repairFamilies(progress: RepairFigures | undefined, server?: Ser
 /** GET describes this member. POST, with the id of a member as its body, sends the database to that member. */
 export function repairPeerRoute(repair: Pick<Repair, 'describe' | 'sendDatabase'>): readonly [string, Handler] {
   const handler: Handler = ({ method, headers, body }, respond) => {
-    const mark = headers[historyHeader];
-    const report = repair.describe(mark === undefined ? undefined : markIn(parseJson(mark)));
+    const position = headers[historyHeader];
+    const report = repair.describe(position === undefined ? undefined : parseHistoryMark(parseJson(position)));
     if (method === 'GET') return respond(jsonResponse(jsonText(reportJson(report))));
     if (method !== 'POST') return respond(errorResponse(405, 'Method Not Allowed', { Allow: 'GET, POST' }));
     if (headers['x-etcd-cluster-id'] !== idToHex(report.clusterId))
@@ -91,12 +91,12 @@ export function repairPeerRoute(repair: Pick<Repair, 'describe' | 'sendDatabase'
 }
 
 /** POST, with a range in JSON as its body, returns the first page of the revisions in it. */
-export function revisionsRoute(member: Pick<Repair, 'describe' | 'revisions'>): Route {
+export function revisionsRoute(repair: Pick<Repair, 'describe' | 'revisions'>): Route {
   const handler: Handler = ({ method, headers, body }, respond) => {
     if (method !== 'POST') return respond(errorResponse(405, 'Method Not Allowed', { Allow: 'POST' }));
-    if (headers['x-etcd-cluster-id'] !== idToHex(member.describe().clusterId))
+    if (headers['x-etcd-cluster-id'] !== idToHex(repair.describe().clusterId))
       return respond(errorResponse(412, 'cluster ID mismatch'));
-    const found = member.revisions(rangeIn(parseJson(text(body))));
+    const found = repair.revisions(parseRange(parseJson(text(body))));
     const type = { 'Content-Type': 'application/octet-stream' };
     respond(found === undefined ? unavailable : { status: 200, headers: type, body: encodeRevisions(found) });
   };
@@ -105,18 +105,18 @@ export function revisionsRoute(member: Pick<Repair, 'describe' | 'revisions'>): 
 
 /** For routes that may read values. */
 export function withinBoundary(
-  { mode, boundary }: { readonly mode: Mode; readonly boundary: Boundary },
+  { mode, boundary }: { readonly mode: Mode; readonly boundary: ErrorBoundary },
   routes: Iterable<Route>,
 ): Route[] {
   return [...routes].map(([path, handler]) => [
     path,
     (request, respond) => {
       if (mode.current === 'halted') return respond(unavailable);
-      const refuse = () => respond(unavailable);
-      boundary.listeners.add(refuse);
+      const reject = () => respond(unavailable);
+      boundary.listeners.add(reject);
       boundary.run(() =>
         handler(request, (response) => {
-          boundary.listeners.delete(refuse);
+          boundary.listeners.delete(reject);
           respond(response);
         }),
       );
@@ -125,18 +125,18 @@ export function withinBoundary(
 }
 
 /** For routes that cannot answer while a snapshot replaces the store. */
-export const needingStore = (mode: Mode, routes: readonly Route[]): Route[] =>
+export const requireStore = (mode: Mode, routes: readonly Route[]): Route[] =>
   routes.map(([path, handler]) => [
     path,
     (request, respond) => (mode.current !== 'running' ? respond(unavailable) : handler(request, respond)),
   ]);
 
 /** The peer port while raft does not run. */
-export function stoppedPeerPort(member: Pick<Repair, 'describe' | 'revisions'>): Serve {
-  const revisions = whole(revisionsRoute(member)[1]);
+export function stoppedPeerPort(repair: Pick<Repair, 'describe' | 'revisions'>): Serve {
+  const revisions = buffered(revisionsRoute(repair)[1]);
   const others = bodiless(({ method, path }, respond) =>
     respond(
-      method === 'GET' && path === repairPath ? jsonResponse(jsonText(reportJson(member.describe()))) : unavailable,
+      method === 'GET' && path === repairPath ? jsonResponse(jsonText(reportJson(repair.describe()))) : unavailable,
     ),
   );
   return (exchange) => (exchange.head.path === revisionsPath ? revisions : others)(exchange);
@@ -146,19 +146,19 @@ export function stoppedPeerPort(member: Pick<Repair, 'describe' | 'revisions'>):
 const apiPath = /^\/(v[23]|version$)/;
 
 /** The client and metrics ports during a repair. The member is alive, and a restart would only delay it, but it is not ready. */
-export function repairingPort(report: () => RepairReport, metrics: Serve, refused = () => {}): Serve {
+export function repairingPort(report: () => RepairReport, metrics: Serve, rejected = () => {}): Serve {
   // Many clients try another member only if the connection fails, as it does when etcd has stopped.
   const disconnect: Serve = (exchange) => {
-    refused();
+    rejected();
     exchange.abort();
-    return unanswered;
+    return pendingReceiver;
   };
-  const others = bodiless((request, respond) => respond(answerOf(request, report)));
+  const others = bodiless((request, respond) => respond(repairingResponse(request, report)));
   const serveOf = (path: string) => (path === '/metrics' ? metrics : apiPath.test(path) ? disconnect : others);
   return (exchange) => serveOf(exchange.head.path)(exchange);
 }
 
-function answerOf({ path, query }: HttpHead, report: () => RepairReport): HttpResponse {
+function repairingResponse({ path, query }: HttpHead, report: () => RepairReport): HttpResponse {
   const plain = (status: number, body: string) => ({ status, headers: { 'Content-Type': textType }, body });
   const isDiverged = report().repair?.isDiverged === true;
   if (path === '/livez' || path.startsWith('/livez/')) return plain(200, 'ok\n');
@@ -178,6 +178,6 @@ function answerOf({ path, query }: HttpHead, report: () => RepairReport): HttpRe
   if (path !== repairPath) return isDiverged ? errorResponse(503, conflictText) : unavailable;
   // Nobody can log in now, so paths and addresses are left out. The error of the damage has them too.
   const { repair, ...rest } = report();
-  const shown = repair && { ...repair, path: '', error: repair.failure, setAside: '' };
-  return jsonResponse(jsonText(reportJson({ ...rest, members: [], connected: [], repair: shown })));
+  const redacted = repair && { ...repair, path: '', error: repair.failure, setAside: '' };
+  return jsonResponse(jsonText(reportJson({ ...rest, members: [], connected: [], repair: redacted })));
 }

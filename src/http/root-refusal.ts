@@ -1,5 +1,5 @@
 import type { Caller, Credentials } from '../auth/caller.js';
-import type { Guard, Refusal } from '../auth/guard.js';
+import type { AuthError, Guard } from '../auth/guard.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { HttpHead } from './message.js';
 import { isProxied } from './page-requests.js';
@@ -10,7 +10,7 @@ type Sender = Pick<HttpHead, 'headers' | 'peer' | 'commonName'>;
  * Why the sender of an HTTP request may not do what only root may; undefined if it may. The header `Authorization` holds
  * its token.
  */
-export function rootRefusal(guard: Guard, sender: Sender): Refusal {
+export function checkRootAccess(guard: Guard, sender: Sender): AuthError {
   const caller = rootCaller(guard, sender);
   return typeof caller === 'string' ? caller : undefined;
 }

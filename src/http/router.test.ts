@@ -5,41 +5,41 @@ import { test } from 'node:test';
 import { type Bytes, noBytes, text } from '../base/bytes.js';
 import { ask } from './fixtures/value-exchange.js';
 import { type Handler, readTarget } from './message.js';
-import { router, wholeRoutes } from './router.js';
+import { bufferedRoutes, router } from './router.js';
 
-function answerTo(path: string, routes: readonly string[], method = 'GET'): string {
+function responseTo(path: string, routes: readonly string[], method = 'GET'): string {
   const named = (name: string): Handler => {
     return (_, respond) => respond({ status: 200, headers: {}, body: name });
   };
-  let told = '';
-  const serve = router(wholeRoutes(routes.map((route) => [route, named(route)] as const)));
+  let output = '';
+  const serve = router(bufferedRoutes(routes.map((route) => [route, named(route)] as const)));
   const place = readTarget(path) ?? { path, query: '' };
   ask(serve, { method, ...place, host: '', headers: {}, body: noBytes, secure: false }, (response) => {
-    told =
+    output =
       response.status === 200 ? text(response.body as Bytes) : `${response.status} ${response.headers.Location ?? ''}`;
   });
-  return told;
+  return output;
 }
 
 test('the nearest route above the path', () => {
   const routes = ['/v2/keys/', '/v2/keys/locked/', '/v2/keys/one', '/exact'];
-  const answers = (paths: readonly string[]) => paths.map((path) => answerTo(path, routes));
-  deepEqual(answers(['/v2/keys/', '/v2/keys/a', '/v2/keys/a/b', '/v2/keys/a/b/c/']), Array(4).fill('/v2/keys/'));
-  deepEqual(answers(['/v2/keys/locked/a/b', '/v2/keys/one']), ['/v2/keys/locked/', '/v2/keys/one']);
-  deepEqual(answers(['/exact', '/exact/a', '/v2/', '/']), ['/exact', '404 ', '404 ', '404 ']);
-  deepEqual(answerTo('/a/b', ['/']), '/');
+  const responses = (paths: readonly string[]) => paths.map((path) => responseTo(path, routes));
+  deepEqual(responses(['/v2/keys/', '/v2/keys/a', '/v2/keys/a/b', '/v2/keys/a/b/c/']), Array(4).fill('/v2/keys/'));
+  deepEqual(responses(['/v2/keys/locked/a/b', '/v2/keys/one']), ['/v2/keys/locked/', '/v2/keys/one']);
+  deepEqual(responses(['/exact', '/exact/a', '/v2/', '/']), ['/exact', '404 ', '404 ', '404 ']);
+  deepEqual(responseTo('/a/b', ['/']), '/');
 });
 
 test('a folder without its slash is redirected, unless it has a handler of its own', () => {
-  deepEqual(answerTo('/v2/keys', ['/v2/keys/']), '301 /v2/keys/');
-  deepEqual(answerTo('/v2/keys', ['/v2/keys/', '/'], 'POST'), '301 /v2/keys/');
-  deepEqual(answerTo('/v2/keys', ['/v2/keys/', '/v2/keys']), '/v2/keys');
+  deepEqual(responseTo('/v2/keys', ['/v2/keys/']), '301 /v2/keys/');
+  deepEqual(responseTo('/v2/keys', ['/v2/keys/', '/'], 'POST'), '301 /v2/keys/');
+  deepEqual(responseTo('/v2/keys', ['/v2/keys/', '/v2/keys']), '/v2/keys');
 });
 
 test('escaped slashes and dots are ordinary letters', () => {
   const routes = ['/v3/', '/health'];
-  deepEqual(answerTo('/v3/kv%2Fput', routes), '/v3/');
-  deepEqual(answerTo('/%763/%2e%2E/health', routes), '/v3/');
-  deepEqual(answerTo('/v3%2fkv/put', routes), '404 ');
-  deepEqual(answerTo('/%2Fhealth', routes), '404 ');
+  deepEqual(responseTo('/v3/kv%2Fput', routes), '/v3/');
+  deepEqual(responseTo('/%763/%2e%2E/health', routes), '/v3/');
+  deepEqual(responseTo('/v3%2fkv/put', routes), '404 ');
+  deepEqual(responseTo('/%2Fhealth', routes), '404 ');
 });

@@ -3,7 +3,7 @@
 import { type Port, routeDemands } from '../auth/demands.js';
 import { check } from '../base/check.js';
 import { cleanPath } from '../base/go-text.js';
-import { bodiless, type Serve, whole } from './exchange.js';
+import { bodiless, buffered, type Serve } from './exchange.js';
 import { type Handler, type HttpHead, type HttpResponse, methodNotAllowed, notFound } from './message.js';
 
 /** Exact paths. A path that ends with a slash also matches everything below it, unless a longer one does. */
@@ -18,25 +18,25 @@ const temporarily = { status: 307, text: 'Temporary Redirect' };
 const unmatched = bodiless((_, respond) => respond(notFound));
 
 export function router(routes: Routes): Serve {
-  const folders = [...routes].filter(([path]) => path.endsWith('/')).sort(([a], [b]) => b.length - a.length);
-  const lackingSlash = new Set(folders.map(([path]) => path.slice(0, -1)).filter((path) => !routes.has(path)));
-  const serveOf = (path: string) => routes.get(path) ?? folders.find((folder) => isBelow(path, folder[0]))?.[1];
+  const subtrees = [...routes].filter(([path]) => path.endsWith('/')).sort(([a], [b]) => b.length - a.length);
+  const lackingSlash = new Set(subtrees.map(([path]) => path.slice(0, -1)).filter((path) => !routes.has(path)));
+  const serveOf = (path: string) => routes.get(path) ?? subtrees.find((subtree) => isBelow(path, subtree[0]))?.[1];
   return (exchange) => {
     const { method } = exchange.head;
     const isOld = oldApi.test(exchange.head.path);
     // In the Go of etcd 3.4, escaped slashes and dots meant the same as others.
     const path = isOld ? exchange.head.path : (exchange.head.escapedPath ?? exchange.head.path);
-    const asked = method === 'CONNECT' ? path : cleanUrlPath(path);
-    const meant = lackingSlash.has(asked) ? `${asked}/` : asked;
-    if (meant === path) return (serveOf(path) ?? unmatched)(exchange);
+    const cleaned = method === 'CONNECT' ? path : cleanUrlPath(path);
+    const canonical = lackingSlash.has(cleaned) ? `${cleaned}/` : cleaned;
+    if (canonical === path) return (serveOf(path) ?? unmatched)(exchange);
     const { status, text } = isOld ? moved : temporarily;
-    return bodiless((request, respond) => respond(redirect(request, meant, status, text)))(exchange);
+    return bodiless((request, respond) => respond(redirect(request, canonical, status, text)))(exchange);
   };
 }
 
 /** Few folders end where the path has a slash, so that is checked first. */
-const isBelow = (path: string, folder: string): boolean =>
-  path.length >= folder.length && path.charCodeAt(folder.length - 1) === slashCode && path.startsWith(folder);
+const isBelow = (path: string, subtree: string): boolean =>
+  path.length >= subtree.length && path.charCodeAt(subtree.length - 1) === slashCode && path.startsWith(subtree);
 
 /** The routes of one port of the server. Each must have a demand on its caller. */
 export function portRouter(port: Port, routes: Routes): Serve {
@@ -49,8 +49,8 @@ export function portRouter(port: Port, routes: Routes): Serve {
 type ValueRoutes = Iterable<readonly [path: string, handler: Handler]>;
 
 /** Routes whose handlers take the whole request as a value. */
-export function wholeRoutes(routes: ValueRoutes): Routes {
-  return new Map([...routes].map(([path, handler]) => [path, whole(handler)]));
+export function bufferedRoutes(routes: ValueRoutes): Routes {
+  return new Map([...routes].map(([path, handler]) => [path, buffered(handler)]));
 }
 
 export function bodilessRoutes(routes: ValueRoutes): Routes {
@@ -73,11 +73,11 @@ function redirect(request: HttpHead, path: string, status: number, text: string)
   const location = encodeURI(path) + (request.query === '' ? '' : `?${request.query}`);
   const isRead = request.method === 'GET' || request.method === 'HEAD';
   const headers = { Location: location, ...(isRead && { 'Content-Type': 'text/html; charset=utf-8' }) };
-  const shown = location
+  const escaped = location
     .replaceAll('&', '&amp;')
     .replaceAll('<', '&lt;')
     .replaceAll('>', '&gt;')
     .replaceAll('"', '&#34;');
-  const body = request.method === 'GET' ? `<a href="${shown}">${text}</a>.\n\n` : '';
+  const body = request.method === 'GET' ? `<a href="${escaped}">${text}</a>.\n\n` : '';
   return { status, headers, body };
 }

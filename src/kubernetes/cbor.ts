@@ -2,34 +2,34 @@
  * Decodes CBOR (RFC 8949) as kube-apiserver writes custom resources with the feature gate `CBORServingAndStorage`. It writes
  * strings as byte strings, marks real bytes with a tag, and uses no items of indefinite length.
  */
-import { decoded } from '../base/go-text.js';
-import { base64Of, depthMax, integerOf, Malformed, type Tree } from './tree.js';
+import { tryDecodeUtf8 } from '../base/go-text.js';
+import { base64Of, depthMax, integerOf, MalformedError, type Tree } from './tree.js';
 
 const major = { unsigned: 0, negative: 1, bytes: 2, text: 3, array: 4, map: 5, tag: 6 } as const;
 const base64Tag = 22n;
 const simple: Readonly<Record<number, Tree>> = { 20: false, 21: true, 22: null, 23: null };
 
-/** Throws `Malformed`. */
+/** Throws `MalformedError`. */
 export function decodeCbor(bytes: Uint8Array): Tree {
   let at = 0;
   /** Each item takes a byte at least, so no count may be larger than the rest. */
-  const within = (count: bigint) => {
-    if (count > bytes.length - at) throw new Malformed('it ends in the middle of an item');
+  const checkedCount = (count: bigint) => {
+    if (count > bytes.length - at) throw new MalformedError('it ends in the middle of an item');
     return Number(count);
   };
   const take = (length: bigint) => {
     const start = at;
-    at += within(length);
+    at += checkedCount(length);
     return bytes.subarray(start, at);
   };
   const item = (depth: number, tag?: bigint): Tree => {
-    if (depth > depthMax) throw new Malformed('it is nested too deeply');
+    if (depth > depthMax) throw new MalformedError('it is nested too deeply');
     const [head = 0] = take(1n);
     const info = head & 31;
-    if (info > 27) throw new Malformed('an item has no definite length');
+    if (info > 27) throw new MalformedError('an item has no definite length');
     const extra = take(info < 24 ? 0n : 1n << BigInt(info - 24));
     const argument = info < 24 ? BigInt(info) : extra.reduce((sum, byte) => (sum << 8n) | BigInt(byte), 0n);
-    const times = <T>(read: () => T) => Array.from({ length: within(argument) }, read);
+    const repeat = <T>(read: () => T) => Array.from({ length: checkedCount(argument) }, read);
     switch (head >> 5) {
       case major.unsigned:
         return integerOf(argument);
@@ -38,12 +38,12 @@ export function decodeCbor(bytes: Uint8Array): Tree {
       case major.bytes:
       case major.text: {
         const content = take(argument);
-        return (tag === base64Tag ? undefined : decoded(content)) ?? base64Of(content);
+        return (tag === base64Tag ? undefined : tryDecodeUtf8(content)) ?? base64Of(content);
       }
       case major.array:
-        return times(() => item(depth + 1));
+        return repeat(() => item(depth + 1));
       case major.map:
-        return Object.fromEntries(times(() => [nameOf(item(depth + 1)), item(depth + 1)]));
+        return Object.fromEntries(repeat(() => [nameOf(item(depth + 1)), item(depth + 1)]));
       case major.tag:
         return item(depth + 1, argument);
       default:
@@ -51,12 +51,12 @@ export function decodeCbor(bytes: Uint8Array): Tree {
     }
   };
   const tree = item(0);
-  if (at < bytes.length) throw new Malformed('something follows its end');
+  if (at < bytes.length) throw new MalformedError('something follows its end');
   return tree;
 }
 
 function nameOf(key: Tree): string {
-  if (typeof key !== 'string') throw new Malformed('a name is no string');
+  if (typeof key !== 'string') throw new MalformedError('a name is no string');
   return key;
 }
 

@@ -6,17 +6,17 @@ export type Encoding = 'protobuf' | 'json' | 'cbor' | 'encrypted';
 export const prefixes = { protobuf: 'k8s\0', encrypted: 'k8s:enc:', cbor: '\xd9\xd9\xf7' } as const;
 
 const startsWith = (value: Uint8Array, prefix: string): boolean =>
-  [...prefix].every((letter, at) => value[at] === letter.charCodeAt(0));
+  [...prefix].every((char, at) => value[at] === char.charCodeAt(0));
 
-const lenient = new TextDecoder();
+const lenientDecoder = new TextDecoder();
 const spaceBytesMax = 64;
 
 /** Undefined if it is certainly no object of Kubernetes. JSON and CBOR may still turn out to be something else. */
 export function encodingOf(value: Uint8Array): Encoding | undefined {
   for (const encoding of ['protobuf', 'encrypted', 'cbor'] as const)
     if (startsWith(value, prefixes[encoding])) return encoding;
-  if (!lenient.decode(value.subarray(0, spaceBytesMax)).trimStart().startsWith('{')) return undefined;
-  const text = lenient.decode(value);
+  if (!lenientDecoder.decode(value.subarray(0, spaceBytesMax)).trimStart().startsWith('{')) return undefined;
+  const text = lenientDecoder.decode(value);
   return text.includes('"apiVersion"') && text.includes('"kind"') ? 'json' : undefined;
 }
 

@@ -3,13 +3,13 @@
  * message of that kind. Names and types come from `messages.ts`. A field that is not known there is shown by its number,
  * as `#7`, and its type is guessed.
  */
-import { decoded, printDuration } from '../base/go-text.js';
+import { printDuration, tryDecodeUtf8 } from '../base/go-text.js';
 import { parseJson } from '../base/json.js';
 import { kinds, messages } from './messages.js';
-import { base64Of, depthMax, type Fields, integerOf, isFields, Malformed, type Tree } from './tree.js';
+import { base64Of, depthMax, type Fields, integerOf, isFields, MalformedError, type Tree } from './tree.js';
 import { type WireFields, type WireValue, wireFieldsOf } from './wire-fields.js';
 
-/** Throws `Malformed`. */
+/** Throws `MalformedError`. */
 export function decodeProtobuf(envelope: Uint8Array): Fields {
   const outer = wireFieldsOf(envelope);
   const type = wireFieldsOf(bytesIn(outer, 1));
@@ -21,14 +21,14 @@ export function decodeProtobuf(envelope: Uint8Array): Fields {
 
 /** Nearly all kinds begin with their metadata. */
 function unknownObject(content: Uint8Array): Fields {
-  return unlessMalformed(() => messageOf('Object', content, 0)) ?? messageOf('', content, 0);
+  return tryDecode(() => messageOf('Object', content, 0)) ?? messageOf('', content, 0);
 }
 
-function unlessMalformed<T>(decode: () => T): T | undefined {
+function tryDecode<T>(decode: () => T): T | undefined {
   try {
     return decode();
   } catch (cause) {
-    if (cause instanceof Malformed) return undefined;
+    if (cause instanceof MalformedError) return undefined;
     throw cause;
   }
 }
@@ -58,12 +58,12 @@ function fieldsOfMessage(name: string): ReadonlyMap<number, Field> {
 }
 
 function messageOf(name: string, bytes: Uint8Array, depth: number): Fields {
-  if (depth > depthMax) throw new Malformed('it is nested too deeply');
+  if (depth > depthMax) throw new MalformedError('it is nested too deeply');
   const known = fieldsOfMessage(name);
   const entries = [...wireFieldsOf(bytes)].flatMap(([number, values]): (readonly [string, Tree])[] => {
     const field = known.get(number);
     if (field === undefined) {
-      const guesses = values.map((value) => guessed(value, depth + 1));
+      const guesses = values.map((value) => guessValue(value, depth + 1));
       return [[`#${number}`, guesses.length === 1 ? (guesses[0] ?? null) : guesses]];
     }
     const value = fieldValue(field, values, depth + 1);
@@ -75,25 +75,25 @@ function messageOf(name: string, bytes: Uint8Array, depth: number): Fields {
 }
 
 function fieldValue({ shape, type }: Field, values: readonly WireValue[], depth: number): Tree {
-  if (shape === '[') return values.map((value) => typed(type, value, depth));
-  if (shape !== '{') return typed(type, values.at(-1), depth);
+  if (shape === '[') return values.map((value) => typedValue(type, value, depth));
+  if (shape !== '{') return typedValue(type, values.at(-1), depth);
   const pairs = values.map((value) => wireFieldsOf(asBytes(value)));
   return Object.fromEntries(
-    pairs.map((pair) => [decodeUtf8(bytesIn(pair, 1)), typed(type, pair.get(2)?.at(-1), depth)]),
+    pairs.map((pair) => [decodeUtf8(bytesIn(pair, 1)), typedValue(type, pair.get(2)?.at(-1), depth)]),
   );
 }
 
-function typed(type: string, value: WireValue | undefined, depth: number): Tree {
+function typedValue(type: string, value: WireValue | undefined, depth: number): Tree {
   if (type === 'int') return integerOf(asNumber(value));
   if (type === 'bool') return asNumber(value) !== 0n;
   if (type === 'string') return decodeUtf8(asBytes(value));
   if (type === 'bytes') return base64Of(asBytes(value));
-  const special = specials[type];
-  return special === undefined ? messageOf(type, asBytes(value), depth) : special(wireFieldsOf(asBytes(value)));
+  const custom = customDecoders[type];
+  return custom === undefined ? messageOf(type, asBytes(value), depth) : custom(wireFieldsOf(asBytes(value)));
 }
 
 /** Messages that JSON writes as something other than an object with their fields. */
-const specials: Readonly<Record<string, (fields: WireFields) => Tree>> = {
+const customDecoders: Readonly<Record<string, (fields: WireFields) => Tree>> = {
   Time: (fields) => timeOf(fields, ''),
   MicroTime: (fields) => timeOf(fields, `.${String(numberIn(fields, 2) / 1000n).padStart(6, '0')}`),
   Duration: (fields) => printDuration(Number(numberIn(fields, 1)) / 1e6),
@@ -115,38 +115,38 @@ function timeOf(fields: WireFields, fraction: string): string | null {
   const seconds = Number(numberIn(fields, 1));
   const days = Math.floor(seconds / daySeconds);
   const era = Math.floor((days + 719_468) / 146_097);
-  const ofEra = days + 719_468 - era * 146_097;
-  const part = (count: number, length: number) => Math.floor(count / length);
-  const year = part(ofEra - part(ofEra, 1460) + part(ofEra, 36_524) - part(ofEra, 146_096), 365);
-  const ofYear = ofEra - (365 * year + part(year, 4) - part(year, 100));
-  const month = part(5 * ofYear + 2, 153);
-  const ofDay = seconds - days * daySeconds;
-  const two = (count: number) => String(count).padStart(2, '0');
+  const dayOfEra = days + 719_468 - era * 146_097;
+  const div = (count: number, length: number) => Math.floor(count / length);
+  const year = div(dayOfEra - div(dayOfEra, 1460) + div(dayOfEra, 36_524) - div(dayOfEra, 146_096), 365);
+  const dayOfYear = dayOfEra - (365 * year + div(year, 4) - div(year, 100));
+  const month = div(5 * dayOfYear + 2, 153);
+  const secondOfDay = seconds - days * daySeconds;
+  const pad2 = (count: number) => String(count).padStart(2, '0');
   const date = [
-    year + era * 400 + part(month, 10),
-    two(((month + 2) % 12) + 1),
-    two(ofYear - part(153 * month + 2, 5) + 1),
+    year + era * 400 + div(month, 10),
+    pad2(((month + 2) % 12) + 1),
+    pad2(dayOfYear - div(153 * month + 2, 5) + 1),
   ];
-  return `${date.join('-')}T${[part(ofDay, 3600), part(ofDay, 60) % 60, ofDay % 60].map(two).join(':')}${fraction}Z`;
+  return `${date.join('-')}T${[div(secondOfDay, 3600), div(secondOfDay, 60) % 60, secondOfDay % 60].map(pad2).join(':')}${fraction}Z`;
 }
 
 /** Text if it looks like text, else a message if it is one, else base64. */
-function guessed(value: WireValue, depth: number): Tree {
+function guessValue(value: WireValue, depth: number): Tree {
   if (typeof value === 'bigint') return integerOf(value);
-  const text = decoded(value);
+  const text = tryDecodeUtf8(value);
   // A message that begins with field 1 begins with a line feed, so that is a sign of a message here.
   const isText = text !== undefined && !/[^\P{Cc}\t\r\n]/u.test(text);
   if (isText && !text.startsWith('\n')) return text;
-  return unlessMalformed(() => messageOf('', value, depth)) ?? (isText ? text : base64Of(value));
+  return tryDecode(() => messageOf('', value, depth)) ?? (isText ? text : base64Of(value));
 }
 
 function asBytes(value: WireValue = new Uint8Array()): Uint8Array {
-  if (typeof value === 'bigint') throw new Malformed('a field has the wrong type');
+  if (typeof value === 'bigint') throw new MalformedError('a field has the wrong type');
   return value;
 }
 
 function asNumber(value: WireValue = 0n): bigint {
-  if (typeof value !== 'bigint') throw new Malformed('a field has the wrong type');
+  if (typeof value !== 'bigint') throw new MalformedError('a field has the wrong type');
   return value;
 }
 

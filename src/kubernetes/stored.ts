@@ -1,10 +1,10 @@
 /** Makes a value that kube-apiserver has stored readable, for the dashboard and `quoratectl`. */
-import { decoded } from '../base/go-text.js';
+import { tryDecodeUtf8 } from '../base/go-text.js';
 import { parseJson } from '../base/json.js';
 import { decodeCbor } from './cbor.js';
 import { type Encoding, encodingOf, isSecretKey, prefixes } from './encoding.js';
 import { decodeProtobuf } from './protobuf.js';
-import { type Fields, isFields, isList, isShallow, leavesOf, Malformed, mapFields, type Tree } from './tree.js';
+import { type Fields, isFields, isList, isShallow, leavesOf, MalformedError, mapFields, type Tree } from './tree.js';
 
 export interface StoredObject {
   readonly state: 'object';
@@ -18,36 +18,36 @@ export interface StoredObject {
   readonly fields: Fields;
 }
 
-export type Stored =
+export type StoredValue =
   | StoredObject
   /** Only kube-apiserver has the key. `keyName` is that in its configuration. */
   | { readonly state: 'encrypted'; readonly isSecret: false; readonly provider: string; readonly keyName: string }
-  | { readonly state: 'malformed'; readonly isSecret: boolean; readonly fault: string };
+  | { readonly state: 'malformed'; readonly isSecret: boolean; readonly reason: string };
 
 /** Undefined if the value is not one of Kubernetes. */
-export function readStored(key: string, value: Uint8Array): Stored | undefined {
+export function readStored(key: string, value: Uint8Array): StoredValue | undefined {
   const encoding = encodingOf(value);
   if (encoding === 'encrypted') return encrypted(value);
-  let fault = 'it is no object';
+  let reason = 'it is no object';
   try {
     const fields = encoding && treeOf(encoding, value);
     const found = encoding && isFields(fields) && isShallow(fields) && objectOf(key, encoding, fields);
     if (found) return found;
   } catch (cause) {
-    if (!(cause instanceof Malformed)) throw cause;
-    fault = cause.message;
+    if (!(cause instanceof MalformedError)) throw cause;
+    reason = cause.message;
   }
   // The envelope names the kind first, so that can be seen even if the rest is damaged.
   const isSecret = isSecretKey(key) || (encoding === 'protobuf' && headOf(value).includes('\x06Secret'));
   return value.length > 0 && (isSecret || encoding === 'protobuf')
-    ? { state: 'malformed', isSecret, fault }
+    ? { state: 'malformed', isSecret, reason }
     : undefined;
 }
 
 const headOf = (value: Uint8Array): string => String.fromCharCode(...value.subarray(0, 128));
 
 /** `k8s:enc:aescbc:v1:key1:` */
-function encrypted(value: Uint8Array): Stored {
+function encrypted(value: Uint8Array): StoredValue {
   const [, provider = '?', keyName = '?'] = /^k8s:enc:(\w+):v\d+:([ -9;-~]*):/.exec(headOf(value)) ?? [];
   return { state: 'encrypted', isSecret: false, provider, keyName };
 }
@@ -55,7 +55,7 @@ function encrypted(value: Uint8Array): Stored {
 function treeOf(encoding: Encoding, value: Uint8Array): Tree | undefined {
   if (encoding === 'protobuf') return decodeProtobuf(value.subarray(prefixes.protobuf.length));
   if (encoding === 'cbor') return decodeCbor(value);
-  return parseJson(decoded(value)?.trimStart() ?? '') as Tree | undefined;
+  return parseJson(tryDecodeUtf8(value)?.trimStart() ?? '') as Tree | undefined;
 }
 
 function objectOf(key: string, encoding: Encoding, all: Fields): StoredObject | undefined {
@@ -69,23 +69,23 @@ function objectOf(key: string, encoding: Encoding, all: Fields): StoredObject | 
   return { state: 'object', encoding, apiVersion, kind, name, isSecret, fields };
 }
 
-export interface Showing {
+export interface ShowOptions {
   readonly secrets: boolean;
   /** `managedFields` and the last applied configuration. They are long, and change with everything else. */
   readonly managedFields: boolean;
 }
 
-export const hidden = '(hidden)';
+export const hiddenText = '(hidden)';
 
 /** A hidden Secret keeps its names, so each value has the same path whether it is hidden or not. */
-export function shownFields({ fields, isSecret }: StoredObject, showing: Showing): Fields {
-  const hides = isSecret && !showing.secrets;
+export function shownFields({ fields, isSecret }: StoredObject, options: ShowOptions): Fields {
+  const hides = isSecret && !options.secrets;
   return mapFields(fields, (value, name) => {
-    if (name !== 'metadata' || !isFields(value)) return hides && !openFields.has(name) ? withoutValues(value) : value;
+    if (name !== 'metadata' || !isFields(value)) return hides && !publicFields.has(name) ? redact(value) : value;
     // `kubectl apply` and other tools keep a copy of the whole object in an annotation, each under a name of its own.
     const isHidden = (part: string) => hides && (part === 'annotations' || part.startsWith('#'));
-    return mapFields(showing.managedFields ? value : withoutManaged(value), (each, part) =>
-      isHidden(part) ? withoutValues(each) : each,
+    return mapFields(options.managedFields ? value : withoutManaged(value), (each, part) =>
+      isHidden(part) ? redact(each) : each,
     );
   });
 }
@@ -98,11 +98,11 @@ function withoutManaged({ managedFields: _, ...metadata }: Fields): Fields {
 }
 
 const lastApplied = 'kubectl.kubernetes.io/last-applied-configuration';
-const openFields: ReadonlySet<string> = new Set(['apiVersion', 'kind', 'type', 'immutable']);
+const publicFields: ReadonlySet<string> = new Set(['apiVersion', 'kind', 'type', 'immutable']);
 
-function withoutValues(tree: Tree): Tree {
-  if (isList(tree)) return tree.map(withoutValues);
-  return isFields(tree) ? mapFields(tree, withoutValues) : hidden;
+function redact(tree: Tree): Tree {
+  if (isList(tree)) return tree.map(redact);
+  return isFields(tree) ? mapFields(tree, redact) : hiddenText;
 }
 
 /** `was` or `is` is undefined if the field was added or removed. */
@@ -113,10 +113,10 @@ export interface FieldChange {
 }
 
 /** A hidden value that has changed is among them, and stays hidden. */
-export function changedFields(old: StoredObject, fresh: StoredObject, showing: Showing): readonly FieldChange[] {
-  const leaves = (object: StoredObject, secrets: boolean) => leavesOf(shownFields(object, { ...showing, secrets }));
-  const [before, after] = [leaves(old, true), leaves(fresh, true)];
-  const [was, is] = [leaves(old, showing.secrets), leaves(fresh, showing.secrets)];
+export function changedFields(old: StoredObject, next: StoredObject, options: ShowOptions): readonly FieldChange[] {
+  const leaves = (object: StoredObject, secrets: boolean) => leavesOf(shownFields(object, { ...options, secrets }));
+  const [before, after] = [leaves(old, true), leaves(next, true)];
+  const [was, is] = [leaves(old, options.secrets), leaves(next, options.secrets)];
   return [...new Set([...after.keys(), ...before.keys()])]
     .filter((path) => before.get(path) !== after.get(path))
     .map((path) => ({ path, was: was.get(path), is: is.get(path) }));

@@ -12,7 +12,7 @@ export const isFields = (tree: Tree | undefined): tree is Fields =>
   typeof tree === 'object' && tree !== null && !isList(tree);
 
 /** The bytes are not what they should be. */
-export class Malformed extends Error {}
+export class MalformedError extends Error {}
 
 export function isShallow(tree: Tree, depth = 0): boolean {
   if (typeof tree !== 'object' || tree === null) return true;
@@ -43,9 +43,9 @@ export const mapFields = (fields: Fields, change: (value: Tree, name: string) =>
   Object.fromEntries(Object.entries(fields).map(([name, value]) => [name, change(value, name)]));
 
 export function base64Of(bytes: Uint8Array): string {
-  let letters = '';
-  for (const byte of bytes) letters += String.fromCharCode(byte);
-  return btoa(letters);
+  let binary = '';
+  for (const byte of bytes) binary += String.fromCharCode(byte);
+  return btoa(binary);
 }
 
 export const integerOf = (value: bigint): number | bigint =>

@@ -6,7 +6,7 @@
  * full.
  */
 
-import { type Bytes, compareBytes, grown } from '../base/bytes.js';
+import { type Bytes, compareBytes, growInto } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { hashBytes } from '../base/hash.js';
 import { sortedIndexes } from '../base/merge-sort.js';
@@ -60,21 +60,21 @@ export class AttachedKeys {
     if (at >= 0) {
       const entry = this.#table.slot(at);
       if (this.#lease[entry] === lease) return;
-      this.#unchain(entry);
-      this.#chain(entry, lease);
+      this.#unlink(entry);
+      this.#link(entry, lease);
       return;
     }
-    const entry = this.#takeEntry();
-    this.#offset[entry] = this.#keep(key);
+    const entry = this.#allocateEntry();
+    this.#offset[entry] = this.#storeKey(key);
     this.#length[entry] = key.length;
     this.#hash[entry] = hash;
-    this.#chain(entry, lease);
+    this.#link(entry, lease);
     this.#table.insert(hash, entry);
   }
 
   detach(key: Bytes): void {
     const at = this.#find(key, hashBytes(key));
-    if (at >= 0) this.#drop(at);
+    if (at >= 0) this.#removeAt(at);
   }
 
   /** Returns copies of the lease's keys, in byte order, so that all members delete them in the same order. */
@@ -125,19 +125,19 @@ export class AttachedKeys {
       if (budget.left <= 0) yield;
     }
     const isInOrder = (a: number, b: number) => this.#compare(entries[a] as number, entries[b] as number) <= 0;
-    return (yield* sortedIndexes(entries.length, isInOrder, budget)).map((place) => entries[place] as number);
+    return (yield* sortedIndexes(entries.length, isInOrder, budget)).map((i) => entries[i] as number);
   }
 
   /**
-   * Returns an entry of the lease whose key is `wanted`, or -1. Looks only at keys that were attached after the serial
+   * Returns an entry of the lease whose key is `matches`, or -1. Looks only at keys that were attached after the serial
    * `after`, over as many turns as the budget requires. Anything may change meanwhile; no key that stays is missed.
    */
-  *findAfter(lease: number, after: number, wanted: (key: Bytes) => boolean, budget: Budget): Work<number> {
+  *findAfter(lease: number, after: number, matches: (key: Bytes) => boolean, budget: Budget): Work<number> {
     let entry = this.newestOf(lease);
     for (let left = workSizes.leaseChainKeys; left > 0; left--, entry = this.#next[entry] as number) {
       if (entry === none || (this.#serial[entry] as number) <= after) return none;
       budget.left -= cost.key;
-      if (wanted(this.keyAt(entry))) return entry;
+      if (matches(this.keyAt(entry))) return entry;
     }
     // As in `eachOf`, the links may change between two turns. After `clear`, even the numbers of the entries do.
     let clears = this.#clears;
@@ -145,7 +145,7 @@ export class AttachedKeys {
       budget.left -= cost.comparison / 8;
       if (this.#lease[entry] === lease && (this.#serial[entry] as number) > after) {
         budget.left -= cost.key;
-        if (wanted(this.keyAt(entry))) return entry;
+        if (matches(this.keyAt(entry))) return entry;
       }
       if (budget.left <= 0) yield;
       if (clears !== this.#clears) [clears, entry] = [this.#clears, -1];
@@ -194,29 +194,29 @@ export class AttachedKeys {
   /** The position of `key` in the table, or -1. */
   #find(key: Bytes, hash: number): number {
     for (let at = this.#table.first(hash); at >= 0; at = this.#table.next(hash, at)) {
-      if (this.#holds(this.#table.slot(at), key)) return at;
+      if (this.#hasKey(this.#table.slot(at), key)) return at;
     }
     return -1;
   }
 
-  #holds(entry: number, key: Bytes): boolean {
+  #hasKey(entry: number, key: Bytes): boolean {
     if (this.#length[entry] !== key.length) return false;
     const offset = this.#offset[entry] as number;
     for (let i = 0; i < key.length; i++) if (this.#arena[offset + i] !== key[i]) return false;
     return true;
   }
 
-  #drop(at: number): void {
+  #removeAt(at: number): void {
     const entry = this.#table.slot(at);
     this.#table.remove(at);
-    this.#unchain(entry);
+    this.#unlink(entry);
     this.#lease[entry] = none;
     this.#deadBytes += this.#length[entry] as number;
     this.#next[entry] = this.#free;
     this.#free = entry;
   }
 
-  #chain(entry: number, lease: number): void {
+  #link(entry: number, lease: number): void {
     if (lease >= this.#first.length) this.#growLeases(lease);
     const first = this.#first[lease] as number;
     this.#lease[entry] = lease;
@@ -228,7 +228,7 @@ export class AttachedKeys {
     this.#count[lease] = (this.#count[lease] as number) + 1;
   }
 
-  #unchain(entry: number): void {
+  #unlink(entry: number): void {
     const lease = this.#lease[entry] as number;
     const next = this.#next[entry] as number;
     const previous = this.#previous[entry] as number;
@@ -238,7 +238,7 @@ export class AttachedKeys {
     this.#count[lease] = (this.#count[lease] as number) - 1;
   }
 
-  #takeEntry(): number {
+  #allocateEntry(): number {
     const entry = this.#free;
     if (entry !== none) {
       this.#free = this.#next[entry] as number;
@@ -250,24 +250,24 @@ export class AttachedKeys {
 
   #growEntries(): void {
     const capacity = this.#offset.length * 2;
-    this.#offset = grown(this.#offset, new Uint32Array(capacity));
-    this.#length = grown(this.#length, new Uint32Array(capacity));
-    this.#hash = grown(this.#hash, new Int32Array(capacity));
-    this.#lease = grown(this.#lease, new Int32Array(capacity).fill(none));
-    this.#next = grown(this.#next, new Int32Array(capacity));
-    this.#serial = grown(this.#serial, new Float64Array(capacity));
-    this.#previous = grown(this.#previous, new Int32Array(capacity));
+    this.#offset = growInto(this.#offset, new Uint32Array(capacity));
+    this.#length = growInto(this.#length, new Uint32Array(capacity));
+    this.#hash = growInto(this.#hash, new Int32Array(capacity));
+    this.#lease = growInto(this.#lease, new Int32Array(capacity).fill(none));
+    this.#next = growInto(this.#next, new Int32Array(capacity));
+    this.#serial = growInto(this.#serial, new Float64Array(capacity));
+    this.#previous = growInto(this.#previous, new Int32Array(capacity));
   }
 
   #growLeases(lease: number): void {
     const capacity = Math.max(lease + 1, this.#first.length * 2);
-    this.#first = grown(this.#first, new Int32Array(capacity).fill(none));
-    this.#count = grown(this.#count, new Int32Array(capacity));
+    this.#first = growInto(this.#first, new Int32Array(capacity).fill(none));
+    this.#count = growInto(this.#count, new Int32Array(capacity));
   }
 
   /** Copies the key into the arena, and returns its offset. */
-  #keep(key: Bytes): number {
-    if (this.#arenaEnd + key.length > this.#arena.length) this.#makeRoom(key.length);
+  #storeKey(key: Bytes): number {
+    if (this.#arenaEnd + key.length > this.#arena.length) this.#compactArena(key.length);
     const offset = this.#arenaEnd;
     this.#arena.set(key, offset);
     this.#arenaEnd += key.length;
@@ -275,7 +275,7 @@ export class AttachedKeys {
   }
 
   /** Copies the attached keys to a new arena. It is larger, unless half of the old one was free. */
-  #makeRoom(needed: number): void {
+  #compactArena(needed: number): void {
     const live = this.#arenaEnd - this.#deadBytes;
     let capacity = this.#arena.length;
     while (capacity < (live + needed) * 2) capacity *= 2;

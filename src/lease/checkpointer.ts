@@ -7,15 +7,15 @@
  */
 import type { LeaseId } from '../base/ids.js';
 import type { Deadlines } from './deadlines.js';
-import type { LeaseFollower, LeaseSlot, LeaseStore } from './store.js';
+import type { LeaseListener, LeaseSlot, LeaseStore } from './store.js';
 
-const scanEveryMs = 500;
+const scanIntervalMs = 500;
 /** Limit on the leases in one log entry. Source: etcd `maxLeaseCheckpointBatchSize`. */
 const batchMax = 1000;
 
 export type LeaseCheckpoint = { readonly id: LeaseId; readonly remainingSeconds: number };
 
-export interface CheckpointerParts {
+export interface CheckpointerDeps {
   readonly store: LeaseStore;
   readonly deadlines: Deadlines;
   /** 5 minutes in etcd (`leaseCheckpointInterval`). */
@@ -23,23 +23,23 @@ export interface CheckpointerParts {
   propose(checkpoints: readonly LeaseCheckpoint[]): void;
 }
 
-export class Checkpointer implements LeaseFollower {
-  readonly #parts: CheckpointerParts;
+export class Checkpointer implements LeaseListener {
+  readonly #deps: CheckpointerDeps;
   #nextScanMs = 0;
   /** Indexed by slot: when the lease is recorded next. NaN until the next scan decides that. */
   #dueMs = new Float64Array(16).fill(Number.NaN);
 
-  constructor(parts: CheckpointerParts) {
-    this.#parts = parts;
-    parts.store.follow(this);
+  constructor(deps: CheckpointerDeps) {
+    this.#deps = deps;
+    deps.store.addListener(this);
     this.restored();
   }
 
   /** Must be called at least twice a second. */
   tick(nowMs: number): void {
-    const { store, deadlines, propose } = this.#parts;
+    const { store, deadlines, propose } = this.#deps;
     if (nowMs < this.#nextScanMs || !deadlines.leading) return;
-    this.#nextScanMs = nowMs + scanEveryMs;
+    this.#nextScanMs = nowMs + scanIntervalMs;
     let batch: LeaseCheckpoint[] = [];
     for (let slot = 0; slot < store.slotsEnd; slot++) {
       if (!this.#isDue(slot, nowMs)) continue;
@@ -57,10 +57,10 @@ export class Checkpointer implements LeaseFollower {
   #isDue(slot: LeaseSlot, nowMs: number): boolean {
     const dueMs = this.#dueMs[slot] as number;
     if (dueMs > nowMs) return false;
-    const { store, intervalMs } = this.#parts;
+    const { store, intervalMs } = this.#deps;
     const isLong = store.idOf(slot) !== 0n && store.ttlSecondsOf(slot) * 1000 > intervalMs;
     this.#dueMs[slot] = isLong ? nowMs + intervalMs : Number.POSITIVE_INFINITY;
-    return isLong && !Number.isNaN(dueMs) && store.freshSecondsOf(slot) * 1000 > intervalMs;
+    return isLong && !Number.isNaN(dueMs) && store.initialSecondsOf(slot) * 1000 > intervalMs;
   }
 
   granted(slot: LeaseSlot): void {
@@ -73,7 +73,7 @@ export class Checkpointer implements LeaseFollower {
   }
 
   restored(): void {
-    const { slotsEnd } = this.#parts.store;
+    const { slotsEnd } = this.#deps.store;
     if (slotsEnd > this.#dueMs.length) this.#grow(slotsEnd);
     this.#dueMs.fill(Number.NaN);
   }

@@ -16,7 +16,7 @@ test('agrees with a plain list', () => {
     let nowMs = 1000;
     const store = new LeaseStore(new MemoryValues(), 1);
     const deadlines = new Deadlines(store, () => nowMs);
-    const list = new Map<LeaseId, { seconds: number; dueMs: number; askMs: number }>();
+    const list = new Map<LeaseId, { seconds: number; dueMs: number; checkMs: number }>();
     let leading = false;
     for (let step = 0; step < 150; step++) {
       const id = BigInt(1 + random.below(40)) as LeaseId;
@@ -27,7 +27,7 @@ test('agrees with a plain list', () => {
           const seconds = 1 + random.below(30);
           if (!store.grant(id, seconds).ok) break;
           const dueMs = leading ? nowMs + seconds * 1000 : Number.POSITIVE_INFINITY;
-          list.set(id, { seconds, dueMs, askMs: dueMs });
+          list.set(id, { seconds, dueMs, checkMs: dueMs });
           break;
         }
         case 2:
@@ -39,7 +39,7 @@ test('agrees with a plain list', () => {
           equal(deadlines.isDue(slot), entry.dueMs <= nowMs);
           if (deadlines.isDue(slot)) break;
           deadlines.renew(slot);
-          entry.dueMs = entry.askMs = nowMs + entry.seconds * 1000;
+          entry.dueMs = entry.checkMs = nowMs + entry.seconds * 1000;
           break;
         }
         case 4:
@@ -48,24 +48,24 @@ test('agrees with a plain list', () => {
           if (leading) deadlines.promote(500);
           else deadlines.demote();
           for (const each of list.values()) {
-            each.dueMs = each.askMs = leading ? nowMs + 500 + each.seconds * 1000 : Number.POSITIVE_INFINITY;
+            each.dueMs = each.checkMs = leading ? nowMs + 500 + each.seconds * 1000 : Number.POSITIVE_INFINITY;
           }
           break;
         default: {
           nowMs += random.below(4000);
           const max = 1 + random.below(20);
-          const due = [...list].filter(([, each]) => each.askMs <= nowMs);
+          const due = [...list].filter(([, each]) => each.checkMs <= nowMs);
           const taken = deadlines.takeDue(max);
           equal(taken.length, Math.min(max, due.length));
           for (const each of taken) {
             const found = list.get(each);
-            ok(found !== undefined && found.askMs <= nowMs);
-            found.askMs = nowMs + 3000;
+            ok(found !== undefined && found.checkMs <= nowMs);
+            found.checkMs = nowMs + 3000;
           }
         }
       }
       const left = (each: LeaseId) => list.get(each)?.dueMs ?? 0;
-      const order = [...finish(deadlines.inOrder(new Budget()))];
+      const order = [...finish(deadlines.sortedByExpiry(new Budget()))];
       equal(order.length, list.size);
       if (leading)
         for (let i = 1; i < order.length; i++) ok(left(order[i - 1] as LeaseId) <= left(order[i] as LeaseId));
@@ -102,27 +102,27 @@ test('slow commits do not lower the rate of revocations, stalled ones bound it, 
   const deadlines = new Deadlines(store, () => nowMs);
   deadlines.promote(0);
   for (let i = 1; i <= 1200; i++) store.grant(BigInt(i) as LeaseId, 1);
-  const asked: LeaseId[] = [];
-  const expiry = new Expiry(deadlines, { revoke: (id) => asked.push(id), keyCountOf: () => 1 });
+  const proposed: LeaseId[] = [];
+  const expiry = new Expiry(deadlines, { revoke: (id) => proposed.push(id), keyCountOf: () => 1 });
   const scanAt = (ms: number) => {
     nowMs = ms;
     expiry.tick(nowMs);
-    return asked.length;
+    return proposed.length;
   };
   const commit = (first: number) => {
-    for (const id of asked.slice(first)) {
-      if (id !== asked[15]) store.revoke(id);
-      expiry.ended();
+    for (const id of proposed.slice(first)) {
+      if (id !== proposed[15]) store.revoke(id);
+      expiry.revocationDone();
     }
   };
   deepEqual([scanAt(999), scanAt(1500)], [0, 500]);
   commit(0);
   deepEqual([scanAt(2000), scanAt(2500)], [1000, 1000]);
   commit(500);
-  equal(asked.length, 1200);
+  equal(proposed.length, 1200);
   commit(1000);
   scanAt(4500);
-  deepEqual(asked.slice(1200), [asked[15]]);
+  deepEqual(proposed.slice(1200), [proposed[15]]);
 });
 
 test('scans keep their rate when ticks come a little early', () => {
@@ -132,7 +132,7 @@ test('scans keep their rate when ticks come a little early', () => {
   for (let i = 1; i <= 12_000; i++) store.grant(BigInt(i) as LeaseId, 1);
   const revoke = (id: LeaseId) => {
     store.revoke(id);
-    expiry.ended();
+    expiry.revocationDone();
   };
   const expiry: Expiry = new Expiry(deadlines, { revoke, keyCountOf: () => 1 });
   for (let nowMs = 60_000; nowMs < 69_900; nowMs += 99.9) expiry.tick(nowMs);
@@ -144,10 +144,10 @@ test('leases with many keys are revoked a few at a time, so that other writes co
   const deadlines = new Deadlines(store, () => 0);
   deadlines.promote(0);
   for (let i = 1; i <= 500; i++) store.grant(BigInt(i) as LeaseId, 1);
-  let asked = 0;
-  const expiry = new Expiry(deadlines, { revoke: () => asked++, keyCountOf: () => 250 });
+  let proposed = 0;
+  const expiry = new Expiry(deadlines, { revoke: () => proposed++, keyCountOf: () => 250 });
   expiry.tick(1000);
-  equal(asked, 16);
-  expiry.ended();
-  equal(asked, 17);
+  equal(proposed, 16);
+  expiry.revocationDone();
+  equal(proposed, 17);
 });

@@ -12,22 +12,22 @@ import { check } from '../base/check.js';
 import { type LeaseId, noLease } from '../base/ids.js';
 import { sortedIndexes } from '../base/merge-sort.js';
 import { type Budget, cost, type Work } from '../base/work.js';
-import type { LeaseFollower, LeaseSlot, LeaseStore } from './store.js';
+import type { LeaseListener, LeaseSlot, LeaseStore } from './store.js';
 
 /** An expired lease that still exists after this long is returned again, because its revocation may have been lost. */
 const retryMs = 3000;
 /** More expired leases per second would keep the leader from its other work. Source: etcd `leaseRevokeRate`. */
 const revokesPerSecondMax = 1000;
-const outside = -1;
+const notInHeap = -1;
 
-export class Deadlines implements LeaseFollower {
+export class Deadlines implements LeaseListener {
   readonly #store: LeaseStore;
   readonly #nowMs: () => number;
   /** Indexed by slot. */
   #deadlineMs = new Float64Array(16).fill(Number.POSITIVE_INFINITY);
   #checkMs = new Float64Array(16);
   /** The place of each slot in the heap, or -1. */
-  #place = new Int32Array(16).fill(outside);
+  #heapIndex = new Int32Array(16).fill(notInHeap);
   #heap = new Int32Array(16);
   #size = 0;
   #leading = false;
@@ -38,7 +38,7 @@ export class Deadlines implements LeaseFollower {
   constructor(store: LeaseStore, nowMs: () => number) {
     this.#store = store;
     this.#nowMs = nowMs;
-    store.follow(this);
+    store.addListener(this);
   }
 
   get leading(): boolean {
@@ -56,20 +56,20 @@ export class Deadlines implements LeaseFollower {
   demote(): void {
     this.#leading = false;
     this.#size = 0;
-    this.#place.fill(outside);
+    this.#heapIndex.fill(notInHeap);
     this.#deadlineMs.fill(Number.POSITIVE_INFINITY);
     this.#onDemoted();
   }
 
   /** Registers a callback for when this member stops leading, and all deadlines become void. */
-  whenDemoted(listener: () => void): void {
+  onDemoted(listener: () => void): void {
     this.#onDemoted = listener;
   }
 
   granted(slot: LeaseSlot): void {
-    if (slot >= this.#place.length) this.#grow(slot);
+    if (slot >= this.#heapIndex.length) this.#grow(slot);
     if (!this.#leading) return;
-    this.#set(slot, this.#nowMs() + this.#store.freshSecondsOf(slot) * 1000);
+    this.#set(slot, this.#nowMs() + this.#store.initialSecondsOf(slot) * 1000);
   }
 
   revoked(slot: LeaseSlot): void {
@@ -83,7 +83,7 @@ export class Deadlines implements LeaseFollower {
 
   /** Gives a lease its full time to live again. The caller has checked that it has not expired. */
   renew(slot: LeaseSlot): void {
-    check(this.#place[slot] !== outside, 'only the leader renews leases, and only those that exist');
+    check(this.#heapIndex[slot] !== notInHeap, 'only the leader renews leases, and only those that exist');
     this.renewals++;
     this.#set(slot, this.#nowMs() + this.#store.ttlSecondsOf(slot) * 1000);
   }
@@ -114,7 +114,7 @@ export class Deadlines implements LeaseFollower {
   }
 
   /** Returns the ids of the leases that exist when it begins, sorted by their remaining time then. */
-  *inOrder(budget: Budget): Work<BigInt64Array> {
+  *sortedByExpiry(budget: Budget): Work<BigInt64Array> {
     const ids = this.#store.copyIds();
     const dueMs = this.#leading ? this.#deadlineMs.slice(0, ids.length) : undefined;
     let count = 0;
@@ -127,10 +127,10 @@ export class Deadlines implements LeaseFollower {
       if (budget.left <= 0) yield;
     }
     if (dueMs === undefined) return ids.subarray(0, count);
-    const places = yield* sortedIndexes(count, (a, b) => (dueMs[a] as number) <= (dueMs[b] as number), budget);
+    const order = yield* sortedIndexes(count, (a, b) => (dueMs[a] as number) <= (dueMs[b] as number), budget);
     const sorted = new BigInt64Array(count);
     for (let at = 0; at < count; at++) {
-      sorted[at] = ids[places[at] as number] as bigint;
+      sorted[at] = ids[order[at] as number] as bigint;
       budget.left -= cost.comparison;
       if (budget.left <= 0) yield;
     }
@@ -139,15 +139,15 @@ export class Deadlines implements LeaseFollower {
 
   #rebuild(extendMs: number): void {
     const slotsEnd = this.#store.slotsEnd;
-    if (slotsEnd > this.#place.length) this.#grow(slotsEnd);
+    if (slotsEnd > this.#heapIndex.length) this.#grow(slotsEnd);
     this.#size = 0;
-    this.#place.fill(outside);
+    this.#heapIndex.fill(notInHeap);
     this.#deadlineMs.fill(Number.POSITIVE_INFINITY);
     if (!this.#leading) return;
     const nowMs = this.#nowMs();
     for (let slot = 0; slot < slotsEnd; slot++) {
       if (this.#store.idOf(slot) === noLease) continue;
-      this.#set(slot, nowMs + extendMs + this.#store.freshSecondsOf(slot) * 1000);
+      this.#set(slot, nowMs + extendMs + this.#store.initialSecondsOf(slot) * 1000);
     }
     if (this.#store.size >= revokesPerSecondMax) this.#spread(nowMs, extendMs);
   }
@@ -178,14 +178,14 @@ export class Deadlines implements LeaseFollower {
       // A lease that is due n seconds after the start of the window needs n seconds less of delay.
       const delayMs = 1000 * (count / perSecond) - (dueMs - windowMs);
       windowEndMs = windowMs + delayMs;
-      this.#set(slot, nowMs + delayMs + extendMs + this.#store.freshSecondsOf(slot) * 1000);
+      this.#set(slot, nowMs + delayMs + extendMs + this.#store.initialSecondsOf(slot) * 1000);
     }
   }
 
   #set(slot: LeaseSlot, deadlineMs: number): void {
     this.#deadlineMs[slot] = deadlineMs;
-    if (this.#place[slot] === outside) {
-      this.#place[slot] = this.#size;
+    if (this.#heapIndex[slot] === notInHeap) {
+      this.#heapIndex[slot] = this.#size;
       this.#heap[this.#size++] = slot;
       this.#checkMs[slot] = Number.POSITIVE_INFINITY;
     }
@@ -195,70 +195,70 @@ export class Deadlines implements LeaseFollower {
   #scheduleCheck(slot: LeaseSlot, checkMs: number): void {
     const earlier = checkMs < (this.#checkMs[slot] as number);
     this.#checkMs[slot] = checkMs;
-    if (earlier) this.#rise(slot);
-    else this.#sink(slot);
+    if (earlier) this.#siftUp(slot);
+    else this.#siftDown(slot);
   }
 
   #remove(slot: LeaseSlot): void {
-    const place = this.#place[slot] as number;
-    if (place === outside) return;
-    this.#place[slot] = outside;
+    const index = this.#heapIndex[slot] as number;
+    if (index === notInHeap) return;
+    this.#heapIndex[slot] = notInHeap;
     const last = this.#heap[--this.#size] as number;
     if (last === slot) return;
-    this.#put(last, place);
-    this.#rise(last);
-    this.#sink(last);
+    this.#put(last, index);
+    this.#siftUp(last);
+    this.#siftDown(last);
   }
 
-  #put(slot: LeaseSlot, place: number): void {
-    this.#heap[place] = slot;
-    this.#place[slot] = place;
+  #put(slot: LeaseSlot, index: number): void {
+    this.#heap[index] = slot;
+    this.#heapIndex[slot] = index;
   }
 
-  #rise(slot: LeaseSlot): void {
+  #siftUp(slot: LeaseSlot): void {
     const checkMs = this.#checkMs[slot] as number;
-    let place = this.#place[slot] as number;
-    while (place > 0) {
-      const parent = (place - 1) >> 1;
-      const above = this.#heap[parent] as number;
-      if ((this.#checkMs[above] as number) <= checkMs) break;
-      this.#put(above, place);
-      place = parent;
+    let index = this.#heapIndex[slot] as number;
+    while (index > 0) {
+      const parent = (index - 1) >> 1;
+      const parentSlot = this.#heap[parent] as number;
+      if ((this.#checkMs[parentSlot] as number) <= checkMs) break;
+      this.#put(parentSlot, index);
+      index = parent;
     }
-    this.#put(slot, place);
+    this.#put(slot, index);
   }
 
-  #sink(slot: LeaseSlot): void {
+  #siftDown(slot: LeaseSlot): void {
     const checkMs = this.#checkMs[slot] as number;
-    let place = this.#place[slot] as number;
-    for (let child = place * 2 + 1; child < this.#size; child = place * 2 + 1) {
+    let index = this.#heapIndex[slot] as number;
+    for (let child = index * 2 + 1; child < this.#size; child = index * 2 + 1) {
       const right = child + 1;
       if (right < this.#size && this.#checkMsAt(right) < this.#checkMsAt(child)) child = right;
       if (this.#checkMsAt(child) >= checkMs) break;
-      this.#put(this.#heap[child] as number, place);
-      place = child;
+      this.#put(this.#heap[child] as number, index);
+      index = child;
     }
-    this.#put(slot, place);
+    this.#put(slot, index);
   }
 
-  #checkMsAt(place: number): number {
-    return this.#checkMs[this.#heap[place] as number] as number;
+  #checkMsAt(index: number): number {
+    return this.#checkMs[this.#heap[index] as number] as number;
   }
 
   #grow(slot: LeaseSlot): void {
-    let capacity = this.#place.length;
+    let capacity = this.#heapIndex.length;
     while (capacity <= slot) capacity *= 2;
     const deadlineMs = new Float64Array(capacity).fill(Number.POSITIVE_INFINITY);
     deadlineMs.set(this.#deadlineMs);
     const checkMs = new Float64Array(capacity);
     checkMs.set(this.#checkMs);
-    const place = new Int32Array(capacity).fill(outside);
-    place.set(this.#place);
+    const index = new Int32Array(capacity).fill(notInHeap);
+    index.set(this.#heapIndex);
     const heap = new Int32Array(capacity);
     heap.set(this.#heap);
     this.#deadlineMs = deadlineMs;
     this.#checkMs = checkMs;
-    this.#place = place;
+    this.#heapIndex = index;
     this.#heap = heap;
   }
 }

@@ -7,7 +7,7 @@ import { check } from '../base/check.js';
 import type { LeaseId } from '../base/ids.js';
 import type { Deadlines } from './deadlines.js';
 
-const scanEveryMs = 500;
+const scanIntervalMs = 500;
 const duePerScanMax = 500;
 /** The scans keep their rate while a commit takes no longer than one of them. etcd's scans overlap instead. */
 const inFlightMax = duePerScanMax;
@@ -16,7 +16,10 @@ const inFlightMin = 16;
 const keysInFlightMax = 2000;
 
 export interface Revoker {
-  /** Proposes to revoke the lease, as root. `Expiry.ended` must be called once, when that was applied or has failed. */
+  /**
+   * Proposes to revoke the lease, as root. `Expiry.revocationDone` must be called once, when that was applied or has
+   * failed.
+   */
   revoke(id: LeaseId): void;
   keyCountOf(id: LeaseId): number;
 }
@@ -27,7 +30,7 @@ export class Expiry {
   #scanMs = 0;
   #dueMs = Number.NEGATIVE_INFINITY;
   /** How many more leases the present scan may revoke. */
-  #allowed = 0;
+  #revokesLeft = 0;
   /** The number of keys of each revocation in flight, oldest first, and their sum. */
   readonly #inFlight: number[] = [];
   #keysInFlight = 0;
@@ -42,33 +45,33 @@ export class Expiry {
   tick(nowMs: number): void {
     if (nowMs < this.#dueMs) return;
     // A late scan does not delay the next one, because that would lower the rate. A missed one is not made up for.
-    this.#dueMs = (nowMs < this.#dueMs + scanEveryMs ? this.#dueMs : nowMs) + scanEveryMs;
+    this.#dueMs = (nowMs < this.#dueMs + scanIntervalMs ? this.#dueMs : nowMs) + scanIntervalMs;
     this.#scanMs = nowMs;
-    this.#allowed = duePerScanMax;
+    this.#revokesLeft = duePerScanMax;
     this.#revoke();
   }
 
-  ended(): void {
+  revocationDone(): void {
     const keys = this.#inFlight.shift();
     check(keys !== undefined, 'a revocation ends only after it was proposed');
     this.#keysInFlight -= keys;
     this.#revoke();
   }
 
-  get #hasRoom(): boolean {
+  get #hasCapacity(): boolean {
     const { length } = this.#inFlight;
     return length < inFlightMin || (length < inFlightMax && this.#keysInFlight < keysInFlightMax);
   }
 
   #revoke(): void {
-    // A proposal that is refused at once calls `ended` while the loop below is still running.
+    // A proposal that is refused at once calls `revocationDone` while the loop below is still running.
     if (this.#revoking) return;
     this.#revoking = true;
-    while (this.#hasRoom && this.#allowed > 0) {
+    while (this.#hasCapacity && this.#revokesLeft > 0) {
       // A lease is chosen only when its turn has come. By then its ID or the leadership may have changed hands.
       const [id] = this.#deadlines.takeDue(1, this.#scanMs);
       if (id === undefined) break;
-      this.#allowed--;
+      this.#revokesLeft--;
       const keys = this.#revoker.keyCountOf(id);
       this.#inFlight.push(keys);
       this.#keysInFlight += keys;

@@ -9,12 +9,12 @@ import { AttachedKeys } from './attached-keys.js';
 import { KeyChecks } from './key-checks.js';
 
 /** Refuses keys that begin with `letter`, and counts the keys that it sees. */
-function refusing(letter: string, { name = letter, revision = 1 } = {}) {
+function rejecting(letter: string, { name = letter, revision = 1 } = {}) {
   const check = {
     name,
     revision,
     calls: 0,
-    refusal(key: Bytes) {
+    checkKey(key: Bytes) {
       check.calls++;
       return text(key).startsWith(letter) ? 'denied' : undefined;
     },
@@ -41,29 +41,29 @@ test('the result is that of checking every key', () => {
       if (random.oneIn(400)) keys.clear();
       // The two users swap their permissions with each revision.
       const user = random.below(2);
-      const check = refusing((user + revision) % 2 === 0 ? 'x' : 'y', { name: `user${user}`, revision });
-      const isRefused = keys.keysOf(lease).some((each) => check.refusal(each) !== undefined);
-      equal(finish(checks.run(lease, check, new Budget())), isRefused ? 'denied' : undefined);
+      const check = rejecting((user + revision) % 2 === 0 ? 'x' : 'y', { name: `user${user}`, revision });
+      const isRejected = keys.keysOf(lease).some((each) => check.checkKey(each) !== undefined);
+      equal(finish(checks.run(lease, check, new Budget())), isRejected ? 'denied' : undefined);
     }
   });
 });
 
 test('attaching keys one by one takes a constant number of checks for each', () => {
   const { keys, checks } = leaseWith(0);
-  const [allowed, refused] = [refusing('x'), refusing('a0')];
+  const [allowed, rejected] = [rejecting('x'), rejecting('a0')];
   const count = 5000;
   for (let i = 0; i < count; i++) {
     keys.attach(0, utf8(`a${i}`));
     equal(finish(checks.run(0, allowed, new Budget())), undefined);
-    equal(finish(checks.run(0, refused, new Budget())), 'denied');
+    equal(finish(checks.run(0, rejected, new Budget())), 'denied');
   }
-  ok(allowed.calls < 3 * count && refused.calls < 3 * count, `${allowed.calls} and ${refused.calls} checks`);
+  ok(allowed.calls < 3 * count && rejected.calls < 3 * count, `${allowed.calls} and ${rejected.calls} checks`);
 });
 
 test('a check that refuses every key is not answered from memory', () => {
   const { checks } = leaseWith(100);
-  equal(finish(checks.run(0, refusing('x'), new Budget())), undefined);
-  equal(finish(checks.run(0, refusing('', { name: 'x' }), new Budget())), 'denied');
+  equal(finish(checks.run(0, rejecting('x'), new Budget())), undefined);
+  equal(finish(checks.run(0, rejecting('', { name: 'x' }), new Budget())), 'denied');
 });
 
 test('keys may come and go while a check pauses', () => {
@@ -73,7 +73,7 @@ test('keys may come and go while a check pauses', () => {
     for (let i = 0; i < 2000; i++) keys.attach(0, utf8(`b${i}`));
     const budget = new Budget(100);
     budget.renew();
-    const work = checks.run(0, refusing('x'), budget);
+    const work = checks.run(0, rejecting('x'), budget);
     equal(work.next().done, false);
     for (let i = 0; i < 3000; i += 2) keys.attach(1, utf8(`a${i}`));
     if (isRestored) {

@@ -11,27 +11,27 @@ import type { Budget, Work } from '../base/work.js';
 import { workSizes } from '../base/work-sizes.js';
 import type { AttachedKeys } from './attached-keys.js';
 
-export interface KeyCheck<Refusal> {
+export interface KeyCheck<Failure> {
   /** Checks with the same name and revision refuse the same keys, unless one of them refuses every key. */
   readonly name: string;
   readonly revision: number;
-  refusal(key: Bytes): Refusal | undefined;
+  checkKey(key: Bytes): Failure | undefined;
 }
 
 interface Progress {
   /** All keys that were attached up to this serial have passed. */
-  passed: number;
+  passedSerial: number;
   /** The entry of the key that was refused last, or -1. */
-  refused: number;
+  failedEntry: number;
 }
 
-const rememberedMax = 100_000;
+const cachedMax = 100_000;
 
 export class KeyChecks {
   readonly #keys: AttachedKeys;
   /** By the name of the check, then by lease. Serials only grow, so this stays true when a lease's slot is reused. */
   readonly #progress = new Map<string, Map<number, Progress>>();
-  #remembered = 0;
+  #cachedCount = 0;
   #revision = 0;
 
   constructor(keys: AttachedKeys) {
@@ -39,40 +39,41 @@ export class KeyChecks {
   }
 
   /** Returns the refusal of one of the lease's keys, or undefined if all pass. The lease may change between turns. */
-  *run<Refusal>(lease: number, check: KeyCheck<Refusal>, budget: Budget): Work<Refusal | undefined> {
+  *run<Failure>(lease: number, check: KeyCheck<Failure>, budget: Budget): Work<Failure | undefined> {
     const keys = this.#keys;
     const count = keys.countOf(lease);
     if (count === 0) return undefined;
-    const progress = count > workSizes.recheckedLeaseKeys ? this.#progressOf(lease, check) : { passed: 0, refused: -1 };
+    const progress =
+      count > workSizes.recheckedLeaseKeys ? this.#progressOf(lease, check) : { passedSerial: 0, failedEntry: -1 };
     // One key is always checked, because this check may be one that refuses every key.
-    const first = keys.leaseAt(progress.refused) === lease ? progress.refused : keys.newestOf(lease);
-    let refusal = check.refusal(keys.keyAt(first));
-    if (refusal !== undefined) {
-      progress.refused = first;
-      return refusal;
+    const first = keys.leaseAt(progress.failedEntry) === lease ? progress.failedEntry : keys.newestOf(lease);
+    let error = check.checkKey(keys.keyAt(first));
+    if (error !== undefined) {
+      progress.failedEntry = first;
+      return error;
     }
-    const isRefused = (key: Bytes) => {
-      refusal = check.refusal(key);
-      return refusal !== undefined;
+    const isRejected = (key: Bytes) => {
+      error = check.checkKey(key);
+      return error !== undefined;
     };
     const { serial } = keys;
-    progress.refused = yield* keys.findAfter(lease, progress.passed, isRefused, budget);
-    if (refusal === undefined) progress.passed = Math.max(progress.passed, serial);
-    return refusal;
+    progress.failedEntry = yield* keys.findAfter(lease, progress.passedSerial, isRejected, budget);
+    if (error === undefined) progress.passedSerial = Math.max(progress.passedSerial, serial);
+    return error;
   }
 
   #progressOf(lease: number, { name, revision }: KeyCheck<unknown>): Progress {
-    if (revision !== this.#revision || this.#remembered > rememberedMax) {
+    if (revision !== this.#revision || this.#cachedCount > cachedMax) {
       this.#progress.clear();
-      this.#remembered = 0;
+      this.#cachedCount = 0;
       this.#revision = revision;
     }
     const byLease = this.#progress.get(name) ?? new Map<number, Progress>();
-    const known = byLease.get(lease);
-    if (known !== undefined) return known;
-    const progress = { passed: 0, refused: -1 };
+    const cached = byLease.get(lease);
+    if (cached !== undefined) return cached;
+    const progress = { passedSerial: 0, failedEntry: -1 };
     this.#progress.set(name, byLease.set(lease, progress));
-    this.#remembered++;
+    this.#cachedCount++;
     return progress;
   }
 }

@@ -22,9 +22,12 @@ test('a stopped leader renews nothing', () => {
       renew: (id, waiter) => lessor.renew(id, waiter),
       timeToLive: (id, withKeys, waiter) => lessor.timeToLive(id, withKeys, waiter),
     },
-    proof: { isSure: false, whenSure: (waiter) => waiter.failed('stopped') },
+    leadership: { isConfirmed: false, whenConfirmed: (waiter) => waiter.failed('stopped') },
   });
-  const told: string[] = [];
-  lessor.renew(1n as LeaseId, { renewed: (ttl) => told.push(`renewed ${ttl}`), failed: (error) => told.push(error) });
-  deepEqual(told, ['stopped']);
+  const events: string[] = [];
+  lessor.renew(1n as LeaseId, {
+    renewed: (ttl) => events.push(`renewed ${ttl}`),
+    failed: (error) => events.push(error),
+  });
+  deepEqual(events, ['stopped']);
 });

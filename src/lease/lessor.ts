@@ -14,7 +14,7 @@ import type { TaskQueue } from '../base/task-queue.js';
 import type { Budget } from '../base/work.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Deadlines } from './deadlines.js';
-import type { LeaseFollower, LeaseSlot, LeaseStore } from './store.js';
+import type { LeaseListener, LeaseSlot, LeaseStore } from './store.js';
 
 export interface RenewWaiter {
   /** `ttlSeconds` is 0 if the lease does not exist. */
@@ -38,7 +38,7 @@ export type TimeToLive = {
 export const noSuchLease: TimeToLive = { ttlSeconds: -1, grantedSeconds: 0, keys: noBytes };
 
 export interface TimeToLiveWaiter {
-  answered(timeToLive: TimeToLive): void;
+  resolved(timeToLive: TimeToLive): void;
   failed(error: ErrorName): void;
 }
 
@@ -56,33 +56,34 @@ export interface CatchUp {
 }
 
 /** Confirms that this member still leads, if it considers itself the leader. */
-export interface LeaderProof {
-  /** True if `whenSure` would confirm at once. */
-  readonly isSure: boolean;
-  whenSure(waiter: { confirmed(): void; failed(error: ErrorName): void }): void;
+export interface LeadershipCheck {
+  /** True if `whenConfirmed` would confirm at once. */
+  readonly isConfirmed: boolean;
+  whenConfirmed(waiter: { confirmed(): void; failed(error: ErrorName): void }): void;
 }
 
 /**
- * `asksLeader`: if this member turns out not to lead, the renewal goes on to the leader. Renewals from another member
- * fail instead, and that member tries again. `isCleared`: the remaining time that was recorded before it is gone.
+ * `mayForward`: if this member turns out not to lead, the renewal goes on to the leader. Renewals from another member
+ * fail instead, and that member tries again. `checkpointCleared`: the remaining time that was recorded before it is
+ * gone.
  */
 type Renewal = {
   readonly id: LeaseId;
   readonly waiter: RenewWaiter;
-  readonly asksLeader: boolean;
-  readonly isCleared?: true;
+  readonly mayForward: boolean;
+  readonly checkpointCleared?: true;
 };
 /** A renewal that waits until its expired lease is revoked. */
-type Waiting = { readonly renewal: Renewal; readonly slot: LeaseSlot };
+type ExpiredRenewal = { readonly renewal: Renewal; readonly slot: LeaseSlot };
 
-export interface LessorParts {
+export interface LessorDeps {
   readonly store: LeaseStore;
   readonly deadlines: Deadlines;
   readonly catchUp: CatchUp;
   /** The leases whose revocation is committed but not yet applied. */
   readonly revocations: { has(id: LeaseId): boolean };
   readonly leader: LeaderLessor;
-  readonly proof: LeaderProof;
+  readonly leadership: LeadershipCheck;
   readonly taskQueue: TaskQueue;
   /**
    * True without etcd's gate FastLeaseKeepAlive: even for a known lease, a renewal waits until all committed entries
@@ -93,33 +94,33 @@ export interface LessorParts {
    * Clears the recorded remaining time of a lease, which a renewal makes wrong. Undefined if remaining times are not
    * recorded.
    */
-  forgetCheckpoint?(id: LeaseId, waiter: { confirmed(): void; failed(error: ErrorName): void }): void;
+  clearCheckpoint?(id: LeaseId, waiter: { confirmed(): void; failed(error: ErrorName): void }): void;
   /** Whether a remaining time may be about to be recorded for a lease with this time to live. */
   hasPendingCheckpoint?(ttlSeconds: number): boolean;
 }
 
-export class Lessor implements LeaseFollower {
-  readonly #parts: LessorParts;
-  #waiting: Waiting[] = [];
+export class Lessor implements LeaseListener {
+  readonly #deps: LessorDeps;
+  #waiting: ExpiredRenewal[] = [];
 
-  constructor(parts: LessorParts) {
-    this.#parts = parts;
-    parts.store.follow(this);
-    parts.deadlines.whenDemoted(() => this.#retry());
+  constructor(deps: LessorDeps) {
+    this.#deps = deps;
+    deps.store.addListener(this);
+    deps.deadlines.onDemoted(() => this.#retry());
   }
 
   get renewsSingly(): boolean {
-    return this.#parts.leader.renewsSingly === true;
+    return this.#deps.leader.renewsSingly === true;
   }
 
   renew(id: LeaseId, waiter: RenewWaiter): void {
-    if (this.#parts.deadlines.leading) this.#renew({ id, waiter, asksLeader: true });
-    else this.#parts.leader.renew(id, waiter);
+    if (this.#deps.deadlines.leading) this.#renew({ id, waiter, mayForward: true });
+    else this.#deps.leader.renew(id, waiter);
   }
 
   /** Renews a lease for another member. Fails if this member does not lead. */
   renewHere(id: LeaseId, waiter: RenewWaiter): void {
-    this.#renew({ id, waiter, asksLeader: false });
+    this.#renew({ id, waiter, mayForward: false });
   }
 
   /**
@@ -127,16 +128,16 @@ export class Lessor implements LeaseFollower {
    * asks again for it, with `renewHere`.
    */
   renewAllHere(ids: readonly LeaseId[], waiter: BatchWaiter): void {
-    const { proof, deadlines } = this.#parts;
+    const { leadership, deadlines } = this.#deps;
     const renew = (id: LeaseId) => {
       let ttlSeconds: number | undefined;
       const renewed = (seconds: number) => {
         ttlSeconds = seconds;
       };
-      this.#renewSure({ id, waiter: { renewed, failed() {} }, asksLeader: false });
+      this.#renewConfirmed({ id, waiter: { renewed, failed() {} }, mayForward: false });
       return ttlSeconds;
     };
-    proof.whenSure({
+    leadership.whenConfirmed({
       confirmed: () => (deadlines.leading ? waiter.renewed(ids.map(renew)) : waiter.failed('notPrimaryLessor')),
       failed: (error) => waiter.failed(error),
     });
@@ -144,18 +145,18 @@ export class Lessor implements LeaseFollower {
 
   /** A member that no longer leads must not extend any lease. */
   #renew(renewal: Renewal): void {
-    const { proof } = this.#parts;
-    if (proof.isSure) return this.#renewSure(renewal);
-    proof.whenSure({
-      confirmed: () => this.#renewSure(renewal),
+    const { leadership } = this.#deps;
+    if (leadership.isConfirmed) return this.#renewConfirmed(renewal);
+    leadership.whenConfirmed({
+      confirmed: () => this.#renewConfirmed(renewal),
       // A stopped member still considers itself the leader, and would forward the renewal to itself forever.
-      failed: (error) => (error === 'stopped' ? renewal.waiter.failed(error) : this.#notLeading(renewal)),
+      failed: (error) => (error === 'stopped' ? renewal.waiter.failed(error) : this.#forwardOrFail(renewal)),
     });
   }
 
-  #renewSure(renewal: Renewal): void {
-    const { store, deadlines, catchUp, revocations, alwaysCatchUp = false } = this.#parts;
-    if (!deadlines.leading) return this.#notLeading(renewal);
+  #renewConfirmed(renewal: Renewal): void {
+    const { store, deadlines, catchUp, revocations, alwaysCatchUp = false } = this.#deps;
+    if (!deadlines.leading) return this.#forwardOrFail(renewal);
     const slot = store.slotOf(renewal.id);
     if (slot >= 0 && !alwaysCatchUp && !revocations.has(renewal.id)) return this.#renewSlot(renewal, slot);
     // An unknown lease may have been granted already. A revocation may still be refused when it is applied.
@@ -167,19 +168,19 @@ export class Lessor implements LeaseFollower {
 
   #renewSlot(renewal: Renewal, slot: LeaseSlot): void {
     const { id, waiter } = renewal;
-    const { deadlines, store } = this.#parts;
+    const { deadlines, store } = this.#deps;
     // This is checked first, because another leader may know leases that this member does not.
     if (!deadlines.leading) {
-      this.#notLeading(renewal);
+      this.#forwardOrFail(renewal);
     } else if (slot < 0) {
       waiter.renewed(0);
     } else if (deadlines.isDue(slot)) {
       this.#waiting.push({ renewal, slot });
-    } else if (this.#parts.forgetCheckpoint !== undefined && !renewal.isCleared && this.#hasCheckpoint(slot)) {
+    } else if (this.#deps.clearCheckpoint !== undefined && !renewal.checkpointCleared && this.#hasCheckpoint(slot)) {
       // Later checkpoints then count from this renewal. Clearing those too would never end while commits are slow.
       deadlines.renew(slot);
-      this.#parts.forgetCheckpoint(id, {
-        confirmed: () => this.#renew({ ...renewal, isCleared: true }),
+      this.#deps.clearCheckpoint(id, {
+        confirmed: () => this.#renew({ ...renewal, checkpointCleared: true }),
         failed: (error) => waiter.failed(error),
       });
     } else {
@@ -188,44 +189,44 @@ export class Lessor implements LeaseFollower {
     }
   }
 
-  #notLeading({ id, waiter, asksLeader }: Renewal): void {
-    if (asksLeader) this.#parts.leader.renew(id, waiter);
+  #forwardOrFail({ id, waiter, mayForward }: Renewal): void {
+    if (mayForward) this.#deps.leader.renew(id, waiter);
     else waiter.failed('notPrimaryLessor');
   }
 
   /** Whether a remaining time is recorded in the store, or may soon be. */
   #hasCheckpoint(slot: LeaseSlot): boolean {
-    const { store, hasPendingCheckpoint } = this.#parts;
+    const { store, hasPendingCheckpoint } = this.#deps;
     return store.checkpointedSecondsOf(slot) > 0 || hasPendingCheckpoint?.(store.ttlSecondsOf(slot)) === true;
   }
 
   timeToLive(id: LeaseId, withKeys: boolean, waiter: TimeToLiveWaiter): void {
-    if (this.#parts.deadlines.leading) this.timeToLiveHere(id, withKeys, waiter);
-    else this.#parts.leader.timeToLive(id, withKeys, waiter);
+    if (this.#deps.deadlines.leading) this.timeToLiveHere(id, withKeys, waiter);
+    else this.#deps.leader.timeToLive(id, withKeys, waiter);
   }
 
   /** Answers another member. Fails if this member does not lead. */
   timeToLiveHere(id: LeaseId, withKeys: boolean, waiter: TimeToLiveWaiter): void {
-    this.#parts.proof.whenSure({
-      confirmed: () => this.#timeToLiveSure(id, withKeys, waiter),
+    this.#deps.leadership.whenConfirmed({
+      confirmed: () => this.#timeToLiveConfirmed(id, withKeys, waiter),
       failed: () => waiter.failed('leaderChanged'),
     });
   }
 
-  #timeToLiveSure(id: LeaseId, withKeys: boolean, waiter: TimeToLiveWaiter): void {
-    const { store, deadlines, catchUp, taskQueue } = this.#parts;
+  #timeToLiveConfirmed(id: LeaseId, withKeys: boolean, waiter: TimeToLiveWaiter): void {
+    const { store, deadlines, catchUp, taskQueue } = this.#deps;
     catchUp.whenApplied({
       confirmed: () => {
         const slot = store.slotOf(id);
         if (!deadlines.leading) {
           waiter.failed('leaderChanged');
         } else if (slot < 0) {
-          waiter.answered(noSuchLease);
+          waiter.resolved(noSuchLease);
         } else if (withKeys) {
           const encode = (budget: Budget) => store.encodedKeysOf(slot, budget);
-          taskQueue.compute(encode, (keys) => this.#answerTimeToLive(id, slot, keys, waiter));
+          taskQueue.compute(encode, (keys) => this.#resolveTimeToLive(id, slot, keys, waiter));
         } else {
-          this.#answerTimeToLive(id, slot, noBytes, waiter);
+          this.#resolveTimeToLive(id, slot, noBytes, waiter);
         }
       },
       failed: (error) => waiter.failed(error),
@@ -233,21 +234,21 @@ export class Lessor implements LeaseFollower {
   }
 
   /** The lease may have ended while its keys were encoded. */
-  #answerTimeToLive(id: LeaseId, slot: LeaseSlot, keys: Bytes, waiter: TimeToLiveWaiter): void {
-    const { store, deadlines } = this.#parts;
+  #resolveTimeToLive(id: LeaseId, slot: LeaseSlot, keys: Bytes, waiter: TimeToLiveWaiter): void {
+    const { store, deadlines } = this.#deps;
     if (!deadlines.leading) return waiter.failed('leaderChanged');
-    if (store.slotOf(id) !== slot) return waiter.answered(noSuchLease);
+    if (store.slotOf(id) !== slot) return waiter.resolved(noSuchLease);
     const ttlSeconds = Math.trunc(deadlines.remainingMs(slot) / 1000);
-    waiter.answered({ ttlSeconds, grantedSeconds: store.ttlSecondsOf(slot), keys });
+    waiter.resolved({ ttlSeconds, grantedSeconds: store.ttlSecondsOf(slot), keys });
   }
 
   granted(): void {}
 
   revoked(slot: LeaseSlot): void {
     if (this.#waiting.length === 0) return;
-    const ended = this.#waiting.filter((waiting) => waiting.slot === slot);
+    const revoked = this.#waiting.filter((waiting) => waiting.slot === slot);
     this.#waiting = this.#waiting.filter((waiting) => waiting.slot !== slot);
-    for (const { renewal } of ended) renewal.waiter.renewed(0);
+    for (const { renewal } of revoked) renewal.waiter.renewed(0);
   }
 
   restored(): void {

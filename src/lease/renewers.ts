@@ -34,8 +34,9 @@ export class Renewers {
     if (slot >= this.#ids.length) this.#grow(slot + 64 + (slot >> 1));
     this.#ids[slot] = id;
     this.#timesMs[slot] = this.#nowMs();
-    const known = this.#renewers[slot];
-    if (known?.address !== address || known.client !== client) this.#renewers[slot] = this.#renewerOf(client, address);
+    const cached = this.#renewers[slot];
+    if (cached?.address !== address || cached.client !== client)
+      this.#renewers[slot] = this.#renewerOf(client, address);
   }
 
   find(id: LeaseId): (Renewer & { readonly agoMs: number }) | undefined {
@@ -45,8 +46,8 @@ export class Renewers {
   }
 
   #renewerOf(client: string, address: string): Renewer {
-    const known = this.#shared.get(address);
-    if (known?.client === client) return known;
+    const cached = this.#shared.get(address);
+    if (cached?.client === client) return cached;
     if (this.#shared.size >= sharedMax) this.#shared.clear();
     const renewer = { client, address };
     this.#shared.set(address, renewer);

@@ -93,8 +93,8 @@ test('the time left at a checkpoint survives a restart if it was persisted', () 
   store.checkpoint(3n as LeaseId, 100, true);
   const again = new LeaseStore(values, 2);
   again.load(Number.POSITIVE_INFINITY);
-  equal(again.freshSecondsOf(again.slotOf(1n as LeaseId)), 100);
-  equal(again.freshSecondsOf(again.slotOf(2n as LeaseId)), 600);
+  equal(again.initialSecondsOf(again.slotOf(1n as LeaseId)), 100);
+  equal(again.initialSecondsOf(again.slotOf(2n as LeaseId)), 600);
   equal(again.size, 2);
 });
 

@@ -10,7 +10,7 @@
  *
  * Invariant: a lease leaves the store only through `revoke`. The passing of time removes nothing.
  */
-import { type Bytes, grown, noBytes } from '../base/bytes.js';
+import { type Bytes, growInto, noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { mixHash } from '../base/hash.js';
 import { type LeaseId, noLease } from '../base/ids.js';
@@ -31,12 +31,12 @@ export const ttlSecondsMax = 9_000_000_000;
 export const leaseBytes = 200;
 
 export type LeaseSlot = number;
-export type Granted =
+export type GrantResult =
   | { readonly ok: true; readonly ttlSeconds: number }
   | { readonly ok: false; readonly error: 'leaseNotFound' | 'leaseExists' | 'leaseTtlTooLarge' };
 
 /** Notified after each change of the store. A revocation is reported before the slot becomes free. */
-export interface LeaseFollower {
+export interface LeaseListener {
   granted(slot: LeaseSlot): void;
   revoked(slot: LeaseSlot): void;
   /** The store was loaded again, and all earlier slots are void. */
@@ -70,17 +70,17 @@ export class LeaseStore implements LeaseAttachments {
   #remainingSeconds = new Float64Array(16);
   #used = 0;
   readonly #freeSlots: number[] = [];
-  readonly #followers: LeaseFollower[] = [];
+  readonly #listeners: LeaseListener[] = [];
   /** The key of the first record that `load` has not read yet. */
-  #unloaded: Bytes = noBytes;
+  #nextLoadKey: Bytes = noBytes;
 
   constructor(values: ValueStore, secondsMin: number) {
     this.#values = values;
     this.#ttlSecondsMin = secondsMin;
   }
 
-  follow(follower: LeaseFollower): void {
-    this.#followers.push(follower);
+  addListener(listener: LeaseListener): void {
+    this.#listeners.push(listener);
   }
 
   get memoryBytes(): number {
@@ -96,7 +96,7 @@ export class LeaseStore implements LeaseAttachments {
     return this.#used;
   }
 
-  grant(id: LeaseId, ttlSeconds: number): Granted {
+  grant(id: LeaseId, ttlSeconds: number): GrantResult {
     // A member chooses an id before it proposes a grant. If another implementation proposes one without an id, it is
     // refused with the same error as in etcd's lessor.
     if (id === noLease) return { ok: false, error: 'leaseNotFound' };
@@ -105,7 +105,7 @@ export class LeaseStore implements LeaseAttachments {
     const granted = Math.max(ttlSeconds, this.#ttlSecondsMin);
     const slot = this.#add(id, granted, 0);
     this.#write(slot);
-    for (const follower of this.#followers) follower.granted(slot);
+    for (const listener of this.#listeners) listener.granted(slot);
     return { ok: true, ttlSeconds: granted };
   }
 
@@ -121,7 +121,7 @@ export class LeaseStore implements LeaseAttachments {
       this.#keys.countOf(slot) === 0,
       'a lease is removed after its keys, because nothing would ever delete them without it',
     );
-    for (const follower of this.#followers) follower.revoked(slot);
+    for (const listener of this.#listeners) listener.revoked(slot);
     this.#table.remove(at);
     this.#ids[slot] = noLease;
     this.#freeSlots.push(slot);
@@ -167,7 +167,7 @@ export class LeaseStore implements LeaseAttachments {
   /**
    * The time to live with which a new leader begins: what was left at the last checkpoint, or else what was granted.
    */
-  freshSecondsOf(slot: LeaseSlot): number {
+  initialSecondsOf(slot: LeaseSlot): number {
     const remaining = this.#remainingSeconds[slot] as number;
     return remaining > 0 ? remaining : this.ttlSecondsOf(slot);
   }
@@ -181,7 +181,7 @@ export class LeaseStore implements LeaseAttachments {
   }
 
   /** Returns the attached keys. If there are more than `max`, it returns only `sample` of them. */
-  fewKeysOf(slot: LeaseSlot, max: number, sample: number): { readonly keys: Bytes[]; readonly isAll: boolean } {
+  sampleKeysOf(slot: LeaseSlot, max: number, sample: number): { readonly keys: Bytes[]; readonly isAll: boolean } {
     const isAll = this.#keys.countOf(slot) <= max;
     return { keys: this.#keys.keysOf(slot, isAll ? max : sample), isAll };
   }
@@ -224,7 +224,7 @@ export class LeaseStore implements LeaseAttachments {
     this.#ids.fill(noLease);
     this.#used = 0;
     this.#freeSlots.length = 0;
-    this.#unloaded = noBytes;
+    this.#nextLoadKey = noBytes;
   }
 
   /**
@@ -234,7 +234,7 @@ export class LeaseStore implements LeaseAttachments {
   load(max: number): boolean {
     let left = max;
     let next: Bytes | undefined;
-    const take = (key: Bytes, value: Bytes) => {
+    const visit = (key: Bytes, value: Bytes) => {
       if (left-- <= 0) {
         next = key.slice();
         return false;
@@ -243,12 +243,12 @@ export class LeaseStore implements LeaseAttachments {
       this.#add(id, Math.max(ttlSeconds, this.#ttlSecondsMin), remainingSeconds);
       return true;
     };
-    this.#values.scanRecords(buckets.lease, take, this.#unloaded);
+    this.#values.scanRecords(buckets.lease, visit, this.#nextLoadKey);
     if (next !== undefined) {
-      this.#unloaded = next;
+      this.#nextLoadKey = next;
       return false;
     }
-    for (const follower of this.#followers) follower.restored();
+    for (const listener of this.#listeners) listener.restored();
     return true;
   }
 
@@ -282,7 +282,7 @@ export class LeaseStore implements LeaseAttachments {
     const ids = new BigInt64Array(capacity);
     ids.set(this.#ids);
     this.#ids = ids;
-    this.#ttlSeconds = grown(this.#ttlSeconds, new Float64Array(capacity));
-    this.#remainingSeconds = grown(this.#remainingSeconds, new Float64Array(capacity));
+    this.#ttlSeconds = growInto(this.#ttlSeconds, new Float64Array(capacity));
+    this.#remainingSeconds = growInto(this.#remainingSeconds, new Float64Array(capacity));
   }
 }

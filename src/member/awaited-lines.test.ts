@@ -48,7 +48,7 @@ const snapshotInstalled = [
 
 class Lines implements Logger {
   readonly debugEnabled = false;
-  readonly told: { readonly level: string; readonly msg: string; readonly fields: string }[] = [];
+  readonly results: { readonly level: string; readonly msg: string; readonly fields: string }[] = [];
   debug(): void {}
   info = (msg: string, fields?: Fields) => this.#tell('info', msg, fields);
   warn = (msg: string, fields?: Fields) => this.#tell('warn', msg, fields);
@@ -57,19 +57,19 @@ class Lines implements Logger {
     return this;
   }
   #tell(level: string, msg: string, fields: Fields = {}): void {
-    this.told.push({ level, msg, fields: Object.keys(fields).join(' ') });
+    this.results.push({ level, msg, fields: Object.keys(fields).join(' ') });
   }
 
   /** The lines since the last call that have one of these messages. */
   since(wanted: readonly (readonly (string | undefined)[] | undefined)[]): (readonly string[])[] {
     const messages = new Set(wanted.map((line) => line?.[0]));
-    const found = this.told.splice(0).filter(({ msg, level }) => messages.has(msg) && level === 'info');
+    const found = this.results.splice(0).filter(({ msg, level }) => messages.has(msg) && level === 'info');
     return found.map(({ msg, fields }) => [msg, fields]);
   }
 }
 
 const isCompactedTo = (member: TestMember, revision: number) =>
-  member.parts.store.compactedRevision === revision && member.parts.store.compactor.idle;
+  member.assembled.store.compactedRevision === revision && member.assembled.store.compactor.idle;
 
 function compact(member: TestMember, revision: number): void {
   const request = create(CompactionRequestSchema, { revision: BigInt(revision) });
@@ -78,37 +78,37 @@ function compact(member: TestMember, revision: number): void {
 
 test('a compaction, and one that was interrupted by a restart', () => {
   const lines = new Lines();
-  const few = new MemoryCluster(1, { compactionBatchLimit: 1, compactionSleepMs: 1000 }, lines);
-  few.until(() => few.leader !== undefined, 'a leader');
-  const member = few.member(1);
+  const cluster = new MemoryCluster(1, { compactionBatchLimit: 1, compactionSleepMs: 1000 }, lines);
+  cluster.until(() => cluster.leader !== undefined, 'a leader');
+  const member = cluster.member(1);
   for (let i = 0; i < 10; i++) member.put('a', String(i));
-  few.settle();
-  ok(lines.told.some(({ msg }) => /^raft\.node: 0*1 elected leader 0*1 at term \d+$/.test(msg)));
+  cluster.settle();
+  ok(lines.results.some(({ msg }) => /^raft\.node: 0*1 elected leader 0*1 at term \d+$/.test(msg)));
   compact(member, 5);
-  few.until(() => isCompactedTo(member, 5), 'the end of the compaction');
+  cluster.until(() => isCompactedTo(member, 5), 'the end of the compaction');
   deepEqual(lines.since(compacted), compacted);
   compact(member, 9);
-  few.pass(100);
+  cluster.pass(100);
   member.crash();
   member.restart();
-  few.until(() => isCompactedTo(member, 9), 'the end of the compaction');
+  cluster.until(() => isCompactedTo(member, 9), 'the end of the compaction');
   deepEqual(lines.since([...interrupted, ...compacted]).slice(-interrupted.length), interrupted);
 });
 
 test('a snapshot, and a follower that receives it', () => {
   const lines = new Lines();
-  const few = new MemoryCluster(3, { snapshotCount: 20, catchUpEntries: 5 }, lines);
-  few.until(() => few.leader !== undefined && few.leader.id !== 3n, 'a leader that is not the third');
-  few.settle();
-  few.isolate(3);
+  const cluster = new MemoryCluster(3, { snapshotCount: 20, catchUpEntries: 5 }, lines);
+  cluster.until(() => cluster.leader !== undefined && cluster.leader.id !== 3n, 'a leader that is not the third');
+  cluster.settle();
+  cluster.isolate(3);
   for (let i = 0; i < 60; i++) {
-    (few.leader as TestMember).put('a', String(i % 10));
-    if (i % 7 === 0) few.pass(100);
+    (cluster.leader as TestMember).put('a', String(i % 10));
+    if (i % 7 === 0) cluster.pass(100);
   }
-  few.pass(300);
+  cluster.pass(300);
   deepEqual(lines.since(snapshotTaken)[0], snapshotTaken[0]);
-  few.heal();
-  few.settle();
+  cluster.heal();
+  cluster.settle();
   deepEqual(lines.since(snapshotInstalled), snapshotInstalled);
-  match(few.member(3).get('a'), /9/);
+  match(cluster.member(3).get('a'), /9/);
 });

@@ -10,35 +10,35 @@ import { type MemberId, noMember } from '../base/ids.js';
 import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../gen/etcdserverpb/rpc_pb.js';
 import type { Deadlines } from '../lease/deadlines.js';
 import type { MemberOptions } from './config/options.js';
-import { ElectionAdvance, type ElectionAdvanceParts } from './leadership/election-advance.js';
+import { ElectionAdvance, type ElectionAdvanceDeps } from './leadership/election-advance.js';
 import type { LeaderTransfer } from './leadership/leader-transfer.js';
-import { StalledLeader, type StalledLeaderParts } from './leadership/stalled-leader.js';
+import { StalledLeader, type StalledLeaderDeps } from './leadership/stalled-leader.js';
 import type { LeaseTasks } from './leases/lease-tasks.js';
 import type { V2Tasks } from './leases/v2-tasks.js';
 import type { LogWriter } from './log/log-writer.js';
 import { ClusterVersionMonitor } from './membership/cluster-version.js';
-import { Publication, type PublicationParts } from './membership/publication.js';
-import { ReadReplica, type ReadReplicaParts } from './membership/read-replica.js';
-import { RemovedAlarms, type RemovedAlarmsParts } from './membership/removed-alarms.js';
-import type { VersionParts } from './membership/server-versions.js';
+import { Publication, type PublicationDeps } from './membership/publication.js';
+import { ReadReplica, type ReadReplicaDeps } from './membership/read-replica.js';
+import { RemovedAlarms, type RemovedAlarmsDeps } from './membership/removed-alarms.js';
+import type { VersionDeps } from './membership/server-versions.js';
 import { proposeAlarm } from './ports/own-requests.js';
-import { PreferredLeader, type PreferredLeaderParts } from './preferred-leader.js';
-import type { ReplicaListener } from './replica/replica.js';
-import type { Restoring } from './snapshot/restoring.js';
-import { type AutoCompactionParts, AutoCompactionTask } from './state/auto-compaction.js';
+import { PreferredLeader, type PreferredLeaderDeps } from './preferred-leader.js';
+import type { MemberListener } from './replica/replica.js';
+import type { Restorer } from './snapshot/restoring.js';
+import { type AutoCompactionDeps, AutoCompactionTask } from './state/auto-compaction.js';
 
 const quotaWarningMs = 60_000;
 
 /** What the tasks that are created here need, and what this class uses itself. */
-export type BackgroundTaskParts = Omit<PreferredLeaderParts & ElectionAdvanceParts, 'peers'> &
-  Omit<PublicationParts, 'mayBegin'> &
-  AutoCompactionParts &
-  ReadReplicaParts &
-  StalledLeaderParts &
-  RemovedAlarmsParts &
-  VersionParts & {
+export type BackgroundTaskDeps = Omit<PreferredLeaderDeps & ElectionAdvanceDeps, 'peers'> &
+  Omit<PublicationDeps, 'mayStart'> &
+  AutoCompactionDeps &
+  ReadReplicaDeps &
+  StalledLeaderDeps &
+  RemovedAlarmsDeps &
+  VersionDeps & {
     readonly logWriter: Pick<LogWriter, 'storedTerm'>;
-    readonly restoring: Pick<Restoring, 'follow'>;
+    readonly restorer: Pick<Restorer, 'addListener'>;
     readonly deadlines: Pick<Deadlines, 'promote' | 'demote'>;
     readonly leases: Pick<LeaseTasks, 'leadership'>;
     readonly alarms: Pick<AlarmStore, 'noSpace'>;
@@ -46,9 +46,9 @@ export type BackgroundTaskParts = Omit<PreferredLeaderParts & ElectionAdvancePar
     readonly v2: V2Tasks;
   };
 
-export class BackgroundTasks implements ReplicaListener {
+export class BackgroundTasks implements MemberListener {
   readonly #options: MemberOptions;
-  readonly #parts: BackgroundTaskParts;
+  readonly #deps: BackgroundTaskDeps;
   readonly autoCompaction: AutoCompactionTask | undefined;
   readonly publication: Publication;
   readonly readReplica: ReadReplica;
@@ -58,23 +58,23 @@ export class BackgroundTasks implements ReplicaListener {
   readonly preferredLeader: PreferredLeader;
   readonly removedAlarms: RemovedAlarms;
   readonly v2: V2Tasks;
-  #alarmAsked = false;
+  #isRaising = false;
   #warnAtMs = 0;
   leaderChanges = 0;
 
-  constructor(options: MemberOptions, parts: BackgroundTaskParts) {
+  constructor(options: MemberOptions, deps: BackgroundTaskDeps) {
     this.#options = options;
-    this.#parts = parts;
-    const { member, node, loop, logWriter, appendTimes, world, log, members, alarms, committer, transfer, v2 } = parts;
+    this.#deps = deps;
+    const { member, node, loop, logWriter, appendTimes, world, log, members, alarms, committer, transfer, v2 } = deps;
     const { peers } = world;
-    const { store, events, mode } = parts;
+    const { store, events, mode } = deps;
     this.autoCompaction =
       options.autoCompaction && new AutoCompactionTask(options.autoCompaction, { member, store, committer, log });
     this.readReplica = new ReadReplica(options, { member, node, loop, members, events, v2 });
     // Once the cluster knows that a member has run, it takes one with an unused log for one that has lost its data.
-    const mayBegin = () => logWriter.storedTerm > 1 && this.readReplica.mayPublish;
-    this.publication = new Publication(options, { member, mode, log, mayBegin });
-    parts.restoring.follow(this.publication);
+    const mayStart = () => logWriter.storedTerm > 1 && this.readReplica.mayPublish;
+    this.publication = new Publication(options, { member, mode, log, mayStart });
+    deps.restorer.addListener(this.publication);
     this.versions = new ClusterVersionMonitor({ member, members, world, log }, options.downgradeCheckMs);
     this.electionAdvance = new ElectionAdvance(options, { member, loop, members, peers, log });
     this.stalledLeader = new StalledLeader(options, { member, node, logWriter, appendTimes, committer, transfer, log });
@@ -85,10 +85,10 @@ export class BackgroundTasks implements ReplicaListener {
 
   leaderChanged(leader: MemberId, isLeader: boolean): void {
     if (!isLeader) {
-      this.#parts.deadlines.demote();
-      this.#parts.leases.leadership.ended();
+      this.#deps.deadlines.demote();
+      this.#deps.leases.leadership.stepDown();
     }
-    this.#parts.transfer.tick(this.#parts.world.nowMs());
+    this.#deps.transfer.tick(this.#deps.world.nowMs());
     if (leader === noMember) return;
     this.preferredLeader.leaderChanged(leader);
     this.leaderChanges++;
@@ -100,33 +100,33 @@ export class BackgroundTasks implements ReplicaListener {
    * it.
    */
   termOpened(): void {
-    this.#parts.deadlines.promote(this.#options.electionMs);
+    this.#deps.deadlines.promote(this.#options.electionMs);
     this.versions.termOpened();
   }
 
   membersChanged(): void {
     this.removedAlarms.check();
-    this.v2.markOthers();
+    this.v2.updatePeerMarkers();
   }
 
   /** Raises the NOSPACE alarm for this member's quota. A read replica only refuses its own clients' writes. */
   quotaExceeded(): void {
-    const { member, log, alarms, events } = this.#parts;
+    const { member, log, alarms, events } = this.#deps;
     const { quotaBytes } = this.#options;
     if (events.isReadReplica) {
       if (member.nowMs() < this.#warnAtMs) return;
       this.#warnAtMs = member.nowMs() + quotaWarningMs;
       return log.warn('this replica exceeds its backend quota; refusing writes', { 'quota-size-bytes': quotaBytes });
     }
-    if (this.#alarmAsked || alarms.list(AlarmType.NOSPACE).some(({ memberId }) => memberId === member.memberId)) return;
-    this.#alarmAsked = true;
+    if (this.#isRaising || alarms.list(AlarmType.NOSPACE).some(({ memberId }) => memberId === member.memberId)) return;
+    this.#isRaising = true;
     log.warn('message exceeded backend quota; raising alarm', {
       'quota-size-bytes': quotaBytes,
       'quota-size': printBytes(quotaBytes),
       error: 'etcdserver: no space',
     });
     proposeAlarm(member, { action: AlarmAction.ACTIVATE, memberId: member.memberId, alarm: AlarmType.NOSPACE }, () => {
-      this.#alarmAsked = false;
+      this.#isRaising = false;
     });
   }
 
@@ -134,7 +134,7 @@ export class BackgroundTasks implements ReplicaListener {
    * Requests in flight at the same time may exceed the quota together, although each of them would fit. One active
    * alarm is enough.
    */
-  appliedWithoutRoom(): void {
-    if (!this.#parts.alarms.noSpace) this.quotaExceeded();
+  appliedWithoutSpace(): void {
+    if (!this.#deps.alarms.noSpace) this.quotaExceeded();
   }
 }

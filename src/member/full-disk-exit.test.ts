@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import type { DiskSpace } from '../base/disk-space.js';
 import type { MemberId } from '../base/ids.js';
 import { decideExit, FullDiskExit } from './full-disk-exit.js';
-import type { Surveyed } from './repair/survey.js';
+import type { SurveyResult } from './repair/survey.js';
 
 const idOf = (n: number) => BigInt(n) as MemberId;
 const membersOf = (voters: number, learners = 0) =>
@@ -16,12 +16,12 @@ const membersOf = (voters: number, learners = 0) =>
     clientUrls: [],
     isLearner: i < learners,
   }));
-const silent: Surveyed = { state: { kind: 'silent' } };
-const etcd: Surveyed = { state: { kind: 'etcd' }, isHealthy: true };
+const unresponsive: SurveyResult = { state: { kind: 'unresponsive' } };
+const etcd: SurveyResult = { state: { kind: 'etcd' }, isHealthy: true };
 const healthy = { ...etcd, hasLeader: true };
 const stalled = { ...healthy, isHealthy: false };
 const cutOff = { ...healthy, hasLeader: false };
-const surveyOf = (peers: readonly Surveyed[]) => new Map(peers.map((peer, i) => [idOf(i + 2), peer]));
+const surveyOf = (peers: readonly SurveyResult[]) => new Map(peers.map((peer, i) => [idOf(i + 2), peer]));
 
 for (const [what, leader, peers, decision, learners = 0] of [
   ['a single member', 1, [], 'stay'],
@@ -29,9 +29,9 @@ for (const [what, leader, peers, decision, learners = 0] of [
   ['a follower of three', 2, [healthy, healthy], 'exit'],
   ['a follower among members of etcd', 2, [etcd, etcd], 'exit'],
   ['the leader of three', 1, [healthy, healthy], 'transferLeadership'],
-  ['a leader that the quorum needs', 1, [healthy, silent], 'stay'],
+  ['a leader that the quorum needs', 1, [healthy, unresponsive], 'stay'],
   ['a member without a leader', 0, [healthy, healthy], 'stay'],
-  ['a member beside an absent one', 2, [healthy, silent], 'stay'],
+  ['a member beside an absent one', 2, [healthy, unresponsive], 'stay'],
   ['a member beside one that cannot store entries', 2, [healthy, stalled], 'stay'],
   ['a member beside one that the leader does not reach', 2, [healthy, cutOff], 'stay'],
   [
@@ -40,8 +40,8 @@ for (const [what, leader, peers, decision, learners = 0] of [
     [healthy, { ...healthy, isStarting: true }],
     'stay',
   ],
-  ['the second of five to fill up', 2, [healthy, healthy, healthy, silent], 'exit'],
-  ['the third of five to fill up', 2, [healthy, healthy, silent, silent], 'stay'],
+  ['the second of five to fill up', 2, [healthy, healthy, healthy, unresponsive], 'exit'],
+  ['the third of five to fill up', 2, [healthy, healthy, unresponsive, unresponsive], 'stay'],
   ['a member whose leader cannot store entries', 2, [stalled, healthy, healthy, healthy], 'stay'],
   ['a member that has missed the addition of voters', 2, [{ ...healthy, members: membersOf(5) }, healthy], 'stay'],
   ['a learner', 2, [healthy], 'exit', 1],

@@ -12,7 +12,7 @@ import { quorumOf } from '../cluster/readiness.js';
 import type { MembershipStore } from '../cluster/store.js';
 import type { MemberOptions } from './config/options.js';
 import type { LeaderTransfer } from './leadership/leader-transfer.js';
-import type { Boundary } from './lifecycle/boundary.js';
+import type { ErrorBoundary } from './lifecycle/boundary.js';
 import type { MemberApi } from './ports/member-api.js';
 import type { Repair } from './repair/repair.js';
 import { canCommit, type Survey } from './repair/survey.js';
@@ -23,7 +23,7 @@ const graceElections = 3;
 /** A transfer of leadership that fails holds up all writes, so it is repeated only after this many election timeouts. */
 const transferElections = 10;
 
-export interface ExitFacts {
+export interface ExitInputs {
   readonly own: MemberId;
   readonly leader: MemberId;
   readonly members: readonly Member[];
@@ -33,58 +33,58 @@ export interface ExitFacts {
 
 export type ExitDecision = 'stay' | 'transferLeadership' | 'exit';
 
-export function decideExit({ own, leader, members, survey }: ExitFacts): ExitDecision {
-  const works = (id: MemberId) => canCommit(survey, id, leader) && survey.get(id)?.hasLeader !== false;
-  if (leader === noMember || (leader !== own && !works(leader))) return 'stay';
+export function decideExit({ own, leader, members, survey }: ExitInputs): ExitDecision {
+  const isHealthy = (id: MemberId) => canCommit(survey, id, leader) && survey.get(id)?.hasLeader !== false;
+  if (leader === noMember || (leader !== own && !isHealthy(leader))) return 'stay';
   // A member that cannot store entries may have missed a membership change.
   const voters = (survey.get(leader)?.members ?? members).filter(({ isLearner }) => !isLearner);
-  if (voters.filter(({ id }) => id !== own && works(id)).length < quorumOf(voters.length)) return 'stay';
+  if (voters.filter(({ id }) => id !== own && isHealthy(id)).length < quorumOf(voters.length)) return 'stay';
   return leader === own ? 'transferLeadership' : 'exit';
 }
 
-export interface FullDiskExitParts {
+export interface FullDiskExitDeps {
   readonly member: Pick<MemberApi, 'memberId' | 'leader' | 'nowMs'>;
   readonly members: Pick<MembershipStore, 'list'>;
   readonly values: { readonly space?: DiskSpace | undefined };
   readonly resources: Pick<ResourceMonitor, 'canOthersCommit'>;
   readonly repair: Pick<Repair, 'survey' | 'isActive'>;
   readonly transfer: Pick<LeaderTransfer, 'beforeStop'>;
-  readonly boundary: Pick<Boundary, 'report' | 'run'>;
+  readonly boundary: Pick<ErrorBoundary, 'report' | 'run'>;
 }
 
 export class FullDiskExit {
   readonly #times: Pick<MemberOptions, 'electionMs' | 'heartbeatMs'>;
-  readonly #parts: FullDiskExitParts;
+  readonly #deps: FullDiskExitDeps;
   /** Waits that follow each other closely add up, because a few free blocks let one write pass and stop the next. */
   #waitedMs = 0;
   #lastWaitMs = Number.NEGATIVE_INFINITY;
   #nextSurveyMs = 0;
   #nextTransferMs = 0;
 
-  constructor(times: Pick<MemberOptions, 'electionMs' | 'heartbeatMs'>, parts: FullDiskExitParts) {
+  constructor(times: Pick<MemberOptions, 'electionMs' | 'heartbeatMs'>, deps: FullDiskExitDeps) {
     this.#times = times;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   tick(nowMs: number): void {
-    const { values, repair, boundary } = this.#parts;
+    const { values, repair, boundary } = this.#deps;
     if (values.space?.isWaiting !== true) return;
     const graceMs = graceElections * this.#times.electionMs;
     this.#waitedMs = nowMs - this.#lastWaitMs < graceMs ? this.#waitedMs + this.#times.heartbeatMs : 0;
     this.#lastWaitMs = nowMs;
     if (this.#waitedMs < graceMs || nowMs < this.#nextSurveyMs || !this.#mayExit) return;
     this.#nextSurveyMs = Number.POSITIVE_INFINITY;
-    repair.survey((survey) => boundary.run(() => this.#surveyed(survey)));
+    repair.survey((survey) => boundary.run(() => this.#onSurvey(survey)));
   }
 
   /** Version 0.4.0 says that it waits for space only in its reports, and not in a survey. */
   get #mayExit(): boolean {
-    const { values, resources, repair } = this.#parts;
+    const { values, resources, repair } = this.#deps;
     return values.space?.isWaiting === true && resources.canOthersCommit && !repair.isActive;
   }
 
-  #surveyed(survey: Survey): void {
-    const { member, members, values, transfer, boundary } = this.#parts;
+  #onSurvey(survey: Survey): void {
+    const { member, members, values, transfer, boundary } = this.#deps;
     const { electionMs } = this.#times;
     const nowMs = member.nowMs();
     this.#nextSurveyMs = nowMs + electionMs;

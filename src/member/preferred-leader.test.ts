@@ -13,38 +13,38 @@ const waitMs = 3000;
 
 /** Member 1 leads. */
 function started(priorities: readonly number[], handOverWaitMs = waitMs) {
-  const few = new MemoryCluster(priorities.length, { handOverWaitMs });
-  few.untilLed();
-  few.settle();
-  for (const [at, member] of few.members.entries()) {
+  const cluster = new MemoryCluster(priorities.length, { handOverWaitMs });
+  cluster.untilLeader();
+  cluster.settle();
+  for (const [at, member] of cluster.members.entries()) {
     member.options = { ...member.options, leaderPriority: priorities[at] ?? 0 };
     member.crash();
     member.restart();
-    for (const other of few.members) if (member !== other) member.activeSince.set(other.id, -10_000);
+    for (const other of cluster.members) if (member !== other) member.activeSince.set(other.id, -10_000);
   }
-  few.untilLed().parts.loop.transferLeader(few.member(1).id);
-  few.until(() => few.leader === few.member(1), 'member 1 leads');
+  cluster.untilLeader().assembled.loop.transferLeader(cluster.member(1).id);
+  cluster.until(() => cluster.leader === cluster.member(1), 'member 1 leads');
   const leaders = [1];
   const write = (ms: number) => {
     for (let passedMs = 0; passedMs < ms; passedMs += 100) {
-      few.leader?.put('k');
-      few.pass(100);
-      const id = Number(few.leader?.id ?? leaders.at(-1));
+      cluster.leader?.put('k');
+      cluster.pass(100);
+      const id = Number(cluster.leader?.id ?? leaders.at(-1));
       if (id !== leaders.at(-1)) leaders.push(id);
     }
   };
-  return { few, write, leaders };
+  return { cluster, write, leaders };
 }
 
-function moveLeader(few: MemoryCluster, to: number): void {
+function moveLeader(cluster: MemoryCluster, to: number): void {
   const waiter = { isOperator: true, context: backgroundContext, moved() {}, failed() {} } as const;
-  few.leader?.parts.transfer.move(few.member(to).id, few.nowMs + 5000, waiter);
+  cluster.leader?.assembled.transfer.move(cluster.member(to).id, cluster.nowMs + 5000, waiter);
 }
 
 test('equal priorities move nothing, and cost no request', () => {
-  const { few, write, leaders } = started([0, 0, 0]);
+  const { cluster, write, leaders } = started([0, 0, 0]);
   write(3 * waitMs);
-  deepEqual([leaders, few.surveys], [[1], 0]);
+  deepEqual([leaders, cluster.surveys], [[1], 0]);
 });
 
 test('a voter that does not say whom it reaches gets no leadership', (t) => {
@@ -63,30 +63,31 @@ test('the leadership goes straight to the highest priority, and only after the w
   deepEqual(leaders, [1, 3]);
 });
 
-const unfit: Record<string, (preferred: TestMember, few: MemoryCluster) => void> = {
+const unfit: Record<string, (preferred: TestMember, cluster: MemoryCluster) => void> = {
   'has a stalled disk': (preferred) => Object.assign(preferred, { isStalled: true }),
   'falls behind': (preferred) => Object.assign(preferred, { diskMs: 1500 }),
-  'is full': (preferred) => Object.defineProperty(preferred.parts.resources, 'isFull', { value: true }),
-  'does not reach the third voter': (preferred, few) => preferred.activeSince.delete(few.member(2).id),
-  'may have wrong data': (_, few) => Object.defineProperty(few.member(1).parts.alarms, 'corrupt', { value: true }),
+  'is full': (preferred) => Object.defineProperty(preferred.assembled.resources, 'isFull', { value: true }),
+  'does not reach the third voter': (preferred, cluster) => preferred.activeSince.delete(cluster.member(2).id),
+  'may have wrong data': (_, cluster) =>
+    Object.defineProperty(cluster.member(1).assembled.alarms, 'corrupt', { value: true }),
   'does not answer': (preferred) => preferred.crash(),
 };
 for (const [name, spoil] of Object.entries(unfit))
   test(`a preferred voter that ${name} does not get the leadership`, () => {
-    const { few, write, leaders } = started([0, 0, 1]);
-    const transfers = few.sent.get(messageType.timeoutNow);
-    spoil(few.member(3), few);
+    const { cluster, write, leaders } = started([0, 0, 1]);
+    const transfers = cluster.sent.get(messageType.timeoutNow);
+    spoil(cluster.member(3), cluster);
     write(4 * waitMs);
-    deepEqual([leaders, few.sent.get(messageType.timeoutNow)], [[1], transfers]);
+    deepEqual([leaders, cluster.sent.get(messageType.timeoutNow)], [[1], transfers]);
   });
 
 test('a disk that stalls again and again does not trade the leadership back and forth', () => {
-  const { few, write, leaders } = started([0, 0, 1]);
+  const { cluster, write, leaders } = started([0, 0, 1]);
   for (let round = 0; round < 8; round++) {
     write(3 * waitMs);
-    few.member(3).isStalled = true;
+    cluster.member(3).isStalled = true;
     write(3000);
-    few.member(3).isStalled = false;
+    cluster.member(3).isStalled = false;
   }
   equal(leaders.length, 3, `${leaders}`);
 });
@@ -97,26 +98,26 @@ for (const [name, priority, isOnlyAsLeader, transfers] of [
   ['a preferred member fails within 20 s whenever it leads', 1, true, 2],
 ] as const)
   test(`${name}, for ten minutes, with the default wait`, (t) => {
-    const { few, leaders, write } = started([priority, 0, 0], memberDefaults.handOverWaitMs);
-    const failing = few.member(1);
+    const { cluster, leaders, write } = started([priority, 0, 0], memberDefaults.handOverWaitMs);
+    const failing = cluster.member(1);
     const ttlSeconds = 60;
     const dueMs = new Map<LeaseId, number>();
     const lateMs: number[] = [];
     const pass = (seconds: number) => {
       for (let second = 0; second < seconds; second++) {
-        few.pass(900);
+        cluster.pass(900);
         write(100);
         for (const [id, atMs] of dueMs)
-          if (!few.member(2).parts.leases.has(id) && dueMs.delete(id)) lateMs.push(few.nowMs - atMs);
+          if (!cluster.member(2).assembled.leases.has(id) && dueMs.delete(id)) lateMs.push(cluster.nowMs - atMs);
       }
     };
     for (let round = 1; round <= 30; round++) {
-      const fails = !isOnlyAsLeader || few.leader === failing;
+      const fails = !isOnlyAsLeader || cluster.leader === failing;
       if (fails) failing.crash();
       pass(3);
       if (fails) failing.restart();
-      few.member(2).propose(requestField.leaseGrant, Uint8Array.of(0x08, ttlSeconds, 0x10, round));
-      dueMs.set(BigInt(round) as LeaseId, few.nowMs + 1000 * ttlSeconds);
+      cluster.member(2).propose(requestField.leaseGrant, Uint8Array.of(0x08, ttlSeconds, 0x10, round));
+      dueMs.set(BigInt(round) as LeaseId, cluster.nowMs + 1000 * ttlSeconds);
       pass(17);
     }
     equal(leaders.slice(1).filter((id) => id === 1).length, transfers, `${leaders}`);
@@ -127,11 +128,11 @@ for (const [name, priority, isOnlyAsLeader, transfers] of [
   });
 
 test("an operator's choice stands for its time, even if the preferred voter restarts", () => {
-  const { few, write, leaders } = started([1, 0, 0], 100);
-  moveLeader(few, 2);
+  const { cluster, write, leaders } = started([1, 0, 0], 100);
+  moveLeader(cluster, 2);
   write(2000);
-  few.member(1).crash();
-  few.member(1).restart();
+  cluster.member(1).crash();
+  cluster.member(1).restart();
   write(9000);
   deepEqual(leaders, [1, 2]);
   write(3000);
@@ -139,24 +140,24 @@ test("an operator's choice stands for its time, even if the preferred voter rest
 });
 
 test('choosing the present leader begins that time again', () => {
-  const { few, write, leaders } = started([0, 0, 1], 100);
-  moveLeader(few, 1);
+  const { cluster, write, leaders } = started([0, 0, 1], 100);
+  moveLeader(cluster, 1);
   write(11_000);
   deepEqual(leaders, [1]);
 });
 
 test('a leader that stops names the highest priority, and that is no choice of an operator', () => {
-  const { few, write, leaders } = started([2, 0, 1], 100);
-  few.settle();
-  few.member(1).parts.transfer.beforeStop(() => {});
+  const { cluster, write, leaders } = started([2, 0, 1], 100);
+  cluster.settle();
+  cluster.member(1).assembled.transfer.beforeStop(() => {});
   write(5000);
   deepEqual(leaders, [1, 3, 1]);
 });
 
 test('a transfer from a leader that gives no reason counts as a choice', () => {
-  const { few, write, leaders } = started([1, 0, 0], 100);
-  few.hasFeatures = false;
-  moveLeader(few, 2);
+  const { cluster, write, leaders } = started([1, 0, 0], 100);
+  cluster.hasFeatures = false;
+  moveLeader(cluster, 2);
   write(11_000);
   deepEqual(leaders, [1, 2]);
 });

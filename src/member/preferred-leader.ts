@@ -14,26 +14,26 @@ import {
   afterAttempt,
   afterElection,
   type Candidate,
-  decideHandOver,
+  decideTransfer,
   newPreference,
   type Preference,
   waitMsOf,
 } from './leadership/preference.js';
 import { backgroundContext } from './ports/member-api.js';
 import type { Peers } from './ports/peers.js';
-import { askPeers, canCommit, type Survey } from './repair/survey.js';
+import { canCommit, type Survey, surveyPeers } from './repair/survey.js';
 import type { RaftLoop } from './replica/raft-loop.js';
-import type { Replica } from './replica/replica.js';
+import type { LocalMember } from './replica/replica.js';
 
-export interface PreferredLeaderParts {
+export interface PreferredLeaderDeps {
   readonly member: Pick<
-    Replica,
-    'memberId' | 'clusterId' | 'term' | 'isLeader' | 'isHandingOver' | 'committed' | 'nowMs'
+    LocalMember,
+    'memberId' | 'clusterId' | 'term' | 'isLeader' | 'isTransferring' | 'committed' | 'nowMs'
   >;
   readonly node: Pick<RawNode, 'raft'>;
-  readonly loop: Pick<RaftLoop, 'chosenMs'>;
+  readonly loop: Pick<RaftLoop, 'manualMoveMs'>;
   readonly members: Pick<MembershipStore, 'list'>;
-  readonly peers: Pick<Peers, 'activeSinceMs' | 'priorityOf' | 'ask'>;
+  readonly peers: Pick<Peers, 'activeSinceMs' | 'priorityOf' | 'request'>;
   readonly transfer: Pick<LeaderTransfer, 'move'>;
   /** A leader's data goes to every member that needs a snapshot, so no priority counts while any may be wrong. */
   readonly alarms: Pick<AlarmStore, 'corrupt'>;
@@ -46,56 +46,56 @@ export class PreferredLeader {
   /** How many transfers it has begun. */
   transfers = 0;
   readonly #options: PreferredLeaderOptions;
-  readonly #parts: PreferredLeaderParts;
+  readonly #deps: PreferredLeaderDeps;
   #preference: Preference;
-  #isAsking = false;
+  #isSurveying = false;
   /** A healthy voter was connected at the previous check, and has applied what was committed then. */
   #previous = { nowMs: Number.NEGATIVE_INFINITY, committed: 0 };
 
-  constructor(options: PreferredLeaderOptions, parts: PreferredLeaderParts) {
+  constructor(options: PreferredLeaderOptions, deps: PreferredLeaderDeps) {
     this.#options = options;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#preference = newPreference(options.handOverWaitMs);
   }
 
   leaderChanged(id: MemberId): void {
-    const leader = { id, sinceMs: this.#parts.member.nowMs(), priority: this.#priorityOf(id) };
+    const leader = { id, sinceMs: this.#deps.member.nowMs(), priority: this.#priorityOf(id) };
     this.#preference = afterElection(this.#preference, leader);
   }
 
   /** Called once per election timeout while this member leads. */
   check(): void {
-    const { member, members, peers } = this.#parts;
-    if (this.#isAsking) return;
+    const { member, members, peers } = this.#deps;
+    if (this.#isSurveying) return;
     const { term } = member;
-    const present = { nowMs: member.nowMs(), committed: member.committed };
+    const current = { nowMs: member.nowMs(), committed: member.committed };
     const voters = members
       .list()
       .filter(
         ({ id, isLearner }) =>
           !isLearner && this.#priorityOf(id) > this.#options.leaderPriority && peers.activeSinceMs(id) !== undefined,
       );
-    this.#isAsking = true;
-    askPeers({ peers, own: member, timeoutMs: this.#options.electionMs }, voters, (survey) => {
-      this.#isAsking = false;
-      if (member.isLeader && member.term === term && !member.isHandingOver)
+    this.#isSurveying = true;
+    surveyPeers({ peers, own: member, timeoutMs: this.#options.electionMs }, voters, (survey) => {
+      this.#isSurveying = false;
+      if (member.isLeader && member.term === term && !member.isTransferring)
         this.#decide(voters.map(({ id }) => this.#candidateOf(id, survey)));
-      this.#previous = present;
+      this.#previous = current;
     });
   }
 
   #priorityOf(id: MemberId): number {
-    const { member, peers } = this.#parts;
+    const { member, peers } = this.#deps;
     return id === member.memberId ? this.#options.leaderPriority : peers.priorityOf(id);
   }
 
   #candidateOf(id: MemberId, survey: Survey): Candidate {
-    const { member, node, members, peers, alarms } = this.#parts;
+    const { member, node, members, peers, alarms } = this.#deps;
     const match = node.raft.tracker.get(id)?.match ?? 0;
     const { state, isFull, hasLatentDamage, connected } = survey.get(id) ?? {};
     const canLead = canCommit(survey, id, member.memberId) && !(isFull || hasLatentDamage || alarms.corrupt);
     const keepsUp = Math.min(match, state?.kind === 'intact' ? state.applied : match) >= this.#previous.committed;
-    const hasStayed = (peers.activeSinceMs(id) ?? Number.POSITIVE_INFINITY) <= this.#previous.nowMs;
+    const stayedConnected = (peers.activeSinceMs(id) ?? Number.POSITIVE_INFINITY) <= this.#previous.nowMs;
     // As their leader, it would cut off the members that it does not reach. etcd and 0.4.0 do not say which they reach.
     const unreached = members
       .list()
@@ -106,15 +106,15 @@ export class PreferredLeader {
           connected?.includes(idToHex(other.id)) === false,
       );
     const isHealthy =
-      canLead && connected !== undefined && hasStayed && keepsUp && unreached.every(({ isLearner }) => isLearner);
+      canLead && connected !== undefined && stayedConnected && keepsUp && unreached.every(({ isLearner }) => isLearner);
     return { id, priority: peers.priorityOf(id), isHealthy, reachesLearners: unreached.length === 0 };
   }
 
   #decide(candidates: readonly Candidate[]): void {
-    const { member, loop, transfer, log } = this.#parts;
+    const { member, loop, transfer, log } = this.#deps;
     const nowMs = member.nowMs();
     const before = this.#preference;
-    const { preference, to } = decideHandOver(before, { nowMs, candidates, chosenMs: loop.chosenMs });
+    const { preference, to } = decideTransfer(before, { nowMs, candidates, manualMoveMs: loop.manualMoveMs });
     this.#preference = preference;
     const fieldsOf = (id: MemberId) => ({
       'preferred-member-id': idToHex(id),

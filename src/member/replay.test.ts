@@ -60,7 +60,7 @@ test('one of three voters has committed what it knows of', () => {
 
 test('an entry that cannot be applied ends the replay', () => {
   const replay = replayOf(ids(1n, 2n, 3n), [put(1), { ...put(2), data: utf8('nonsense') }, put(3)]);
-  match(replay.fault ?? '', /^entry 2 cannot be applied: a committed entry holds a valid request$/);
+  match(replay.error ?? '', /^entry 2 cannot be applied: a committed entry holds a valid request$/);
   equal(revisionOf(replay), 2);
   equal(replayOf(ids(1n, 2n), [{ type: 0, term: 2, index: 1, data: noBytes }, put(2), put(3)]).applied, 3);
 });

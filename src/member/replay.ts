@@ -18,9 +18,9 @@ import type { RecoveredLog } from './log/recovered-log.js';
 import type { DatabaseDump } from './ports/database-dump.js';
 import { noPeers } from './ports/peers.js';
 import type { World } from './ports/world.js';
-import { withoutRefusedLearners } from './records/trusted-members.js';
+import { withoutRejectedLearners } from './records/trusted-members.js';
 
-export interface ReplayParts {
+export interface ReplayDeps {
   readonly identity: { readonly memberId: MemberId; readonly clusterId: ClusterId };
   /** The entries are applied to these values, which must not be those of the member itself. */
   readonly values: ValueStore;
@@ -36,15 +36,15 @@ const limits = {
 };
 
 export class Replay {
-  readonly #parts;
+  readonly #assembly;
   /** Batches that the member has written and not been told about. */
-  #written = 0;
+  #unconfirmed = 0;
   #isStarted = false;
   /** Why an entry could not be applied. The state is then that before this entry. */
-  fault: string | undefined;
+  error: string | undefined;
 
-  constructor({ identity, values, recovered: stored, log }: ReplayParts) {
-    const recovered = { ...stored, entries: withoutRefusedLearners(stored.entries, values) };
+  constructor({ identity, values, recovered: stored, log }: ReplayDeps) {
+    const recovered = { ...stored, entries: withoutRejectedLearners(stored.entries, values) };
     const options = {
       ...memberDefaults,
       ...identity,
@@ -53,7 +53,7 @@ export class Replay {
       name: '',
       clientUrls: [],
     };
-    this.#parts = assemble(options, { world: this.#worldOf(values), recovered, log, founders: () => [] });
+    this.#assembly = assemble(options, { world: this.#worldOf(values), recovered, log, founders: () => [] });
   }
 
   #worldOf(values: ValueStore): World {
@@ -61,7 +61,7 @@ export class Replay {
       nowMs: () => 0,
       wallMs: () => 0,
       random: () => 0,
-      persist: () => this.#written++,
+      persist: () => this.#unconfirmed++,
       saveSnapshot: () => check(false, 'a replay takes no snapshots'),
       release() {},
       send() {},
@@ -73,33 +73,33 @@ export class Replay {
   }
 
   get applied(): number {
-    return this.#parts.member.applied;
+    return this.#assembly.member.applied;
   }
 
   /** Applies some more entries. Returns true when there are none left, or when one cannot be applied. */
   step(): boolean {
-    const { member, loop } = this.#parts;
+    const { member, loop } = this.#assembly;
     try {
       if (!this.#isStarted) loop.start();
       this.#isStarted = true;
-      for (; this.#written > 0; this.#written--) loop.persisted();
+      for (; this.#unconfirmed > 0; this.#unconfirmed--) loop.persisted();
       member.applyMore();
-      return this.#written === 0 && !member.isApplying;
+      return this.#unconfirmed === 0 && !member.isApplying;
     } catch (cause) {
       if (!isBug(cause)) throw cause;
-      this.fault = `entry ${this.applied + 1} cannot be applied: ${cause.message}`;
+      this.error = `entry ${this.applied + 1} cannot be applied: ${cause.message}`;
       return true;
     }
   }
 
   /** The members, as a `.snap` file has them. */
   image(): Bytes {
-    return snapshotImage(this.#parts.members);
+    return snapshotImage(this.#assembly.members);
   }
 
   /** Call this after the last step. */
   dump(): DatabaseDump {
-    const dump = this.#parts.beginDump();
+    const dump = this.#assembly.beginDump();
     check(dump !== undefined, 'nothing replaces the state during a replay');
     return dump;
   }

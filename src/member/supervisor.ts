@@ -8,20 +8,20 @@ import type { Logger } from '../base/logger.js';
 import type { Message } from '../wire/raftpb/types.js';
 import type { RepairDirectory } from './damage/directory.js';
 import { type Damage, type RepairStatus, waitingStatus } from './damage/status.js';
-import type { Boundary, LifecycleLink } from './lifecycle/boundary.js';
+import type { ErrorBoundary, LifecycleLink } from './lifecycle/boundary.js';
 import {
   type Effect,
-  type Ending,
-  type Facts,
   firstTransition,
   type Lifecycle,
   type LifecycleEvent,
+  type LifecycleInputs,
+  type StopReason,
   type Transition,
   transition,
 } from './lifecycle/lifecycle.js';
 import type { Mode } from './ports/mode.js';
 import { ConflictAlarm } from './repair/conflict-alarm.js';
-import { Contacts, type PeerConnection } from './repair/contacts.js';
+import { type PeerConnection, RepairPeers } from './repair/contacts.js';
 import { type Examination, examine, type StoppedFiles } from './repair/examination.js';
 import type { planRepair } from './repair/plan.js';
 import { Rebuild } from './repair/rebuild.js';
@@ -31,17 +31,17 @@ import { type RepairReport, stoppedReport } from './repair/survey.js';
 
 export interface SupervisedMember {
   readonly mode: Mode;
-  readonly boundary: Boundary;
+  readonly boundary: ErrorBoundary;
   readonly repair: Repair;
 }
 
-export interface Stored {
+export interface MemberStorage {
   readonly directory: RepairDirectory;
   readonly files: StoppedFiles;
 }
 
 /** An earlier start has created a log for another member than this one now is. The log has no entries. */
-export class LogOfAnother extends Error {}
+export class ForeignLogError extends Error {}
 
 export interface SupervisedMachine {
   /** The member of the server, from its assembly until `close`. */
@@ -57,19 +57,19 @@ export interface SupervisedMachine {
   connect(): PeerConnection;
   /** Closes the halted server or that connection, if there is one. */
   close(done: () => void): void;
-  /** Sets the log and the values aside. `stored` is the directory without them. */
-  quarantine(wasRemoved: boolean, done: (stored: Stored | undefined) => void): void;
+  /** Sets the log and the values aside. `storage` is the directory without them. */
+  quarantine(wasRemoved: boolean, done: (storage: MemberStorage | undefined) => void): void;
   /** Asks the cluster to make this member a voter, if it is a learner. */
   promote(): void;
-  end(ending: Ending): void;
+  end(reason: StopReason): void;
 }
 
-export interface SupervisorParts {
+export interface SupervisorDeps {
   readonly machine: SupervisedMachine;
   /** Undefined for a member in memory. */
-  readonly stored: Stored | undefined;
-  readonly replaces?: Facts['replaces'];
-  readonly readReplica?: Facts['readReplica'];
+  readonly storage: MemberStorage | undefined;
+  readonly replaces?: LifecycleInputs['replaces'];
+  readonly readReplica?: LifecycleInputs['readReplica'];
   readonly log: Logger;
   readonly electionMs: number;
   /** The simulator replaces the decisions, to watch them and to plant mistakes. */
@@ -77,23 +77,23 @@ export interface SupervisorParts {
 }
 
 export class Supervisor implements LifecycleLink {
-  readonly #parts: SupervisorParts;
-  #files: Stored | undefined;
+  readonly #deps: SupervisorDeps;
+  #storage: MemberStorage | undefined;
   #hasServed = false;
   #lifecycle: Lifecycle = { state: 'starting' };
   #effects: Effect[] = [];
   #isBusy = false;
-  #contacts: Contacts | undefined;
+  #repairPeers: RepairPeers | undefined;
   #examination: Examination | undefined;
   #task: Rebuild | ConflictAlarm | undefined;
 
-  constructor(parts: SupervisorParts) {
-    this.#parts = parts;
-    this.#files = parts.stored;
+  constructor(deps: SupervisorDeps) {
+    this.#deps = deps;
+    this.#storage = deps.storage;
   }
 
   get directory(): RepairDirectory | undefined {
-    return this.#files?.directory;
+    return this.#storage?.directory;
   }
 
   get lifecycle(): Lifecycle {
@@ -102,19 +102,19 @@ export class Supervisor implements LifecycleLink {
 
   start(isForced = false): void {
     const { pendingDamage: damage, conflict } = this.directory ?? {};
-    this.#enter(firstTransition({ damage, conflict, isForced }, this.#facts()));
+    this.#enter(firstTransition({ damage, conflict, isForced }, this.#inputs()));
   }
 
   report(event: LifecycleEvent): void {
-    const decide = this.#parts.decisions?.transition ?? transition;
-    this.#enter(decide(this.#lifecycle, event, this.#facts()));
+    const decide = this.#deps.decisions?.transition ?? transition;
+    this.#enter(decide(this.#lifecycle, event, this.#inputs()));
   }
 
   /** An effect or a task has thrown, and will not end. */
   failed(cause: unknown): void {
-    this.#parts.machine.member?.boundary.halt();
+    this.#deps.machine.member?.boundary.halt();
     this.#isBusy = false;
-    this.report({ kind: 'end', ending: { why: 'failed', cause } });
+    this.report({ kind: 'end', reason: { kind: 'failed', cause } });
   }
 
   /** Called once per heartbeat interval. */
@@ -124,7 +124,7 @@ export class Supervisor implements LifecycleLink {
   }
 
   damageOf(cause: unknown): Damage | undefined {
-    return this.#parts.machine.damageOf(cause);
+    return this.#deps.machine.damageOf(cause);
   }
 
   received(message: Message): void {
@@ -133,26 +133,28 @@ export class Supervisor implements LifecycleLink {
 
   /** What the member says about itself while it serves no clients. */
   describe(): RepairReport {
-    const { member } = this.#parts.machine;
+    const { member } = this.#deps.machine;
     const isRunning = member !== undefined && member.mode.current !== 'halted';
     const report = isRunning ? member.repair.describe() : stoppedReport(this.directory?.identity);
-    const now = this.#lifecycle;
-    const isProven = now.state === 'rebuilding' && this.#examination?.damage?.isReadError !== true;
-    const revision = now.state === 'diverged' ? now.conflict.mark.revision : report.revision;
+    const current = this.#lifecycle;
+    const isProven = current.state === 'rebuilding' && this.#examination?.damage?.isReadError !== true;
+    const revision = current.state === 'diverged' ? current.conflict.mark.revision : report.revision;
     return { ...report, revision, mayBeIntact: !isRunning && !isProven, repair: this.#status() };
   }
 
   /** A member with damaged files still has most of what a peer may lack. One whose data differs is no witness. */
   revisions(range: RevisionRange): Revisions | undefined {
-    const now = this.#lifecycle;
-    return 'damage' in now && now.damage.cause !== 'hash' ? this.#examination?.values.revisions(range) : undefined;
+    const current = this.#lifecycle;
+    return 'damage' in current && current.damage.cause !== 'hash'
+      ? this.#examination?.values.revisions(range)
+      : undefined;
   }
 
   #status(): RepairStatus {
-    const now = this.#lifecycle;
+    const current = this.#lifecycle;
     const { progress, abstains = false } = this.directory ?? {};
-    if (now.state === 'diverged') {
-      const status = waitingStatus({ cause: 'hash', path: '', error: now.conflict.error }, false);
+    if (current.state === 'diverged') {
+      const status = waitingStatus({ cause: 'hash', path: '', error: current.conflict.error }, false);
       return {
         ...status,
         isDiverged: true,
@@ -160,13 +162,14 @@ export class Supervisor implements LifecycleLink {
       };
     }
     if (progress?.isActive === true && progress.status !== undefined) return progress.status;
-    if (now.state === 'halted') return { ...waitingStatus(now.damage, !abstains), detail: 'reading its files again' };
+    if (current.state === 'halted')
+      return { ...waitingStatus(current.damage, !abstains), detail: 'reading its files again' };
     const status = waitingStatus({ cause: 'values', path: '', error: '' }, !abstains);
     return { ...status, phase: 'loading', detail: 'loading its last commit' };
   }
 
-  #facts(): Facts {
-    const { machine, electionMs, replaces, readReplica } = this.#parts;
+  #inputs(): LifecycleInputs {
+    const { machine, electionMs, replaces, readReplica } = this.#deps;
     const { options, knowsPeers = false } = this.directory ?? {};
     const isEnabled = options?.isEnabled === true;
     const hasServed = this.#hasServed;
@@ -184,13 +187,13 @@ export class Supervisor implements LifecycleLink {
       this.#log(before, next);
     }
     // This cannot wait for its turn.
-    if (effects[0]?.do === 'halt') this.#parts.machine.member?.boundary.halt();
+    if (effects[0]?.do === 'halt') this.#deps.machine.member?.boundary.halt();
     this.#effects.push(...effects);
-    this.#work();
+    this.#runNext();
   }
 
   #log(before: Lifecycle, next: Lifecycle): void {
-    const { log } = this.#parts;
+    const { log } = this.#deps;
     if (next.state === 'halted' && next.retries === 0)
       log.warn('halting this member to check its files', { path: next.damage.path, error: next.damage.error });
     if (before.state !== 'halted' || next.state !== 'starting') return;
@@ -198,24 +201,24 @@ export class Supervisor implements LifecycleLink {
     else log.warn('no peer can repair this member yet; starting it on its damaged files');
   }
 
-  #work(): void {
+  #runNext(): void {
     const effect = this.#isBusy ? undefined : this.#effects.shift();
     if (effect === undefined) return;
     this.#isBusy = true;
-    this.#carryOut(effect, (result) => {
+    this.#execute(effect, (result) => {
       this.#isBusy = false;
-      if (result === undefined) this.#work();
+      if (result === undefined) this.#runNext();
       else this.report(result);
     });
   }
 
-  #carryOut(effect: Effect, done: (result?: LifecycleEvent) => void): void {
-    const { machine } = this.#parts;
+  #execute(effect: Effect, done: (result?: LifecycleEvent) => void): void {
+    const { machine } = this.#deps;
     switch (effect.do) {
       case 'open':
         return this.#open(done);
       case 'close':
-        this.#contacts = this.#examination = undefined;
+        this.#repairPeers = this.#examination = undefined;
         return machine.close(() => done());
       case 'examine':
         return examine(this.#stored, effect.damage, (examination) => {
@@ -223,8 +226,8 @@ export class Supervisor implements LifecycleLink {
           done({ kind: 'examined', damage: examination.damage });
         });
       case 'quarantine':
-        return machine.quarantine(effect.wasRemoved, (stored) => {
-          this.#files = stored;
+        return machine.quarantine(effect.wasRemoved, (storage) => {
+          this.#storage = storage;
           done({ kind: 'quarantined' });
         });
       case 'promote':
@@ -242,8 +245,8 @@ export class Supervisor implements LifecycleLink {
       case 'vote':
         machine.member?.repair.catchUp();
         break;
-      case 'askToBeSpared':
-        machine.member?.repair.askToBeSpared();
+      case 'checkSafeToHalt':
+        machine.member?.repair.checkSafeToHalt();
         break;
       case 'abstain':
         this.#stored.directory.abstain(effect.damage);
@@ -252,16 +255,16 @@ export class Supervisor implements LifecycleLink {
         break;
       case 'rebuild':
         check(this.#examination !== undefined, 'files are examined before they are rebuilt');
-        this.#task = new Rebuild(effect.damage, this.#examination, this.#taskParts());
+        this.#task = new Rebuild(effect.damage, this.#examination, this.#taskDeps());
         break;
       case 'alarm':
-        this.#task = new ConflictAlarm(effect.conflict, this.#taskParts(), this.#parts.readReplica);
+        this.#task = new ConflictAlarm(effect.conflict, this.#taskDeps(), this.#deps.readReplica);
         break;
-      case 'forgetConflict':
-        this.#stored.directory.forgetConflict();
+      case 'clearConflict':
+        this.#stored.directory.clearConflict();
         break;
       case 'stop':
-        machine.end(effect.ending);
+        machine.end(effect.reason);
     }
     done();
   }
@@ -271,25 +274,25 @@ export class Supervisor implements LifecycleLink {
     const missing = this.directory?.missingLog();
     if (missing !== undefined) return done({ kind: 'openFailed', damage: missing });
     this.directory?.finishReplacement();
-    this.#parts.machine.open((failure) => {
+    this.#deps.machine.open((failure) => {
       if (failure === undefined) return done();
-      if (failure.cause instanceof LogOfAnother) return done({ kind: 'logOfAnother', cause: failure.cause });
+      if (failure.cause instanceof ForeignLogError) return done({ kind: 'foreignLog', cause: failure.cause });
       const damage = this.damageOf(failure.cause);
-      done(damage ? { kind: 'openFailed', damage } : { kind: 'end', ending: { why: 'failed', ...failure } });
+      done(damage ? { kind: 'openFailed', damage } : { kind: 'end', reason: { kind: 'failed', ...failure } });
     });
   }
 
   get #stored() {
-    check(this.#files !== undefined, 'a member in memory only starts, serves and stops');
-    return this.#files;
+    check(this.#storage !== undefined, 'a member in memory only starts, serves and stops');
+    return this.#storage;
   }
 
-  #taskParts() {
-    const { machine, log, electionMs, decisions } = this.#parts;
+  #taskDeps() {
+    const { machine, log, electionMs, decisions } = this.#deps;
     const { identity } = this.#stored.directory;
     check(identity !== undefined, 'the member knows its peers');
-    this.#contacts ??= new Contacts(machine.connect(), identity, electionMs);
+    this.#repairPeers ??= new RepairPeers(machine.connect(), identity, electionMs);
     const report = (event: LifecycleEvent) => this.report(event);
-    return { ...this.#stored, contacts: this.#contacts, log, electionMs, report, plan: decisions?.planRepair };
+    return { ...this.#stored, repairPeers: this.#repairPeers, log, electionMs, report, plan: decisions?.planRepair };
   }
 }

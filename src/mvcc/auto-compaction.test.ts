@@ -19,7 +19,7 @@ function run(
     if (target === undefined) continue;
     proposals.push([minute, target]);
     equal(plan.tick(minute * minuteMs, minute + 1), undefined, 'one proposal at a time');
-    plan.ended(!fails(minute));
+    plan.reportResult(!fails(minute));
     plan.tick(minute * minuteMs, minute + 1, leads(minute));
   }
   return proposals;
@@ -65,7 +65,7 @@ test('periodic: a follower takes samples and uses them once it leads; an unchang
   for (let minute = 0; minute < 60; minute++) {
     const target = still.tick(minute * minuteMs, 7);
     if (target !== undefined) proposals.push([minute, target]);
-    still.ended(true);
+    still.reportResult(true);
   }
   deepEqual(proposals, [[10, 7]]);
 });

@@ -2,7 +2,7 @@
  * Decides when to compact automatically, and to which revision, in etcd's two modes.
  *
  * This module only plans. Its owner has the clock: it calls `tick` often, proposes the revision that `tick` returns,
- * and reports the result with `ended`. Until then, `tick` returns nothing more.
+ * and reports the result with `reportResult`. Until then, `tick` returns nothing more.
  *
  *     periodic   keeps the changes of the retention period. It samples the revision ten times per period (at least
  *                every 6 minutes), and each period (at least every hour) compacts to the sample of one retention ago
@@ -10,7 +10,7 @@
  *
  * Only time in which the member runs counts, and the samples can be carried over a restart.
  *
- * A follower may call `tick` with `leads` false, so that it already has samples when it becomes the leader.
+ * A follower may call `tick` with `isLeader` false, so that it already has samples when it becomes the leader.
  */
 
 import { check } from '../base/check.js';
@@ -18,9 +18,9 @@ import { workSizes } from '../base/work-sizes.js';
 
 export interface AutoCompactor {
   /** The revision to compact to, if a compaction is due. */
-  tick(nowMs: number, revision: number, leads?: boolean): number | undefined;
+  tick(nowMs: number, revision: number, isLeader?: boolean): number | undefined;
   /** Reports whether the proposal succeeded. A refusal because the revision is already compacted counts as success. */
-  ended(done: boolean): void;
+  reportResult(succeeded: boolean): void;
 }
 
 /** `periodic`: keep this many milliseconds of history. `revision`: keep this many revisions. */
@@ -30,13 +30,13 @@ export type AutoCompaction =
 
 /** Returns undefined when automatic compaction is off: no mode, or a retention of 0. */
 export function autoCompactor(
-  wanted: AutoCompaction | undefined,
-  earlier: readonly Sample[] = [],
+  config: AutoCompaction | undefined,
+  savedSamples: readonly Sample[] = [],
 ): AutoCompactor | undefined {
-  if (wanted === undefined) return undefined;
-  if (wanted.mode === 'periodic')
-    return wanted.retentionMs > 0 ? new PeriodicCompactor(wanted.retentionMs, earlier) : undefined;
-  return wanted.retention > 0 ? new RevisionCompactor(wanted.retention) : undefined;
+  if (config === undefined) return undefined;
+  if (config.mode === 'periodic')
+    return config.retentionMs > 0 ? new PeriodicCompactor(config.retentionMs, savedSamples) : undefined;
+  return config.retention > 0 ? new RevisionCompactor(config.retention) : undefined;
 }
 
 /** The store had reached `revision` at least `ageMs` ago. */
@@ -46,7 +46,7 @@ export interface Sample {
 }
 
 /** The last proposal that `tick` returned. */
-type Proposal = { readonly revision: number; state: 'underWay' | 'done' | 'failed' };
+type Proposal = { readonly revision: number; state: 'pending' | 'done' | 'failed' };
 
 const hourMs = 3_600_000;
 const samplesPerPeriod = 10;
@@ -55,7 +55,7 @@ export class PeriodicCompactor implements AutoCompactor {
   readonly sampleMs: number;
   readonly #retentionMs: number;
   readonly #periodMs: number;
-  readonly #earlier: readonly Sample[];
+  readonly #savedSamples: readonly Sample[];
   /** Oldest first. */
   #samples: { readonly atMs: number; readonly revision: number }[] = [];
   #nextAtMs = 0;
@@ -63,27 +63,27 @@ export class PeriodicCompactor implements AutoCompactor {
   #lastRevision = 0;
   #proposal: Proposal | undefined;
 
-  /** `earlier` are the samples from before a restart, oldest first. They continue to age with the first `tick`. */
-  constructor(retentionMs: number, earlier: readonly Sample[] = []) {
+  /** `savedSamples` are the samples from before a restart, oldest first. They continue to age with the first `tick`. */
+  constructor(retentionMs: number, savedSamples: readonly Sample[] = []) {
     check(retentionMs > 0, 'automatic compaction has a retention above 0');
     this.#retentionMs = retentionMs;
     this.#periodMs = Math.min(retentionMs, hourMs);
     this.sampleMs = this.#periodMs / samplesPerPeriod;
-    this.#earlier = earlier;
+    this.#savedSamples = savedSamples;
   }
 
   samplesAt(nowMs: number): Sample[] {
     return this.#samples.map(({ atMs, revision }) => ({ ageMs: nowMs - atMs, revision }));
   }
 
-  tick(nowMs: number, revision: number, leads = true): number | undefined {
+  tick(nowMs: number, revision: number, isLeader = true): number | undefined {
     if (this.#samples.length === 0) {
-      this.#samples = this.#earlier.map(({ ageMs, revision }) => ({ atMs: nowMs - ageMs, revision }));
+      this.#samples = this.#savedSamples.map(({ ageMs, revision }) => ({ atMs: nowMs - ageMs, revision }));
       this.#sample(nowMs, revision);
       // The member may not run until the next sample.
-      if (this.#earlier.length > 0) this.#nextAtMs = nowMs;
-    } else if (this.#proposal !== undefined) this.#settle(this.#proposal, nowMs, revision);
-    else if (nowMs >= this.#nextAtMs) return this.#look(nowMs, revision, leads);
+      if (this.#savedSamples.length > 0) this.#nextAtMs = nowMs;
+    } else if (this.#proposal !== undefined) this.#finishProposal(this.#proposal, nowMs, revision);
+    else if (nowMs >= this.#nextAtMs) return this.#proposeIfDue(nowMs, revision, isLeader);
     return undefined;
   }
 
@@ -101,19 +101,19 @@ export class PeriodicCompactor implements AutoCompactor {
    * etcd compacts before it takes the next sample, so the oldest sample is up to a tenth of a period older than the
    * retention.
    */
-  #look(nowMs: number, revision: number, leads: boolean): number | undefined {
+  #proposeIfDue(nowMs: number, revision: number, isLeader: boolean): number | undefined {
     const oldest = this.#samples[0]?.revision ?? 0;
     const isDue = this.#hasExpired(0, nowMs) && nowMs - this.#lastSuccessMs >= this.#periodMs;
-    if (!leads || !isDue || oldest === this.#lastRevision) {
+    if (!isLeader || !isDue || oldest === this.#lastRevision) {
       this.#sample(nowMs, revision);
       return undefined;
     }
-    this.#proposal = { revision: oldest, state: 'underWay' };
+    this.#proposal = { revision: oldest, state: 'pending' };
     return oldest;
   }
 
-  #settle(proposal: Proposal, nowMs: number, revision: number): void {
-    if (proposal.state === 'underWay') return;
+  #finishProposal(proposal: Proposal, nowMs: number, revision: number): void {
+    if (proposal.state === 'pending') return;
     if (proposal.state === 'done') {
       this.#lastRevision = proposal.revision;
       this.#lastSuccessMs = nowMs;
@@ -122,8 +122,8 @@ export class PeriodicCompactor implements AutoCompactor {
     this.#sample(nowMs, revision);
   }
 
-  ended(done: boolean): void {
-    if (this.#proposal !== undefined) this.#proposal.state = done ? 'done' : 'failed';
+  reportResult(succeeded: boolean): void {
+    if (this.#proposal !== undefined) this.#proposal.state = succeeded ? 'done' : 'failed';
   }
 }
 
@@ -138,20 +138,20 @@ export class RevisionCompactor implements AutoCompactor {
     this.#retention = retention;
   }
 
-  tick(nowMs: number, revision: number, leads = true): number | undefined {
-    if (this.#proposal?.state === 'underWay') return undefined;
+  tick(nowMs: number, revision: number, isLeader = true): number | undefined {
+    if (this.#proposal?.state === 'pending') return undefined;
     if (this.#proposal?.state === 'done') this.#lastRevision = this.#proposal.revision;
-    const rests = this.#nextAtMs < 0 || this.#proposal !== undefined;
+    const restartsTimer = this.#nextAtMs < 0 || this.#proposal !== undefined;
     this.#proposal = undefined;
-    if (!rests && nowMs < this.#nextAtMs) return undefined;
+    if (!restartsTimer && nowMs < this.#nextAtMs) return undefined;
     this.#nextAtMs = nowMs + workSizes.revisionCompactionMs;
     const target = revision - this.#retention;
-    if (rests || !leads || target <= 0 || target === this.#lastRevision) return undefined;
-    this.#proposal = { revision: target, state: 'underWay' };
+    if (restartsTimer || !isLeader || target <= 0 || target === this.#lastRevision) return undefined;
+    this.#proposal = { revision: target, state: 'pending' };
     return target;
   }
 
-  ended(done: boolean): void {
-    if (this.#proposal !== undefined) this.#proposal.state = done ? 'done' : 'failed';
+  reportResult(succeeded: boolean): void {
+    if (this.#proposal !== undefined) this.#proposal.state = succeeded ? 'done' : 'failed';
   }
 }

@@ -18,11 +18,11 @@
  *     members            id of a member, in hex   JSON: name, URLs, isLearner  cluster/store.ts
  *     members_removed    id of a member, in hex   "removed"                    cluster/store.ts
  *     meta               "consistent_index"       number: the applied index    member/applying/applier.ts
- *                        "term"                   number: the term of that     member/applying/applier.ts
+ *                        "term"                   number: the applied term     member/applying/applier.ts
  *                        "confState"              JSON: voters and learners    member/records/conf-state-record.ts
  *                        "scheduledCompactRev"    revision                     mvcc/compaction.ts
  *                        "finishedCompactRev"     revision                     mvcc/compaction.ts
- *                        "storageVersion"         text, such as 3.7.0          member/background tasks/storage-version.ts
+ *                        "storageVersion"         text, such as 3.7.0          member/state/storage-version.ts
  *     ─────────────────  ───────────────────────  ───────────────────────────  ─────────────────────────────────
  *     v2                 (see v2/records.ts)      events and nodes             v2/records.ts
  *     local              "skippedEntries"         text: marks of log entries   member/applying/skipped-entries.ts

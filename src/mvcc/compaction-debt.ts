@@ -13,26 +13,26 @@ export const rowBytes = 224;
 const paceMin = 2;
 const paceMax = 16;
 /** A smaller debt waits for the next regular slice, so that light writes leave the pauses between batches alone. */
-const toleratedBatches = 16;
+const thresholdBatches = 16;
 
 export class CompactionDebt {
-  readonly #toleratedBytes: number;
+  readonly #thresholdBytes: number;
   #bytes = 0;
 
   constructor(batchLimit: number) {
-    this.#toleratedBytes = toleratedBatches * batchLimit * rowBytes;
+    this.#thresholdBytes = thresholdBatches * batchLimit * rowBytes;
   }
 
   get isDue(): boolean {
-    return this.#bytes > this.#toleratedBytes;
+    return this.#bytes > this.#thresholdBytes;
   }
 
   /** A value of this length was written while so many requests for a compaction were unfinished. */
-  wrote(bytes: number, requests: number): void {
+  recordWrite(bytes: number, requests: number): void {
     this.#bytes += Math.min(paceMax, paceMin * requests ** 2) * (bytes + rowBytes);
   }
 
-  paid(bytes: number): void {
+  recordWork(bytes: number): void {
     this.#bytes = Math.max(0, this.#bytes - bytes);
   }
 

@@ -8,10 +8,10 @@ export interface KvHash {
    * True when no key was alive at `revision`. As in etcd, the hash then includes revisions that a compaction has yet to
    * drop, so members may differ.
    */
-  readonly ofNothing?: boolean;
+  readonly hasNoKeys?: boolean;
 }
 
-const remembered = 10;
+const hashesMax = 10;
 
 export class CompactionHashes {
   #hashes: KvHash[] = [];
@@ -24,7 +24,7 @@ export class CompactionHashes {
   add(hash: KvHash): void {
     this.#hashes.push(hash);
     this.#hashes.sort((a, b) => a.revision - b.revision);
-    if (this.#hashes.length > remembered) this.#hashes.shift();
+    if (this.#hashes.length > hashesMax) this.#hashes.shift();
   }
 
   at(revision: number): KvHash | undefined {

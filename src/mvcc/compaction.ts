@@ -4,7 +4,7 @@
  * It is decided at once: `schedule` records it, and from then on older reads are refused. The work follows in slices,
  * which the caller drives with `step`:
  *
- *     wait for readers pinned below      until they have finished, or read on from a view (`pins.ts`)
+ *     wait for readers pinned below      until they finish, or continue from a view (`pins.ts`)
  *     walk the index                     it drops old revisions and reports them
  *     search for any live key            the hash depends on it
  *     walk the values up to the target   drop what the index reported; compute the hash that `HashKV` would return
@@ -72,7 +72,7 @@ export class Compactor {
   readonly #jobs: Job[] = [];
   readonly #debt: CompactionDebt;
   /** Waiters of the jobs that `reset` dropped. */
-  readonly #left: CompactionWaiter[] = [];
+  readonly #orphanedWaiters: CompactionWaiter[] = [];
 
   /** Time of the next call to `step`. Infinite when there is nothing to do. */
   nextStepAtMs = Number.POSITIVE_INFINITY;
@@ -83,19 +83,19 @@ export class Compactor {
 
   #phase: Phase = 'wait';
   #isWaiting = false;
-  #beganMs = 0;
+  #startedMs = 0;
   #droppedBefore = 0;
   #nextKey: Uint8Array | undefined;
   #dropped = new RevisionSet();
-  #alive: Work<boolean> | undefined;
+  #liveKeySearch: Work<boolean> | undefined;
   #anyKept = false;
   readonly #hasher: KvHasher;
   #nextMain = 0;
   #nextSub = 0;
-  #seen = 0;
-  #seenBytes = 0;
-  #gone: number[] = [];
-  readonly #drop: DroppedVisitor = (main, sub) => this.#dropped.add(main, sub);
+  #sliceRows = 0;
+  #sliceBytes = 0;
+  #toDrop: number[] = [];
+  readonly #onDropped: DroppedVisitor = (main, sub) => this.#dropped.add(main, sub);
 
   constructor(store: Store, options: StoreOptions) {
     this.#store = store;
@@ -122,10 +122,10 @@ export class Compactor {
   }
 
   /** Called for each revision that is written, with the length of its value. */
-  wrote(bytes: number): void {
+  recordWrite(bytes: number): void {
     if (this.#jobs.length === 0) return;
     const next = this.#jobs[1];
-    this.#debt.wrote(bytes, next === undefined ? 1 : 2 + next.merged.length);
+    this.#debt.recordWrite(bytes, next === undefined ? 1 : 2 + next.merged.length);
   }
 
   /** Decides a compaction to `revision`. The work begins with the next step. */
@@ -175,16 +175,16 @@ export class Compactor {
     if (job === undefined) return;
     if (this.#phase === 'wait') this.#wait(job, nowMs);
     else if (this.#phase === 'index') this.#walkIndex(job, nowMs);
-    else if (this.#phase === 'alive') this.#lookForAlive(job, nowMs);
+    else if (this.#phase === 'alive') this.#findLiveKey(job, nowMs);
     else this.#walkValues(job, nowMs);
   }
 
   #wait(job: Job, nowMs: number): void {
-    const detachment = this.#store.pins.makeWay(this.keptRevision, job.revision, nowMs);
+    const detachment = this.#store.pins.detachReaders(this.keptRevision, job.revision, nowMs);
     this.#isWaiting = detachment === 'waiting';
     this.nextStepAtMs = this.#isWaiting ? nowMs + this.#sleepMs : nowMs;
     if (detachment !== 'done') return;
-    this.#beganMs = nowMs;
+    this.#startedMs = nowMs;
     this.#droppedBefore = this.droppedTotal;
     this.#store.log.info('compact tree index', { revision: job.revision });
     this.#phase = 'index';
@@ -193,19 +193,19 @@ export class Compactor {
   }
 
   #walkIndex(job: Job, nowMs: number): void {
-    this.#nextKey = this.#store.index.compact(job.revision, this.#nextKey, this.#batchLimit, this.#drop);
-    this.#debt.paid(this.#batchLimit * rowBytes);
+    this.#nextKey = this.#store.index.compact(job.revision, this.#nextKey, this.#batchLimit, this.#onDropped);
+    this.#debt.recordWork(this.#batchLimit * rowBytes);
     this.nextStepAtMs = nowMs;
     if (this.#nextKey !== undefined) return;
     this.#phase = 'alive';
-    this.#alive = isAnyAlive(this.#store.index, job.revision, this.#batchLimit);
+    this.#liveKeySearch = isAnyAlive(this.#store.index, job.revision, this.#batchLimit);
   }
 
-  #lookForAlive(job: Job, nowMs: number): void {
+  #findLiveKey(job: Job, nowMs: number): void {
     this.nextStepAtMs = nowMs;
-    const search = this.#alive?.next();
+    const search = this.#liveKeySearch?.next();
     if (search?.done !== true) {
-      this.#debt.paid(this.#batchLimit * rowBytes);
+      this.#debt.recordWork(this.#batchLimit * rowBytes);
       return;
     }
     this.#phase = 'values';
@@ -229,19 +229,19 @@ export class Compactor {
   }
 
   readonly #visit: ValueVisitor<Bytes | PackedValue> = (main, sub, tombstone, value, skippedBytes) => {
-    if (this.#seen === this.#batchLimit || this.#seenBytes >= sliceBytesMax) {
+    if (this.#sliceRows === this.#batchLimit || this.#sliceBytes >= sliceBytesMax) {
       this.#nextMain = main;
       this.#nextSub = sub;
       return false;
     }
-    this.#seen++;
-    this.#seenBytes += value.length + skippedBytes;
+    this.#sliceRows++;
+    this.#sliceBytes += value.length + skippedBytes;
     const job = this.#jobs[0] as Job;
     // Every tombstone below the target is dropped, even one that the index does not report. There is such a tombstone
     // when a transaction at an earlier target deleted a key and put it again: it stayed in the values, but not in the
     // index.
     const drop = tombstone ? main < job.revision : this.#dropped.has(main, sub);
-    if (drop) this.#gone.push(main, sub, tombstone ? 1 : 0, value.length);
+    if (drop) this.#toDrop.push(main, sub, tombstone ? 1 : 0, value.length);
     if (hasHash(job) && (main > job.previous || !drop || !this.#anyKept)) this.#hasher.add(main, sub, tombstone, value);
     return true;
   };
@@ -249,20 +249,20 @@ export class Compactor {
   #walkValues(job: Job, nowMs: number): void {
     const { values } = this.#store;
     this.slices++;
-    this.#seen = this.#seenBytes = 0;
-    this.#gone = [];
+    this.#sliceRows = this.#sliceBytes = 0;
+    this.#toDrop = [];
     const [main, sub] = [this.#nextMain, this.#nextSub];
     if (values.scanPacked === undefined) values.scan(main, sub, job.revision + 1, this.#visit);
     else values.scanPacked(main, sub, job.revision + 1, this.#visit);
-    this.#debt.paid(this.#seen * rowBytes + this.#seenBytes);
-    const gone = this.#gone;
-    for (let i = 0; i < gone.length; i += 4)
-      values.drop(gone[i] as number, gone[i + 1] as number, gone[i + 2] === 1, gone[i + 3]);
-    this.droppedTotal += gone.length / 4;
+    this.#debt.recordWork(this.#sliceRows * rowBytes + this.#sliceBytes);
+    const toDrop = this.#toDrop;
+    for (let i = 0; i < toDrop.length; i += 4)
+      values.drop(toDrop[i] as number, toDrop[i + 1] as number, toDrop[i + 2] === 1, toDrop[i + 3]);
+    this.droppedTotal += toDrop.length / 4;
     const more = this.#nextMain !== main || this.#nextSub !== sub;
     if (!more) this.#finish(job, nowMs);
     // etcd sleeps after a full batch. A slice that ended early because of its bytes continues at once.
-    else this.nextStepAtMs = this.#seen === this.#batchLimit ? nowMs + this.#sleepMs : nowMs;
+    else this.nextStepAtMs = this.#sliceRows === this.#batchLimit ? nowMs + this.#sleepMs : nowMs;
   }
 
   #finish(job: Job, nowMs: number): void {
@@ -280,21 +280,21 @@ export class Compactor {
   }
 
   /** Logs a line for each request. The last one of a merged compaction counts all the dropped revisions. */
-  #logFinished({ revision, merged, isResumed }: Job, kept: KvHash | undefined, nowMs: number): void {
+  #logFinished({ revision, merged, isResumed }: Job, kvHash: KvHash | undefined, nowMs: number): void {
     const { log, values } = this.#store;
     const sizes = sizeFields(values);
     for (const target of [...merged, revision]) {
       log.info('finished scheduled compaction', {
         'compact-revision': target,
-        took: printDuration(nowMs - this.#beganMs),
+        took: printDuration(nowMs - this.#startedMs),
         'number-of-keys-compacted': target === revision ? this.droppedTotal - this.#droppedBefore : 0,
         // etcd always logs this field. 0 stands for a compaction that keeps no hash.
-        hash: kept?.hash ?? 0,
+        hash: kvHash?.hash ?? 0,
         ...sizes,
       });
     }
-    if (kept !== undefined)
-      log.info('storing new hash', { hash: kept.hash, revision, 'compact-revision': kept.compactRevision });
+    if (kvHash !== undefined)
+      log.info('storing new hash', { hash: kvHash.hash, revision, 'compact-revision': kvHash.compactRevision });
     else if (isResumed) log.info('previous compaction was interrupted, skip storing compaction hash value');
   }
 
@@ -303,9 +303,9 @@ export class Compactor {
    * before.
    */
   reset(): void {
-    for (const { waiters } of this.#jobs.splice(0)) this.#left.push(...waiters);
+    for (const { waiters } of this.#jobs.splice(0)) this.#orphanedWaiters.push(...waiters);
     this.#debt.clear();
-    this.#alive = undefined;
+    this.#liveKeySearch = undefined;
     this.#phase = 'wait';
     this.#isWaiting = false;
     this.#dropped = new RevisionSet();
@@ -317,7 +317,7 @@ export class Compactor {
    * values had left unfinished is done.
    */
   restored(): void {
-    for (const waiter of this.#left.splice(0)) this.whenDone(waiter);
+    for (const waiter of this.#orphanedWaiters.splice(0)) this.whenDone(waiter);
   }
 }
 

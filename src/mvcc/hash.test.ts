@@ -33,8 +33,8 @@ const newIndex = { plain: () => new PlainIndex(), paged: () => new PagedKeyIndex
 
 function apply(store: Store, txn: NonNullable<Step['txn']>): void {
   const writing = store.begin();
-  for (const { key, value = '', lease = 0, delete: gone, end } of txn) {
-    if (!gone) writing.put(bytesOf(key), bytesOf(value), BigInt(lease) as LeaseId);
+  for (const { key, value = '', lease = 0, delete: isDelete, end } of txn) {
+    if (!isDelete) writing.put(bytesOf(key), bytesOf(value), BigInt(lease) as LeaseId);
     else if (end === undefined) writing.deleteKey(bytesOf(key));
     else writing.deleteRange(bytesOf(key), end === '' ? undefined : bytesOf(end));
   }
@@ -49,8 +49,8 @@ function hash(store: Store, revision: number, sliceBytes: number): KvHash | Erro
 }
 
 const byText = new Map<string, string>(Object.entries(errors).map(([name, { text }]) => [text, name]));
-const wantedError = ({ answer }: Step) => answer?.error && byText.get(`etcdserver: ${answer.error}`);
-const wanted = (step: Step) => wantedError(step) ?? step.answer;
+const expectedError = ({ answer }: Step) => answer?.error && byText.get(`etcdserver: ${answer.error}`);
+const expected = (step: Step) => expectedError(step) ?? step.answer;
 
 for (const [kind, make] of Object.entries(newIndex)) {
   test(`hashes are equal to etcd's, ${kind} index`, () => {
@@ -61,11 +61,11 @@ for (const [kind, make] of Object.entries(newIndex)) {
         const at = `history ${number}, step ${place}: ${JSON.stringify(step)}`;
         if (step.txn !== undefined) apply(store, step.txn);
         if (step.compact !== undefined) {
-          equal(store.compactor.schedule(step.compact), wantedError(step), at);
+          equal(store.compactor.schedule(step.compact), expectedError(step), at);
           for (let now = 0; !store.compactor.idle; now += 10) store.compactor.step(now);
         }
         if (step.hash !== undefined) {
-          for (const sliceBytes of [1, 5000, 1e9]) deepEqual(hash(store, step.hash, sliceBytes), wanted(step), at);
+          for (const sliceBytes of [1, 5000, 1e9]) deepEqual(hash(store, step.hash, sliceBytes), expected(step), at);
         }
       }
       // A restart loses the hashes that compactions left. All others stay the same.
@@ -74,7 +74,7 @@ for (const [kind, make] of Object.entries(newIndex)) {
       finish(loadStore(again));
       for (const step of steps.slice(-10)) {
         if (step.hash === undefined || remembered.has(step.hash)) continue;
-        deepEqual(hash(again, step.hash, 1e9), wanted(step));
+        deepEqual(hash(again, step.hash, 1e9), expected(step));
       }
     }
   });

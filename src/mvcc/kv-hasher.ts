@@ -16,12 +16,12 @@ export class KvHasher {
   #sum = 0;
   #compactRevision = -1;
   #revision = 0;
-  #ofNothing = false;
+  #hasNoKeys = false;
 
   constructor(private readonly checksum: Checksum = crc32c) {}
 
   begin(compactRevision: number, revision: number, anyAlive: boolean): void {
-    this.#ofNothing = !anyAlive;
+    this.#hasNoKeys = !anyAlive;
     this.#compactRevision = compactRevision;
     this.#revision = revision;
     this.#sum = crc32c(bucket);
@@ -45,7 +45,7 @@ export class KvHasher {
   }
 
   end(): KvHash {
-    const found = { hash: this.#sum, compactRevision: this.#compactRevision, revision: this.#revision };
-    return this.#ofNothing ? { ...found, ofNothing: true } : found;
+    const result = { hash: this.#sum, compactRevision: this.#compactRevision, revision: this.#revision };
+    return this.#hasNoKeys ? { ...result, hasNoKeys: true } : result;
   }
 }

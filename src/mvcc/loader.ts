@@ -22,11 +22,12 @@ import type { Store } from './store.js';
 const bytesPerStepLog2 = 12;
 
 /**
- * The store's index must be empty, or in its state at revision `indexed`. In that case only later revisions are read.
+ * The store's index must be empty, or in its state at revision `indexedRevision`. In that case only later revisions are
+ * read.
  */
-export function* loadStore(store: Store, budget = new Budget(), indexed = 0): Work<void> {
-  check(indexed > 0 || store.index.liveKeys === 0, 'a store is loaded into an empty index');
-  const newest = yield* indexValues(store, budget, indexed);
+export function* loadStore(store: Store, budget = new Budget(), indexedRevision = 0): Work<void> {
+  check(indexedRevision > 0 || store.index.liveKeys === 0, 'a store is loaded into an empty index');
+  const newest = yield* indexValues(store, budget, indexedRevision);
   const { scheduled, finished } = readCompactions(store);
   store.compactedRevision = finished;
   if (finished >= 0) {
@@ -41,12 +42,12 @@ export function* loadStore(store: Store, budget = new Budget(), indexed = 0): Wo
 }
 
 /** Returns the newest revision. */
-function* indexValues({ index, values }: Store, budget: Budget, indexed: number): Work<number> {
+function* indexValues({ index, values }: Store, budget: Budget, indexedRevision: number): Work<number> {
   const kv = new KeyValue();
   const state = new KeyState();
-  let newest = Math.max(1, indexed);
-  const later = { main: indexed === 0 ? 0 : indexed + 1 };
-  yield* scanValues(values, later, budget, (main, sub, tombstone, value, skippedBytes) => {
+  let newest = Math.max(1, indexedRevision);
+  const range = { main: indexedRevision === 0 ? 0 : indexedRevision + 1 };
+  yield* scanValues(values, range, budget, (main, sub, tombstone, value, skippedBytes) => {
     budget.left -= 1 + ((value.length + skippedBytes) >>> bytesPerStepLog2);
     check(kv.decode(value, 0, value.length) === decodeFailure.none, 'a stored value is a KeyValue');
     check(main >= newest, 'revisions are stored in ascending order');

@@ -46,9 +46,9 @@ class Counted {
     values.scan = (from, sub, end, visit) => scan(from, sub, end, (...row) => this.#count(visit(...row)));
   }
 
-  #count<T>(answer: T): T {
+  #count<T>(result: T): T {
     this.#work++;
-    return answer;
+    return result;
   }
 
   put(...keys: readonly Uint8Array[]): void {
@@ -98,9 +98,9 @@ class Counted {
         compacted() {},
         events: (_: unknown, { encoded }: { encoded: number }) => (events += encoded),
       };
-      const wanted = { id: 0, key, end: endOfKey(key), progressNotify: false, fragment: false };
+      const spec = { id: 0, key, end: endOfKey(key), progressNotify: false, fragment: false };
       this.hub.watch(this.hub.open(sink), {
-        ...wanted,
+        ...spec,
         startRevision: from + 7 * i,
         variant: i % 2 ? 0 : variantBit.prevKv,
       });

@@ -32,12 +32,12 @@ export class MemoryValues implements ValueStore {
   }
 
   get(main: number, sub: number): Bytes | undefined {
-    const row = this.#rows[this.#placeOf(main, sub)];
+    const row = this.#rows[this.#indexOf(main, sub)];
     return row?.main === main && row.sub === sub ? row.value : undefined;
   }
 
   scan(main: number, sub: number, endMain: number, visit: ValueVisitor): void {
-    for (let at = this.#placeOf(main, sub); at < this.#rows.length; at++) {
+    for (let at = this.#indexOf(main, sub); at < this.#rows.length; at++) {
       const row = this.#rows[at] as Revision;
       if (row.main >= endMain) return;
       if (row.value !== undefined && !visit(row.main, row.sub, row.tombstone, row.value, 0)) return;
@@ -45,7 +45,7 @@ export class MemoryValues implements ValueStore {
   }
 
   drop(main: number, sub: number, tombstone: boolean): void {
-    const row = this.#rows[this.#placeOf(main, sub)];
+    const row = this.#rows[this.#indexOf(main, sub)];
     if (row?.main !== main || row.sub !== sub || row.value === undefined) return;
     check(row.tombstone === tombstone, 'a put is dropped as a put, and a tombstone as a tombstone');
     this.#valueBytes -= row.value.length;
@@ -58,35 +58,35 @@ export class MemoryValues implements ValueStore {
 
   getRecord(bucket: string, key: Bytes): Bytes | undefined {
     const records = this.#records.get(bucket) ?? [];
-    const record = records[recordPlace(records, key)];
+    const record = records[recordIndex(records, key)];
     return record !== undefined && compareBytes(record.key, key) === 0 ? record.value : undefined;
   }
 
   setRecord(bucket: string, key: Bytes, value: Bytes): void {
     const records = this.#records.get(bucket) ?? [];
     this.#records.set(bucket, records);
-    const place = recordPlace(records, key);
-    const there = records[place];
-    const same = there !== undefined && compareBytes(there.key, key) === 0;
-    records.splice(place, same ? 1 : 0, { key: key.slice(), value: value.slice() });
+    const index = recordIndex(records, key);
+    const existing = records[index];
+    const same = existing !== undefined && compareBytes(existing.key, key) === 0;
+    records.splice(index, same ? 1 : 0, { key: key.slice(), value: value.slice() });
   }
 
   deleteRecord(bucket: string, key: Bytes): void {
     const records = this.#records.get(bucket) ?? [];
-    const place = recordPlace(records, key);
-    const there = records[place];
-    if (there !== undefined && compareBytes(there.key, key) === 0) records.splice(place, 1);
+    const index = recordIndex(records, key);
+    const existing = records[index];
+    if (existing !== undefined && compareBytes(existing.key, key) === 0) records.splice(index, 1);
   }
 
   scanRecords(bucket: string, visit: RecordVisitor, from = noBytes): void {
     const records = this.#records.get(bucket) ?? [];
-    for (const { key, value } of records.slice(recordPlace(records, from))) if (visit(key, value) === false) return;
+    for (const { key, value } of records.slice(recordIndex(records, from))) if (visit(key, value) === false) return;
   }
 
   /** A copy of everything: good enough for tests, and for data that fits into memory twice. */
-  view(_lost?: () => void): ValuesView {
+  view(_onEvicted?: () => void): ValuesView {
     const copy = new MemoryValues();
-    copy.#takeOver(this);
+    copy.#copyFrom(this);
     return {
       scan: (main, sub, endMain, visit) => copy.scan(main, sub, endMain, visit),
       scanRecords: (bucket, visit, from) => copy.scanRecords(bucket, visit, from),
@@ -102,10 +102,10 @@ export class MemoryValues implements ValueStore {
 
   /** Replaces the whole content by a copy of what `other` holds. */
   replace(other: MemoryValues): void {
-    this.#takeOver(other);
+    this.#copyFrom(other);
   }
 
-  #takeOver(other: MemoryValues): void {
+  #copyFrom(other: MemoryValues): void {
     this.#rows = other.#rows.filter(({ value }) => value !== undefined).map((row) => ({ ...row }));
     this.#holes = 0;
     this.#valueBytes = other.#valueBytes;
@@ -119,9 +119,9 @@ export class MemoryValues implements ValueStore {
 
   /** Finishes all commits that were started so far. */
   finishCommits(): void {
-    const ended = this.#uncommitted;
+    const callbacks = this.#uncommitted;
     this.#uncommitted = [];
-    for (const done of ended) done();
+    for (const done of callbacks) done();
   }
 
   sizeBytes(): number {
@@ -133,7 +133,7 @@ export class MemoryValues implements ValueStore {
   }
 
   /** Position of (main, sub), or of the next revision after it. */
-  #placeOf(main: number, sub: number): number {
+  #indexOf(main: number, sub: number): number {
     let low = 0;
     let high = this.#rows.length;
     while (low < high) {
@@ -146,7 +146,7 @@ export class MemoryValues implements ValueStore {
   }
 }
 
-function recordPlace(records: readonly NamedRecord[], key: Bytes): number {
+function recordIndex(records: readonly NamedRecord[], key: Bytes): number {
   let low = 0;
   let high = records.length;
   while (low < high) {

@@ -1,5 +1,5 @@
 /** The rule for a read that takes several turns and has sent nothing before its end: it sees one revision. */
-import { restarting, type Work } from '../base/work.js';
+import { restartIfStale, type Work } from '../base/work.js';
 import { Pin } from './pins.js';
 import type { Store } from './store.js';
 
@@ -22,8 +22,8 @@ export function atOneRevision<T>(
       store.pins.remove(pin);
     }
   }
-  return restarting(pinned, () => {
+  return restartIfStale(pinned, () => {
     pin.progress++;
-    return pin.isLost;
+    return pin.isInvalid;
   });
 }

@@ -15,7 +15,7 @@ import { ordinaryUse } from '../server/fixtures/ordinary-use.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import { checkIndex } from './fixtures/check-index.js';
 import { PagedKeyIndex } from './index/paged-key-index.js';
-import { compactSaved, fits, readSavedIndex, valueSumAt, writeSavedIndex } from './index/saved-index.js';
+import { compactSaved, isUsable, readSavedIndex, valueCrcAt, writeSavedIndex } from './index/saved-index.js';
 import type { KeyIndex } from './key-index.js';
 import { loadStore } from './loader.js';
 import { MemoryValues } from './memory-values.js';
@@ -88,9 +88,9 @@ class Driven {
   }
 
   #compact(revision: number): void {
-    const refusal = this.naive.compact(Math.max(0, revision));
+    const error = this.naive.compact(Math.max(0, revision));
     for (const { compactor } of [this.paged, this.plain]) {
-      equal(compactor.schedule(Math.max(0, revision)), refusal);
+      equal(compactor.schedule(Math.max(0, revision)), error);
       for (let now = 0; !compactor.idle; now++) compactor.step(now);
     }
   }
@@ -123,7 +123,7 @@ class Driven {
 /** Writes the index to a file and reads it back, if the values say that it may be used. */
 function again(index: PagedKeyIndex, revision: number, compactRevision: number, values: Store['values']) {
   const file = concatBytes(
-    [...writeSavedIndex(index, { revision, compactRevision, valueSum: valueSumAt(revision, values) })].flat(),
+    [...writeSavedIndex(index, { revision, compactRevision, valueCrc: valueCrcAt(revision, values) })].flat(),
   );
   let at = 0;
   const loaded = readSavedIndex((bytes: Bytes) => {
@@ -131,14 +131,14 @@ function again(index: PagedKeyIndex, revision: number, compactRevision: number, 
     at += bytes.length;
     return true;
   }, small);
-  return loaded !== undefined && fits(loaded, values) ? compactSaved(loaded, values).index : undefined;
+  return loaded !== undefined && isUsable(loaded, values) ? compactSaved(loaded, values).index : undefined;
 }
 
 function rows(store: Store, revision: number): string[] {
   const found: string[] = [];
   const kv = new KeyValue();
   store.index.scan(noBytes, undefined, revision, (key, { main, sub }) => {
-    const stored = store.stored(main, sub);
+    const stored = store.getStored(main, sub);
     equal(kv.decode(stored, 0, stored.length), 0);
     const { createRevision: create, modRevision, version, lease } = kv;
     const fact = { key: keyText(key), value: keyText(kv.value), create, main: modRevision, sub, version, lease };

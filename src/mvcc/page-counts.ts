@@ -14,7 +14,7 @@ const entriesMax = 128;
 const keyBytesMax = 4096;
 
 /** The keys of [key, end) that are alive at `revision`. An empty `end` means "to the last key". */
-interface Rest {
+interface CachedCount {
   readonly revision: number;
   readonly key: Bytes;
   readonly end: Bytes;
@@ -23,19 +23,20 @@ interface Rest {
 
 export class PageCounts {
   /** Oldest first. */
-  readonly #rests: Rest[] = [];
+  readonly #entries: CachedCount[] = [];
 
   add(revision: number, key: Bytes, end: Bytes, count: number): void {
     if (key.length + end.length > keyBytesMax) return;
-    if (this.#rests.length === entriesMax) this.#rests.shift();
-    this.#rests.push({ revision, key: key.slice(), end: end.slice(), count });
+    if (this.#entries.length === entriesMax) this.#entries.shift();
+    this.#entries.push({ revision, key: key.slice(), end: end.slice(), count });
   }
 
   /** Returns a count and forgets it. */
   take(revision: number, key: Bytes, end: Bytes): number | undefined {
-    const at = this.#rests.findLastIndex(
-      (rest) => rest.revision === revision && compareBytes(rest.key, key) === 0 && compareBytes(rest.end, end) === 0,
+    const at = this.#entries.findLastIndex(
+      (entry) =>
+        entry.revision === revision && compareBytes(entry.key, key) === 0 && compareBytes(entry.end, end) === 0,
     );
-    return at < 0 ? undefined : this.#rests.splice(at, 1)[0]?.count;
+    return at < 0 ? undefined : this.#entries.splice(at, 1)[0]?.count;
   }
 }

@@ -19,9 +19,9 @@ export const viewsMax = 16;
 const headroomMin = 2;
 
 /** `working`: the next call continues at once. `waiting`: it should come after a pause. */
-export type Detachment = 'done' | 'working' | 'waiting';
+export type DetachStatus = 'done' | 'working' | 'waiting';
 
-export interface Pinned {
+export interface PinnedReader {
   /** The reader needs this revision, so it is in the way of a compaction to a higher one. */
   readonly pinnedRevision: number;
   /** Its memory, if that grows with the number of keys. */
@@ -29,21 +29,21 @@ export interface Pinned {
   /** Changes whenever the reader advances. */
   readonly progress?: number;
   /** Does one slice of the work after which the reader needs only `viewAt`, and no longer the index. */
-  detach?(waitedMs: number): Detachment;
+  detach?(waitedMs: number): DetachStatus;
   /** Called when the revision may be gone. The reader must not read any further. */
-  lose(): void;
+  invalidate(): void;
 }
 
 /** The pin of a reader that runs at the member's own pace. */
-export class Pin implements Pinned {
+export class Pin implements PinnedReader {
   /** Unless the reader raises this, a compaction waits for it for `stalledMsMax` at most. */
   progress = 0;
-  isLost = false;
+  isInvalid = false;
 
   constructor(readonly pinnedRevision: number) {}
 
-  lose(): void {
-    this.isLost = true;
+  invalidate(): void {
+    this.isInvalid = true;
   }
 }
 
@@ -54,46 +54,49 @@ export interface RetainedValues {
   readonly view: ValuesView;
 }
 
-interface Retained extends RetainedValues {
-  readonly readers: Set<Pinned>;
+interface RetainedView extends RetainedValues {
+  readonly readers: Set<PinnedReader>;
 }
 
 export class Pins {
   /** Returns the watchers in the way of a compaction. They are too many to add and remove as they fall behind. */
-  watchersBelow: (revision: number) => readonly Pinned[] = () => [];
+  watchersBelow: (revision: number) => readonly PinnedReader[] = () => [];
   /** The time of the last tick. */
   nowMs = 0;
   readonly #values: Pick<ValueStore, 'view' | 'space'>;
-  readonly #held = new Set<Pinned>();
+  readonly #readers = new Set<PinnedReader>();
   /** Oldest first. */
-  #retained: readonly Retained[] = [];
-  #waiting: { readonly sinceMs: number; readonly watchers: Set<Pinned> } | undefined;
-  readonly #lastProgress = new WeakMap<Pinned, { readonly progress: number | undefined; readonly atMs: number }>();
+  #retained: readonly RetainedView[] = [];
+  #waiting: { readonly sinceMs: number; readonly watchers: Set<PinnedReader> } | undefined;
+  readonly #lastProgress = new WeakMap<
+    PinnedReader,
+    { readonly progress: number | undefined; readonly atMs: number }
+  >();
 
   constructor(values: Pick<ValueStore, 'view' | 'space'>) {
     this.#values = values;
   }
 
   get size(): number {
-    return this.#held.size;
+    return this.#readers.size;
   }
 
-  get readers(): Iterable<Pinned> {
-    return this.#held;
+  get readers(): Iterable<PinnedReader> {
+    return this.#readers;
   }
 
   get heldBytes(): number {
     let bytes = 0;
-    for (const { heldBytes = 0 } of this.#held) bytes += heldBytes;
+    for (const { heldBytes = 0 } of this.#readers) bytes += heldBytes;
     return bytes;
   }
 
-  add(reader: Pinned): void {
-    this.#held.add(reader);
+  add(reader: PinnedReader): void {
+    this.#readers.add(reader);
   }
 
-  remove(reader: Pinned): void {
-    this.#held.delete(reader);
+  remove(reader: PinnedReader): void {
+    this.#readers.delete(reader);
     this.#waiting?.watchers.delete(reader);
     this.#lastProgress.delete(reader);
     for (const retained of this.#retained)
@@ -104,7 +107,7 @@ export class Pins {
    * The values as they were when `reader` was detached. They cover every revision that it reads, even those that only a
    * later compaction drops.
    */
-  viewOf(reader: Pinned): ValuesView | undefined {
+  viewOf(reader: PinnedReader): ValuesView | undefined {
     return this.#retained.find(({ readers }) => readers.has(reader))?.view;
   }
 
@@ -114,27 +117,27 @@ export class Pins {
   }
 
   /** Prepares a compaction from `from` to `until`, which must begin as soon as this returns `done`. */
-  makeWay(from: number, until: number, nowMs: number): Detachment {
+  detachReaders(from: number, until: number, nowMs: number): DetachStatus {
     this.#waiting ??= { sinceMs: nowMs, watchers: new Set(this.watchersBelow(until)) };
     const { sinceMs, watchers } = this.#waiting;
-    const inTheWay = () =>
-      [...this.#held, ...watchers].filter(
+    const blockers = () =>
+      [...this.#readers, ...watchers].filter(
         (reader) => reader.pinnedRevision < until && !this.#retained.some(({ readers }) => readers.has(reader)),
       );
-    const advancing = inTheWay().filter((reader) => !this.#endIfStalled(reader, nowMs));
+    const advancing = blockers().filter((reader) => !this.#invalidateIfStalled(reader, nowMs));
     if (advancing.some(({ detach }) => detach === undefined)) return 'waiting';
     for (const reader of advancing) {
-      const detachment = reader.detach?.(nowMs - sinceMs) ?? 'waiting';
-      if (detachment !== 'done') return detachment;
+      const status = reader.detach?.(nowMs - sinceMs) ?? 'waiting';
+      if (status !== 'done') return status;
     }
     this.#waiting = undefined;
-    this.#retain(from, until, new Set(inTheWay()));
+    this.#retain(from, until, new Set(blockers()));
     return 'done';
   }
 
-  #retain(from: number, until: number, readers: Set<Pinned>): void {
+  #retain(from: number, until: number, readers: Set<PinnedReader>): void {
     if (readers.size === 0) return;
-    const retained: Retained = { from, until, readers, view: this.#values.view(() => this.#close(retained)) };
+    const retained: RetainedView = { from, until, readers, view: this.#values.view(() => this.#close(retained)) };
     retained.view.closeRecords();
     this.#retained = [...this.#retained, retained];
     for (const oldest of this.#retained.slice(0, -viewsMax)) this.#close(oldest);
@@ -148,36 +151,36 @@ export class Pins {
     for (const { until, readers } of this.#retained) {
       for (const reader of readers) {
         if (reader.pinnedRevision >= until) this.remove(reader);
-        else this.#endIfStalled(reader, nowMs);
+        else this.#invalidateIfStalled(reader, nowMs);
       }
     }
   }
 
   /** Takes the revision away from all readers, because the store's content is replaced. */
-  loseAll(): void {
+  invalidateAll(): void {
     for (const retained of this.#retained) this.#close(retained);
-    for (const reader of this.#held) this.#lose(reader);
+    for (const reader of this.#readers) this.#invalidate(reader);
     this.#waiting = undefined;
   }
 
-  #endIfStalled(reader: Pinned, nowMs: number): boolean {
+  #invalidateIfStalled(reader: PinnedReader, nowMs: number): boolean {
     const [{ progress }, last] = [reader, this.#lastProgress.get(reader)];
     if (last === undefined || last.progress !== progress) this.#lastProgress.set(reader, { progress, atMs: nowMs });
     else if (nowMs - last.atMs >= stalledMsMax) {
-      this.#lose(reader);
+      this.#invalidate(reader);
       return true;
     }
     return false;
   }
 
-  #lose(reader: Pinned): void {
+  #invalidate(reader: PinnedReader): void {
     this.remove(reader);
-    reader.lose();
+    reader.invalidate();
   }
 
-  #close(retained: Retained): void {
+  #close(retained: RetainedView): void {
     this.#retained = this.#retained.filter((other) => other !== retained);
     retained.view.close();
-    for (const reader of retained.readers) this.#lose(reader);
+    for (const reader of retained.readers) this.#invalidate(reader);
   }
 }

@@ -35,21 +35,21 @@ class Entries {
 
   find(key: Bytes): Entry | undefined {
     const block = this.#blocks[this.#blockOf(key)] as Entry[];
-    const entry = block[placeIn(block, key)];
+    const entry = block[lowerBound(block, key)];
     return entry !== undefined && compareBytes(entry.key, key) === 0 ? entry : undefined;
   }
 
   add(entry: Entry): void {
     const at = this.#blockOf(entry.key);
     const block = this.#blocks[at] as Entry[];
-    block.splice(placeIn(block, entry.key), 0, entry);
+    block.splice(lowerBound(block, entry.key), 0, entry);
     if (block.length === blockMax) this.#blocks.splice(at + 1, 0, block.splice(blockMax >>> 1));
   }
 
   remove({ key }: Entry): void {
     const at = this.#blockOf(key);
     const block = this.#blocks[at] as Entry[];
-    block.splice(placeIn(block, key), 1);
+    block.splice(lowerBound(block, key), 1);
     if (block.length === 0 && this.#blocks.length > 1) this.#blocks.splice(at, 1);
   }
 
@@ -57,7 +57,7 @@ class Entries {
     const first = this.#blockOf(key);
     for (let at = first; at < this.#blocks.length; at++) {
       const block = this.#blocks[at] as Entry[];
-      for (let i = at === first ? placeIn(block, key) : 0; i < block.length; i++) yield block[i] as Entry;
+      for (let i = at === first ? lowerBound(block, key) : 0; i < block.length; i++) yield block[i] as Entry;
     }
   }
 
@@ -70,8 +70,8 @@ class Entries {
     let count = 0;
     for (let at = first; at <= last; at++) {
       const block = this.#blocks[at] as Entry[];
-      const to = at === last && end !== undefined ? placeIn(block, end) : block.length;
-      for (let i = at === first ? placeIn(block, key) : 0; i < to; i++) if ((block[i] as Entry).isAlive) count++;
+      const to = at === last && end !== undefined ? lowerBound(block, end) : block.length;
+      for (let i = at === first ? lowerBound(block, key) : 0; i < to; i++) if ((block[i] as Entry).isAlive) count++;
     }
     return count;
   }
@@ -92,7 +92,7 @@ class Entries {
 const blockMax = 1000;
 
 /** The first position in `block` whose key is not below `key`. */
-function placeIn(block: readonly Entry[], key: Bytes): number {
+function lowerBound(block: readonly Entry[], key: Bytes): number {
   let [low, high] = [0, block.length];
   while (low < high) {
     const middle = (low + high) >>> 1;

@@ -25,7 +25,7 @@ import { highOf, lowOf } from '../wire/proto/int64.js';
 import { varintSize, Writer } from '../wire/proto/writer.js';
 import { KeyState, type KeyVisitor } from './key-index.js';
 import type { PageCounts } from './page-counts.js';
-import type { Detachment, Pinned } from './pins.js';
+import type { DetachStatus, PinnedReader } from './pins.js';
 import { RangeEntries } from './range-entries.js';
 import { RangeQuery, valueSource } from './range-query.js';
 import { RangeSelection } from './range-selection.js';
@@ -36,7 +36,7 @@ const windowBytes = 256 << 10;
 /** The memory of a key in the window. */
 const entryBytes = 24;
 
-export class RangeCursor implements Pinned {
+export class RangeCursor implements PinnedReader {
   /** The revision that this range reads. */
   revision = 0;
   /** Number of keys in the range at that revision, regardless of limit and filters. */
@@ -51,7 +51,7 @@ export class RangeCursor implements Pinned {
   /** True when everything is written. */
   done = true;
   /** True when a compaction took the pinned revision, because the reader had stalled or took too much space. Nothing more is written. */
-  lost = false;
+  isInvalid = false;
 
   /**
    * For a part of a larger response: writes only key-values, without `more` and `count`, and counts nothing beyond the
@@ -62,7 +62,7 @@ export class RangeCursor implements Pinned {
   kvTag: number | undefined;
 
   /** What pins the revision. If it is not the cursor itself, it calls `detach`. */
-  owner: Pinned = this;
+  owner: PinnedReader = this;
   progress = 0;
 
   readonly #store: Store;
@@ -79,7 +79,7 @@ export class RangeCursor implements Pinned {
   readonly #state = new KeyState();
   /** Undefined means "to the last key". */
   #end: Bytes | undefined;
-  #held = false;
+  #isPinned = false;
   /** True when the window takes all remaining keys, because the index is about to lose them. */
   #isDetaching = false;
 
@@ -88,33 +88,33 @@ export class RangeCursor implements Pinned {
   #countKnown = false;
   #counted = 0;
   /** True when enough keys were found. The remaining ones are at most counted. */
-  #satisfied = false;
+  #isLimitReached = false;
   /** The key where the walk continues. */
   #next: Bytes = noBytes;
   /** The first key after the remembered window, if there is one. */
-  #beyond: Bytes | undefined;
+  #nextWindowKey: Bytes | undefined;
   #kvsBytes = 0;
   /** Set for a page at an older revision, along with the first key that its limit cuts off. */
   #pageCounts: PageCounts | undefined;
-  #firstLeft: Bytes = noBytes;
+  #nextPageKey: Bytes = noBytes;
 
   // Progress of the writing.
   /** Small pieces to write next: a prefix, the tail, or a window that is made from the index alone. */
-  readonly #ready = new Writer(64);
-  #readyAt = 0;
+  readonly #staged = new Writer(64);
+  #stagedAt = 0;
   readonly #out = new Writer(0);
   /** The next entry to write, whether its prefix is written, and how many of its bytes are. */
   #entry = 0;
-  #prefixed = false;
+  #isPrefixWritten = false;
   #offset = 0;
   /** Number of key-values in this window and those after it. */
-  #left = 0;
-  #tailed = false;
+  #remaining = 0;
+  #isTailWritten = false;
   /** Cost of the current call to `fill`. */
   #spent = 0;
 
-  readonly #meet: KeyVisitor = (key, state) => this.#met(key, state);
-  readonly #refill: KeyVisitor = (key, state) => this.#window.count < this.#left && this.#remember(key, state);
+  readonly #visitor: KeyVisitor = (key, state) => this.#visitKey(key, state);
+  readonly #refill: KeyVisitor = (key, state) => this.#window.count < this.#remaining && this.#addToWindow(key, state);
 
   /** `planSome` charges its work to `budget`. */
   constructor(store: Store, budget = new Budget()) {
@@ -130,29 +130,30 @@ export class RangeCursor implements Pinned {
   /** About how much memory the selection, or the window of a detached cursor, will take. */
   heldBytes = 0;
 
-  lose(): void {
-    this.lost = true;
-    this.#held = false;
+  invalidate(): void {
+    this.isInvalid = true;
+    this.#isPinned = false;
   }
 
-  detach(): Detachment {
+  detach(): DetachStatus {
     if (!this.planned) {
       this.plan(workSizes.readCost);
       return 'working';
     }
-    if (this.#beyond === undefined || this.lost) return 'done';
+    if (this.#nextWindowKey === undefined || this.isInvalid) return 'done';
     if (!this.#isDetaching) {
-      const bytes = this.#left * entryBytes + (this.#query.valueSource === valueSource.fromIndex ? this.#kvsBytes : 0);
-      if (this.#store.memoryRefusal(bytes) !== undefined) {
+      const bytes =
+        this.#remaining * entryBytes + (this.#query.valueSource === valueSource.fromIndex ? this.#kvsBytes : 0);
+      if (this.#store.checkMemory(bytes) !== undefined) {
         this.close();
-        this.lose();
+        this.invalidate();
         return 'done';
       }
       this.#isDetaching = true;
       this.heldBytes = bytes;
-      this.#window.reserve(this.#left);
+      this.#window.reserve(this.#remaining);
     }
-    this.#extendWindow(this.#beyond);
+    this.#extendWindow(this.#nextWindowKey);
     return 'working';
   }
 
@@ -162,7 +163,7 @@ export class RangeCursor implements Pinned {
     if (request.revision > revision) return 'futureRevision';
     if (request.revision > 0 && request.revision < compactedRevision) return 'compacted';
     this.openAt(request, revision);
-    return this.#store.memoryRefusal(this.heldBytes);
+    return this.#store.checkMemory(this.heldBytes);
   }
 
   /**
@@ -170,7 +171,7 @@ export class RangeCursor implements Pinned {
    * it is the transaction's own.
    */
   openAt(request: RangeRequest, newest: number): void {
-    check(!this.#held, 'a cursor is done or closed before it is reused');
+    check(!this.#isPinned, 'a cursor is done or closed before it is reused');
     this.revision = request.revision > 0 ? request.revision : newest;
     this.#reset();
     this.#query.read(request);
@@ -180,15 +181,15 @@ export class RangeCursor implements Pinned {
   }
 
   #reset(): void {
-    this.more = this.planned = this.done = this.lost = false;
+    this.more = this.planned = this.done = this.isInvalid = false;
     this.count = this.returned = this.bodyBytes = this.heldBytes = 0;
-    this.#countKnown = this.#satisfied = this.#prefixed = this.#tailed = false;
-    this.#counted = this.#kvsBytes = this.#readyAt = this.#entry = this.#offset = 0;
-    this.#beyond = this.#pageCounts = undefined;
+    this.#countKnown = this.#isLimitReached = this.#isPrefixWritten = this.#isTailWritten = false;
+    this.#counted = this.#kvsBytes = this.#stagedAt = this.#entry = this.#offset = 0;
+    this.#nextWindowKey = this.#pageCounts = undefined;
     this.#isSelected = this.#isDetaching = false;
     this.#selecting = this.#order = undefined;
     this.#entries = this.#window;
-    this.#ready.reset();
+    this.#staged.reset();
     this.#window.count = 0;
   }
 
@@ -196,9 +197,9 @@ export class RangeCursor implements Pinned {
     const state = this.#state;
     const { index } = this.#store;
     const query = this.#query;
-    if (query.collected) this.#beginSelection();
-    if (index.findAt(key, this.#at, state)) this.#met(key, state);
-    if (query.collected) finish(this.#selection.end());
+    if (query.needsSelection) this.#beginSelection();
+    if (index.findAt(key, this.#indexRevision, state)) this.#visitKey(key, state);
+    if (query.needsSelection) finish(this.#selection.end());
     this.#finishPlan();
   }
 
@@ -210,14 +211,14 @@ export class RangeCursor implements Pinned {
       return;
     }
     // The index counts keys at the newest revision without a walk. At an older revision it has to walk them.
-    const { countOnly, collected, walkLimit } = this.#query;
+    const { countOnly, needsSelection, walkLimit } = this.#query;
     if (this.kvsOnly && !countOnly) this.#countKnown = true;
-    else if (this.#at === 0 && (countOnly || walkLimit > 0)) {
+    else if (this.#indexRevision === 0 && (countOnly || walkLimit > 0)) {
       this.#countKnown = true;
       this.count = this.#store.index.count(key, this.#end, 0);
       if (countOnly) return this.#finishPlan();
     } else if (walkLimit > 0) this.#pageCounts = this.#store.pageCounts;
-    if (!collected || countOnly) return;
+    if (!needsSelection || countOnly) return;
     this.heldBytes = this.#selection.bytesFor(key, this.#end);
     this.#beginSelection();
   }
@@ -228,8 +229,8 @@ export class RangeCursor implements Pinned {
   }
 
   /** The revision as the index expects it, see `Store.at`. */
-  get #at(): number {
-    return this.#store.at(this.revision);
+  get #indexRevision(): number {
+    return this.#store.indexRevisionOf(this.revision);
   }
 
   /** Continues planning at a cost of about `costMax`. Returns true when the plan is complete. */
@@ -239,17 +240,17 @@ export class RangeCursor implements Pinned {
   }
 
   planSome(): boolean {
-    if (this.planned || this.lost) return this.planned;
+    if (this.planned || this.isInvalid) return this.planned;
     this.progress++;
     if (this.#isSelected ? this.#select() : this.#walk(this.#budget.left)) this.#finishPlan();
-    else this.hold();
+    else this.pin();
     return this.planned;
   }
 
   /** Continues the walk by at most `keysMax` keys. Returns true at the end of the range. */
   #walk(keysMax: number): boolean {
     const counted = this.#counted;
-    const next = this.#store.index.scan(this.#next, this.#end, this.#at, this.#meet, keysMax);
+    const next = this.#store.index.scan(this.#next, this.#end, this.#indexRevision, this.#visitor, keysMax);
     this.#budget.left -= cost.key * (next === undefined ? this.#counted - counted : keysMax);
     if (next !== undefined) this.#next = next;
     return next === undefined;
@@ -262,56 +263,56 @@ export class RangeCursor implements Pinned {
 
   *#selectMany(): Work<void> {
     do {
-      yield* this.#selection.settle();
+      yield* this.#selection.prune();
       if (this.#budget.left <= 0) yield;
     } while (!this.#walk(workSizes.spareEntries));
     yield* this.#selection.end();
   }
 
-  #met(key: Bytes, state: KeyState): boolean {
+  #visitKey(key: Bytes, state: KeyState): boolean {
     this.#counted++;
     const { countOnly, walkLimit } = this.#query;
     if (countOnly) return true;
-    if (this.#satisfied) return !this.#countKnown;
+    if (this.#isLimitReached) return !this.#countKnown;
     if (this.#isSelected) {
       const selection = this.#selection;
-      if (!this.#query.passes(state)) return true;
+      if (!this.#query.matches(state)) return true;
       selection.add(state, this.#lengthOf(key, state));
-      this.#satisfied = walkLimit > 0 && selection.matched > walkLimit;
-      return !this.#satisfied || !this.#countKnown;
+      this.#isLimitReached = walkLimit > 0 && selection.matched > walkLimit;
+      return !this.#isLimitReached || !this.#countKnown;
     }
-    if (this.#pageCounts !== undefined) this.#metOnPage(this.#pageCounts, key);
+    if (this.#pageCounts !== undefined) this.#visitPageKey(this.#pageCounts, key);
     if (walkLimit > 0 && this.returned === walkLimit) {
-      this.more = this.#satisfied = true;
+      this.more = this.#isLimitReached = true;
       return !this.#countKnown;
     }
     this.returned++;
     this.#kvsBytes += rangeKvSize(this.#lengthOf(key, state));
-    if (this.#beyond === undefined) this.#remember(key, state);
+    if (this.#nextWindowKey === undefined) this.#addToWindow(key, state);
     return true;
   }
 
-  #metOnPage(counts: PageCounts, key: Bytes): void {
-    if (this.returned === this.#query.walkLimit) this.#firstLeft = key.slice();
+  #visitPageKey(counts: PageCounts, key: Bytes): void {
+    if (this.returned === this.#query.walkLimit) this.#nextPageKey = key.slice();
     // Some clients begin a page with the last key of the previous one.
     if (this.#countKnown || this.returned > 1) return;
-    const left = counts.take(this.revision, key, this.#end ?? noBytes);
-    if (left === undefined) return;
+    const remaining = counts.take(this.revision, key, this.#end ?? noBytes);
+    if (remaining === undefined) return;
     this.#countKnown = true;
-    this.count = this.returned + left;
+    this.count = this.returned + remaining;
   }
 
   /** Adds a key to the window. Returns false when the window is full; the key then begins the next one. */
-  #remember(key: Bytes, state: KeyState): boolean {
-    if (!this.#isDetaching && (this.#window.count === workSizes.windowKeys || this.#ready.at > windowBytes)) {
-      this.#beyond = key.slice();
+  #addToWindow(key: Bytes, state: KeyState): boolean {
+    if (!this.#isDetaching && (this.#window.count === workSizes.windowKeys || this.#staged.at > windowBytes)) {
+      this.#nextWindowKey = key.slice();
       return false;
     }
     const length = this.#lengthOf(key, state);
     this.#window.add(state, length, 0);
     if (this.#query.valueSource === valueSource.fromIndex) {
-      writeRangeKvPrefix(this.#ready, length);
-      this.#kv.write(this.#ready);
+      writeRangeKvPrefix(this.#staged, length);
+      this.#kv.write(this.#staged);
     }
     return true;
   }
@@ -333,7 +334,7 @@ export class RangeCursor implements Pinned {
   #finishPlan(): void {
     if (!this.#countKnown) this.count = this.#counted;
     if (this.more)
-      this.#pageCounts?.add(this.revision, this.#firstLeft, this.#end ?? noBytes, this.count - this.returned);
+      this.#pageCounts?.add(this.revision, this.#nextPageKey, this.#end ?? noBytes, this.count - this.returned);
     this.#selecting = undefined;
     if (this.#isSelected) {
       const { returned, matched, kvsBytes, entries, order } = this.#selection;
@@ -344,19 +345,19 @@ export class RangeCursor implements Pinned {
       this.#order = order;
     }
     this.planned = true;
-    this.#left = this.returned;
+    this.#remaining = this.returned;
     this.bodyBytes = this.#kvsBytes;
     if (!this.kvsOnly) this.bodyBytes += (this.more ? 2 : 0) + (this.count === 0 ? 0 : 1 + varintSize(this.count));
   }
 
-  #entryAt(place: number): number {
-    return this.#order === undefined ? place : (this.#order[place] as number);
+  #entryAt(position: number): number {
+    return this.#order === undefined ? position : (this.#order[position] as number);
   }
 
   /** The `KeyValue` at a position of the window or selection, as it will be returned. */
-  #bytesAt(place: number): Bytes {
+  #bytesAt(position: number): Bytes {
     const { mains, subs } = this.#entries;
-    const entry = this.#entryAt(place);
+    const entry = this.#entryAt(position);
     const stored = this.#stored(mains[entry] as number, subs[entry] as number);
     if (this.#query.valueSource === valueSource.stored) return stored;
     const kv = this.#kv;
@@ -368,7 +369,7 @@ export class RangeCursor implements Pinned {
   /** Most values are still in the store after a compaction, where they are much quicker to find than in a view. */
   #stored(main: number, sub: number): Bytes {
     const store = this.#store;
-    if (this.revision >= store.keptRevision) return store.stored(main, sub);
+    if (this.revision >= store.keptRevision) return store.getStored(main, sub);
     let value = store.values.get(main, sub);
     if (value !== undefined) return value;
     this.#spent += workSizes.readCost / 32;
@@ -382,7 +383,7 @@ export class RangeCursor implements Pinned {
 
   /**
    * Writes the next part of the response body into `target[at, end)` and returns where it stopped. That is `end`,
-   * unless the body is `done`, its revision is `lost`, or the slice has reached its cost limit.
+   * unless the body is `done`, its revision is `isInvalid`, or the slice has reached its cost limit.
    */
   fill(target: Bytes, at: number, end: number): number {
     check(this.planned, 'a range is planned before it is written');
@@ -391,12 +392,12 @@ export class RangeCursor implements Pinned {
     out.at = at;
     this.#spent = 0;
     this.progress++;
-    while (!this.done && !this.lost && this.#spent < workSizes.readCost) {
-      if (!this.#writeReady(end) || !this.#writeValue(end)) break;
+    while (!this.done && !this.isInvalid && this.#spent < workSizes.readCost) {
+      if (!this.#writeStaged(end) || !this.#writeValue(end)) break;
       this.done = !this.#prepare();
     }
     if (this.done) this.#finish();
-    else this.hold();
+    else this.pin();
     this.#budget.left -= this.#spent;
     out.bytes = noBytes;
     return out.at;
@@ -415,19 +416,19 @@ export class RangeCursor implements Pinned {
     check(to.at === end, 'a range takes the length that was planned for it');
   }
 
-  #writeReady(end: number): boolean {
-    const ready = this.#ready;
-    const until = Math.min(ready.at, this.#readyAt + end - this.#out.at);
-    this.#out.raw(ready.bytes, this.#readyAt, until);
-    this.#readyAt = until;
-    if (until < ready.at) return false;
-    ready.reset();
-    this.#readyAt = 0;
+  #writeStaged(end: number): boolean {
+    const staged = this.#staged;
+    const until = Math.min(staged.at, this.#stagedAt + end - this.#out.at);
+    this.#out.raw(staged.bytes, this.#stagedAt, until);
+    this.#stagedAt = until;
+    if (until < staged.at) return false;
+    staged.reset();
+    this.#stagedAt = 0;
     return true;
   }
 
   #writeValue(end: number): boolean {
-    if (!this.#prefixed) return true;
+    if (!this.#isPrefixWritten) return true;
     const bytes = this.#bytesAt(this.#entry);
     const until = Math.min(bytes.length, this.#offset + end - this.#out.at);
     // Selected values are scattered over the store, whereas values in key order are mostly next to each other.
@@ -435,7 +436,7 @@ export class RangeCursor implements Pinned {
     this.#out.raw(bytes, this.#offset, until);
     this.#offset = until;
     if (until < bytes.length) return false;
-    this.#prefixed = false;
+    this.#isPrefixWritten = false;
     this.#offset = 0;
     this.#entry++;
     return true;
@@ -445,47 +446,47 @@ export class RangeCursor implements Pinned {
   #prepare(): boolean {
     const count = this.#isSelected ? this.returned : this.#window.count;
     if (this.#entry < count && this.#query.valueSource !== valueSource.fromIndex) {
-      writeRangeKvPrefix(this.#ready, this.#entries.lengths[this.#entryAt(this.#entry)] as number, this.kvTag);
-      this.#prefixed = true;
+      writeRangeKvPrefix(this.#staged, this.#entries.lengths[this.#entryAt(this.#entry)] as number, this.kvTag);
+      this.#isPrefixWritten = true;
       return true;
     }
-    if (this.#beyond !== undefined) {
-      this.#nextWindow(this.#beyond);
+    if (this.#nextWindowKey !== undefined) {
+      this.#nextWindow(this.#nextWindowKey);
       return true;
     }
-    if (this.#tailed || this.kvsOnly) return false;
-    this.#tailed = true;
-    writeRangeEnd(this.#ready, this.more, this.count);
+    if (this.#isTailWritten || this.kvsOnly) return false;
+    this.#isTailWritten = true;
+    writeRangeEnd(this.#staged, this.more, this.count);
     return true;
   }
 
   #nextWindow(from: Bytes): void {
-    this.#left -= this.#window.count;
+    this.#remaining -= this.#window.count;
     this.#entry = this.#window.count = 0;
     this.#extendWindow(from);
   }
 
   #extendWindow(from: Bytes): void {
     this.progress++;
-    this.#beyond = undefined;
+    this.#nextWindowKey = undefined;
     const { index } = this.#store;
-    const next = index.scan(from, this.#end, this.#at, this.#refill, workSizes.readCost / 2);
+    const next = index.scan(from, this.#end, this.#indexRevision, this.#refill, workSizes.readCost / 2);
     this.#spent += next === undefined ? this.#window.count : workSizes.readCost / 2;
-    this.#beyond ??= next;
+    this.#nextWindowKey ??= next;
   }
 
   /** Pins the revision beyond this turn. `plan` and `fill` do so themselves when they stop early. */
-  hold(): void {
-    if (this.#held || this.done || this.lost) return;
-    this.#held = true;
+  pin(): void {
+    if (this.#isPinned || this.done || this.isInvalid) return;
+    this.#isPinned = true;
     this.#end = this.#end?.slice();
     if (this.owner === this) this.#store.pins.add(this);
   }
 
   /** Releases the revision. Callers need this only when they abandon a range before it is done. */
   close(): void {
-    if (!this.#held) return;
-    this.#held = false;
+    if (!this.#isPinned) return;
+    this.#isPinned = false;
     this.#store.pins.remove(this);
   }
 }

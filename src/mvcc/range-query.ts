@@ -29,7 +29,7 @@ export class RangeQuery {
   walkLimit = 0;
   valueSource: ValueSource = valueSource.stored;
   /** True when all matching keys have to be collected before the first one is written. */
-  collected = false;
+  needsSelection = false;
   sorted = false;
   byValue = false;
   descending = false;
@@ -51,16 +51,16 @@ export class RangeQuery {
     this.byValue = request.sortTarget === sortTarget.value;
     this.descending = request.sortOrder === sortOrder.descend;
     this.sorted = this.#target !== sortTarget.key || this.descending;
-    this.collected = this.sorted || this.#filtered;
+    this.needsSelection = this.sorted || this.#filtered;
     this.countOnly = request.countOnly;
     this.limit = Math.max(request.limit, 0);
     const endsAtLimit = !this.#filtered && (request.sortOrder === sortOrder.none || !this.sorted);
     this.walkLimit = endsAtLimit ? this.limit : 0;
     if (!request.keysOnly) this.valueSource = valueSource.stored;
-    else this.valueSource = this.collected ? valueSource.trimmed : valueSource.fromIndex;
+    else this.valueSource = this.needsSelection ? valueSource.trimmed : valueSource.fromIndex;
   }
 
-  passes(state: KeyState): boolean {
+  matches(state: KeyState): boolean {
     if (!this.#filtered) return true;
     if (this.#maxMod !== 0 && state.main > this.#maxMod) return false;
     if (this.#minMod !== 0 && state.main < this.#minMod) return false;
@@ -68,10 +68,10 @@ export class RangeQuery {
     return this.#minCreate === 0 || state.create >= this.#minCreate;
   }
 
-  /** The number by which the key is sorted. `place` is its position in key order. */
-  rankOf(state: KeyState, place: number): number {
+  /** The number by which the key is sorted. `position` is its position in key order. */
+  rankOf(state: KeyState, position: number): number {
     if (this.#target === sortTarget.version) return state.version;
     if (this.#target === sortTarget.create) return state.create;
-    return this.#target === sortTarget.mod ? state.main : place;
+    return this.#target === sortTarget.mod ? state.main : position;
   }
 }

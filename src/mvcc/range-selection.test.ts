@@ -15,12 +15,12 @@ import { MemoryValues } from './memory-values.js';
 import { RangeQuery } from './range-query.js';
 import { RangeSelection } from './range-selection.js';
 import { Store } from './store.js';
-import { headBytesMax } from './value-heads.js';
+import { prefixBytesMax } from './value-heads.js';
 
 const noLeases = { has: () => false, attach() {}, detach() {} };
 const keyCount = 2500;
 /** As long as the part that is kept of each value, so that the values differ only after it. */
-const longPrefix = new Uint8Array(headBytesMax).fill(7);
+const longPrefix = new Uint8Array(prefixBytesMax).fill(7);
 
 interface Row {
   readonly key: string;
@@ -52,8 +52,8 @@ function query(target: number, order: number, limit: number): RangeQuery {
 }
 
 /** The selected revisions in order, the largest number of entries held at a time, and the number of slices. */
-function select(store: Store, wanted: RangeQuery, budget: Budget) {
-  const selection = new RangeSelection(store, wanted, budget);
+function select(store: Store, rangeQuery: RangeQuery, budget: Budget) {
+  const selection = new RangeSelection(store, rangeQuery, budget);
   selection.begin();
   let [entriesMost, slices] = [0, 0];
   const run = (work: Generator<undefined, void, undefined>) => {
@@ -66,7 +66,7 @@ function select(store: Store, wanted: RangeQuery, budget: Budget) {
   };
   for (let next: Bytes | undefined = utf8('k'); next !== undefined; ) {
     next = store.index.scan(next, undefined, 0, visit, workSizes.spareEntries);
-    run(selection.settle());
+    run(selection.prune());
   }
   run(selection.end());
   const places = Array.from({ length: selection.returned }, (_, place) => selection.entryAt(place));

@@ -1,7 +1,7 @@
 /**
  * Selects the keys of a sorted or filtered range: all that match, or the first `limit` of them in sort order.
  *
- *     walk -> add, add, ... -> settle -> walk ... -> end
+ *     walk -> add, add, ... -> prune -> walk ... -> end
  *                              reads the values to sort by, each once; with a limit,
  *                              drops the keys that can no longer be among the first
  *
@@ -19,10 +19,10 @@ import type { KeyState } from './key-index.js';
 import { RangeEntries } from './range-entries.js';
 import type { RangeQuery } from './range-query.js';
 import type { Store } from './store.js';
-import { headBytesMax, ValueHeads } from './value-heads.js';
+import { prefixBytesMax, ValuePrefixes } from './value-heads.js';
 
 /** Columns larger than this are not kept for the next range. */
-const keptEntries = 4096;
+const reusedEntriesMax = 4096;
 
 /** With the copies that growing and sorting make. */
 const entryBytes = 64;
@@ -40,10 +40,10 @@ export class RangeSelection {
   readonly #budget: Budget;
   readonly #kv = new KeyValue();
   /** Maximum number of returned keys. */
-  #keptMax = 0;
-  #heads: ValueHeads | undefined;
+  #limit = 0;
+  #prefixes: ValuePrefixes | undefined;
   /** Number of entries whose value was read. */
-  #read = 0;
+  #readCount = 0;
   /** An entry ranked after this one cannot be selected any more. */
   #lastRank: number | undefined;
 
@@ -56,10 +56,10 @@ export class RangeSelection {
   /** Starts again for the current content of the query. */
   begin(): void {
     const { limit, byValue } = this.#query;
-    this.#keptMax = limit > 0 ? limit : Number.POSITIVE_INFINITY;
-    this.matched = this.kvsBytes = this.#read = 0;
+    this.#limit = limit > 0 ? limit : Number.POSITIVE_INFINITY;
+    this.matched = this.kvsBytes = this.#readCount = 0;
     this.order = this.#lastRank = undefined;
-    this.#heads = byValue ? new ValueHeads() : undefined;
+    this.#prefixes = byValue ? new ValuePrefixes() : undefined;
     this.release();
     this.entries.count = 0;
   }
@@ -70,124 +70,125 @@ export class RangeSelection {
     const { index, values } = this.#store;
     if (limit > 0 && limit <= workSizes.spareEntries) return 0;
     const keys = Math.min(index.count(key, end, 0), 3 * limit || Number.POSITIVE_INFINITY);
-    const headBytes = byValue ? Math.min(headBytesMax, values.sizeBytes() / (1 + index.liveKeys)) : 0;
-    return keys <= workSizes.spareEntries ? 0 : keys * (entryBytes + headBytes);
+    const prefixBytes = byValue ? Math.min(prefixBytesMax, values.sizeBytes() / (1 + index.liveKeys)) : 0;
+    return keys <= workSizes.spareEntries ? 0 : keys * (entryBytes + prefixBytes);
   }
 
   /** Frees the selection if it takes much memory. */
   release(): void {
-    if (this.entries.mains.length > keptEntries) this.entries = new RangeEntries();
+    if (this.entries.mains.length > reusedEntriesMax) this.entries = new RangeEntries();
   }
 
   /** Number of returned keys. */
   get returned(): number {
-    return Math.min(this.matched, this.#keptMax);
+    return Math.min(this.matched, this.#limit);
   }
 
   add(state: KeyState, length: number): void {
     const { sorted, byValue } = this.#query;
-    const place = this.matched++;
-    if (!sorted && place >= this.#keptMax) return;
-    const rank = byValue ? 0 : this.#query.rankOf(state, place);
-    if (byValue || !this.#isBeyond(rank)) this.entries.add(state, length, rank);
+    const position = this.matched++;
+    if (!sorted && position >= this.#limit) return;
+    const rank = byValue ? 0 : this.#query.rankOf(state, position);
+    if (byValue || !this.#isPastLimit(rank)) this.entries.add(state, length, rank);
   }
 
   /** Reads values and drops surplus entries. Call it regularly while adding keys. */
-  *settle(): Work<void> {
-    if (this.#heads !== undefined) yield* this.#readValues(this.#heads);
-    if (this.#query.sorted && this.entries.count >= 2 * this.#keptMax + workSizes.spareEntries) yield* this.#keepBest();
+  *prune(): Work<void> {
+    if (this.#prefixes !== undefined) yield* this.#readValues(this.#prefixes);
+    if (this.#query.sorted && this.entries.count >= 2 * this.#limit + workSizes.spareEntries)
+      yield* this.#trimToLimit();
   }
 
   *end(): Work<void> {
-    if (this.#heads !== undefined) yield* this.#readValues(this.#heads);
+    if (this.#prefixes !== undefined) yield* this.#readValues(this.#prefixes);
     if (this.#query.sorted && this.entries.count > 1) this.order = yield* this.#sort();
-    this.#heads = undefined;
+    this.#prefixes = undefined;
     const { returned } = this;
-    for (let place = 0; place < returned; place++) {
-      this.kvsBytes += rangeKvSize(this.entries.lengths[this.entryAt(place)] as number);
-      if ((place + 1) % workSizes.spareEntries !== 0) continue;
+    for (let position = 0; position < returned; position++) {
+      this.kvsBytes += rangeKvSize(this.entries.lengths[this.entryAt(position)] as number);
+      if ((position + 1) % workSizes.spareEntries !== 0) continue;
       this.#budget.left -= workSizes.spareEntries * cost.comparison;
       if (this.#budget.left <= 0) yield;
     }
   }
 
-  /** Index of the entry that is returned at `place`. */
-  entryAt(place: number): number {
-    return this.order === undefined ? place : (this.order[place] as number);
+  /** Index of the entry that is returned at `position`. */
+  entryAt(position: number): number {
+    return this.order === undefined ? position : (this.order[position] as number);
   }
 
-  #isBeyond(rank: number): boolean {
+  #isPastLimit(rank: number): boolean {
     if (this.#lastRank === undefined) return false;
     return this.#query.descending ? rank < this.#lastRank : rank > this.#lastRank;
   }
 
-  *#readValues(heads: ValueHeads): Work<void> {
+  *#readValues(prefixes: ValuePrefixes): Work<void> {
     const { entries } = this;
     const end = entries.count;
-    for (let from = this.#read; from < end; from++) {
-      const { length } = this.#readValue(from, heads);
+    for (let from = this.#readCount; from < end; from++) {
+      const { length } = this.#readValue(from, prefixes);
       this.#budget.left -= valueCost(length);
       if (this.#budget.left <= 0) yield;
     }
-    entries.count = this.#read;
+    entries.count = this.#readCount;
   }
 
-  /** Reads the value of the entry at `from`. If the entry can still be selected, moves it to position `#read`. */
-  #readValue(from: number, heads: ValueHeads): { readonly length: number } {
+  /** Reads the value of the entry at `from`. If the entry can still be selected, moves it to position `#readCount`. */
+  #readValue(from: number, prefixes: ValuePrefixes): { readonly length: number } {
     const { entries } = this;
     const kv = this.#kv;
     const stored = this.#storedAt(from);
     kv.decode(stored, 0, stored.length);
     const { value } = kv;
     const rank = rankOf(value);
-    if (this.#isBeyond(rank)) return stored;
-    const to = this.#read++;
+    if (this.#isPastLimit(rank)) return stored;
+    const to = this.#readCount++;
     entries.move(from, to);
     entries.ranks[to] = rank;
-    heads.add(value);
+    prefixes.add(value);
     return stored;
   }
 
   #storedAt(entry: number) {
-    return this.#store.stored(this.entries.mains[entry] as number, this.entries.subs[entry] as number);
+    return this.#store.getStored(this.entries.mains[entry] as number, this.entries.subs[entry] as number);
   }
 
-  *#keepBest(): Work<void> {
-    const [entries, heads] = [this.entries, this.#heads];
+  *#trimToLimit(): Work<void> {
+    const [entries, prefixes] = [this.entries, this.#prefixes];
     const order = yield* this.#sort();
-    const kept = new RangeEntries();
-    kept.reserve(2 * this.#keptMax + 2 * workSizes.spareEntries);
-    const keptHeads = heads && new ValueHeads();
-    for (let place = 0; place < this.#keptMax; place++) {
-      const entry = order[place] as number;
-      kept.copy(entries, entry, place);
-      if (heads !== undefined) keptHeads?.copy(heads, entry);
+    const top = new RangeEntries();
+    top.reserve(2 * this.#limit + 2 * workSizes.spareEntries);
+    const topPrefixes = prefixes && new ValuePrefixes();
+    for (let position = 0; position < this.#limit; position++) {
+      const entry = order[position] as number;
+      top.copy(entries, entry, position);
+      if (prefixes !== undefined) topPrefixes?.copy(prefixes, entry);
       this.#budget.left -= cost.key;
       if (this.#budget.left <= 0) yield;
     }
-    this.#heads = keptHeads;
-    kept.count = this.#read = this.#keptMax;
-    this.#lastRank = kept.ranks[this.#keptMax - 1];
-    this.entries = kept;
+    this.#prefixes = topPrefixes;
+    top.count = this.#readCount = this.#limit;
+    this.#lastRank = top.ranks[this.#limit - 1];
+    this.entries = top;
   }
 
   #sort(): Work<Uint32Array> {
     const { descending } = this.#query;
-    const heads = this.#heads;
+    const prefixes = this.#prefixes;
     const { ranks } = this.entries;
     const sign = descending ? -1 : 1;
     const inOrder = (a: number, b: number) => {
       const difference = (ranks[a] as number) - (ranks[b] as number);
-      if (difference !== 0 || heads === undefined) return difference * sign <= 0;
-      return this.#compareValues(heads, a, b) * sign <= 0;
+      if (difference !== 0 || prefixes === undefined) return difference * sign <= 0;
+      return this.#compareValues(prefixes, a, b) * sign <= 0;
     };
     return sortedIndexes(this.entries.count, inOrder, this.#budget);
   }
 
-  #compareValues(heads: ValueHeads, a: number, b: number): number {
-    const order = heads.compare(a, b);
+  #compareValues(prefixes: ValuePrefixes, a: number, b: number): number {
+    const order = prefixes.compare(a, b);
     this.#budget.left -= cost.key;
-    if (order !== 0 || heads.areWhole(a, b)) return order;
+    if (order !== 0 || prefixes.isEitherComplete(a, b)) return order;
     const first = this.#valueAt(a).slice();
     const second = this.#valueAt(b);
     this.#budget.left -= valueCost(first.length) + valueCost(second.length);

@@ -9,7 +9,7 @@ import { check } from '../base/check.js';
 
 export const revisionBytes = 17;
 const separator = 0x5f;
-const tombstoneMark = 0x74;
+const tombstoneSuffix = 0x74;
 /** More changes than any transaction has. The value store keeps sub revisions in 32 bits. */
 const subMax = 0xffff_ffff;
 
@@ -18,7 +18,7 @@ export function writeRevision(into: Bytes, at: number, main: number, sub: number
   writeUint64(into, at, main);
   into[at + 8] = separator;
   writeUint64(into, at + 9, sub);
-  if (tombstone) into[at + revisionBytes] = tombstoneMark;
+  if (tombstone) into[at + revisionBytes] = tombstoneSuffix;
   return at + (tombstone ? revisionBytes + 1 : revisionBytes);
 }
 
@@ -55,7 +55,7 @@ export class RevisionKey {
    */
   read(bytes: Bytes, start: number, end: number): string | undefined {
     const length = end - start;
-    const tombstone = length === revisionBytes + 1 && bytes[end - 1] === tombstoneMark;
+    const tombstone = length === revisionBytes + 1 && bytes[end - 1] === tombstoneSuffix;
     if ((!tombstone && length !== revisionBytes) || bytes[start + 8] !== separator) return 'a key that is no revision';
     const main = readUint64(bytes, start);
     const sub = readUint64(bytes, start + 9);

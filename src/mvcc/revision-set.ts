@@ -54,33 +54,35 @@ interface Chunk {
  */
 class BitRows {
   /** Start of each row in `#words`, times 32, plus the exponent of its length. 0 if the row does not exist. */
-  readonly #places = new Uint32Array(chunkMains);
+  readonly #locations = new Uint32Array(chunkMains);
   #words = new Uint32Array(256);
   #used = 1;
 
   get sizeBytes(): number {
-    return this.#places.byteLength + this.#words.byteLength;
+    return this.#locations.byteLength + this.#words.byteLength;
   }
 
   add(row: number, bit: number): void {
-    let place = this.#places[row] as number;
-    if (place === 0 || bit >>> 5 >= 1 << (place & 31)) {
-      place = this.#lengthen(place, bit >>> 5);
-      this.#places[row] = place;
+    let location = this.#locations[row] as number;
+    if (location === 0 || bit >>> 5 >= 1 << (location & 31)) {
+      location = this.#growRow(location, bit >>> 5);
+      this.#locations[row] = location;
     }
-    setBit(this.#words, (place >>> 5) + (bit >>> 5), bit);
+    setBit(this.#words, (location >>> 5) + (bit >>> 5), bit);
   }
 
   has(row: number, bit: number): boolean {
-    const place = this.#places[row] as number;
-    return place !== 0 && bit >>> 5 < 1 << (place & 31) && hasBit(this.#words, (place >>> 5) + (bit >>> 5), bit);
+    const location = this.#locations[row] as number;
+    return (
+      location !== 0 && bit >>> 5 < 1 << (location & 31) && hasBit(this.#words, (location >>> 5) + (bit >>> 5), bit)
+    );
   }
 
   /**
-   * Allocates a row that is long enough for `word` and copies the bits of the row at `place` into it. Returns the new
-   * place.
+   * Allocates a row that is long enough for `word` and copies the bits of the row at `location` into it. Returns the
+   * new place.
    */
-  #lengthen(place: number, word: number): number {
+  #growRow(location: number, word: number): number {
     const power = 32 - Math.clz32(word);
     const start = this.#used;
     this.#used += 1 << power;
@@ -89,7 +91,7 @@ class BitRows {
       larger.set(this.#words);
       this.#words = larger;
     }
-    if (place !== 0) this.#words.copyWithin(start, place >>> 5, (place >>> 5) + (1 << (place & 31)));
+    if (location !== 0) this.#words.copyWithin(start, location >>> 5, (location >>> 5) + (1 << (location & 31)));
     return start * 32 + power;
   }
 }

@@ -62,12 +62,12 @@ export function* scanRecords(
 export function* isAnyAlive(index: KeyIndex, revision: number, keysMax: number): Work<boolean> {
   if (revision <= 0) return false;
   let found = false;
-  const meet = () => {
+  const visit = () => {
     found = true;
     return false;
   };
   for (let from: Bytes | undefined = noBytes; ; yield) {
-    from = index.scan(from, undefined, revision, meet, keysMax);
+    from = index.scan(from, undefined, revision, visit, keysMax);
     if (from === undefined) return found;
   }
 }

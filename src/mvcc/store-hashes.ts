@@ -9,7 +9,7 @@
 
 import { type Bytes, equalBytes, utf8 } from '../base/bytes.js';
 import { crc32c } from '../base/crc32c.js';
-import { Budget, restarting, unlessLost, type Work } from '../base/work.js';
+import { abandonIf, Budget, restartIfStale, type Work } from '../base/work.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import { appliedKey, buckets, etcdBuckets, storageVersionKey, termKey } from './buckets.js';
 import type { KvHash } from './compaction-hashes.js';
@@ -18,27 +18,27 @@ import { KvHasher } from './kv-hasher.js';
 import { Pin } from './pins.js';
 import { revisionBytes, writeRevision } from './revision-bytes.js';
 import { isAnyAlive, scanRecords, scanValues } from './sliced-scans.js';
-import type { RevisionRefusal, Store } from './store.js';
+import type { RevisionError, Store } from './store.js';
 
 /** The budgets here count bytes. This is the cost of one visit, in addition to the value itself: the lookup and the walk. */
 const visitBytes = 1000;
 
 /**
- * Hashes the history up to `wanted`; 0 means the newest revision. A negative one hashes nothing, as in etcd. Returns
+ * Hashes the history up to `revision`; 0 means the newest revision. A negative one hashes nothing, as in etcd. Returns
  * undefined if a compaction did not wait any longer, and the caller has to start again.
  */
 export function* hashKv(
   store: Store,
-  wanted: number,
+  revision: number,
   budget = new Budget(),
-): Work<KvHash | RevisionRefusal | undefined> {
-  const known = store.hashes.at(wanted) ?? store.refusalOf(wanted);
+): Work<KvHash | RevisionError | undefined> {
+  const known = store.hashes.at(revision) ?? store.checkRevision(revision);
   if (known !== undefined) return known;
   // Later revisions must not be compacted away while they are hashed. A compaction to this one itself may continue.
   const pin = new Pin(store.compactedRevision);
   store.pins.add(pin);
   try {
-    return yield* unlessLost(() => pin.isLost, hashHistory(store, wanted || store.revision, budget));
+    return yield* abandonIf(() => pin.isInvalid, hashHistory(store, revision || store.revision, budget));
   } finally {
     store.pins.remove(pin);
   }
@@ -65,7 +65,7 @@ function* hashHistory(store: Store, revision: number, budget: Budget): Work<KvHa
 }
 
 /** Records that may legitimately differ between members, so they are left out. */
-const ownToMember = [appliedKey, termKey, storageVersionKey];
+const memberLocalKeys = [appliedKey, termKey, storageVersionKey];
 
 /**
  * `Hash`: everything that is stored, at any revision. Writes during the hash may or may not be included, as in etcd.
@@ -76,7 +76,7 @@ export function hashAll(store: Store, budget = new Budget()): Work<number> {
     resets = store.resets;
     return hashBuckets(store, budget);
   };
-  return restarting(attempt, () => store.resets !== resets);
+  return restartIfStale(attempt, () => store.resets !== resets);
 }
 
 function* hashBuckets({ values }: Store, budget: Budget): Work<number> {
@@ -93,7 +93,7 @@ function* hashBuckets({ values }: Store, budget: Budget): Work<number> {
     } else {
       yield* scanRecords(values, name, budget, (key, value) => {
         budget.left -= value.length + visitBytes;
-        if (name === buckets.meta && ownToMember.some((own) => equalBytes(own, key))) return;
+        if (name === buckets.meta && memberLocalKeys.some((own) => equalBytes(own, key))) return;
         sum = crc32c(value, 0, value.length, crc32c(key, 0, key.length, sum));
       });
     }

@@ -8,7 +8,7 @@ import { forSeeds } from '../base/fixtures/seeds.js';
 import { type LeaseId, noLease } from '../base/ids.js';
 import { Random } from '../base/random.js';
 import { finish, withBudget } from '../base/work.js';
-import { type Fact, type NaiveAnswer, type NaiveRange, NaiveStore } from '../server/fixtures/naive-store.js';
+import { type Fact, type NaiveRange, type NaiveResult, NaiveStore } from '../server/fixtures/naive-store.js';
 import { KeyValue } from '../wire/messages/key-value.js';
 import { RangeRequest } from '../wire/messages/kv-requests.js';
 import { Reader } from '../wire/proto/reader.js';
@@ -45,23 +45,23 @@ const textOf = (bytes: Bytes) => Buffer.from(bytes).toString('latin1');
 const keys = ['a', 'aa', 'ab', 'b', 'b\0', 'ba', 'c', 'd'];
 const ends = [undefined, undefined, '', 'b', 'c', 'a', 'zz'];
 
-function requestOf(asked: NaiveRange): RangeRequest {
+function requestOf(query: NaiveRange): RangeRequest {
   const request = new RangeRequest();
-  const key = bytesOf(asked.key);
-  const end = asked.end === undefined ? new Uint8Array(0) : asked.end === '' ? new Uint8Array(1) : bytesOf(asked.end);
+  const key = bytesOf(query.key);
+  const end = query.end === undefined ? new Uint8Array(0) : query.end === '' ? new Uint8Array(1) : bytesOf(query.end);
   request.bytes = Uint8Array.from([...key, ...end]);
   request.keyEnd = request.rangeEndStart = key.length;
   request.rangeEndEnd = key.length + end.length;
-  request.revision = asked.revision;
-  request.limit = asked.limit;
-  request.sortOrder = asked.order;
-  request.sortTarget = asked.target;
-  request.keysOnly = asked.keysOnly;
-  request.countOnly = asked.countOnly;
-  request.minModRevision = asked.minMod;
-  request.maxModRevision = asked.maxMod;
-  request.minCreateRevision = asked.minCreate;
-  request.maxCreateRevision = asked.maxCreate;
+  request.revision = query.revision;
+  request.limit = query.limit;
+  request.sortOrder = query.order;
+  request.sortTarget = query.target;
+  request.keysOnly = query.keysOnly;
+  request.countOnly = query.countOnly;
+  request.minModRevision = query.minMod;
+  request.maxModRevision = query.maxMod;
+  request.minCreateRevision = query.minCreate;
+  request.maxCreateRevision = query.maxCreate;
   return request;
 }
 
@@ -87,7 +87,7 @@ const view = (kv: Fact) => `${kv.key}=${kv.value} ${kv.create}/${kv.main}/${kv.v
 
 /** Decodes the body of a response. */
 function parse(body: Bytes): { kvs: string[]; more: boolean; count: number } {
-  const answer = { kvs: [] as string[], more: false, count: 0 };
+  const result = { kvs: [] as string[], more: false, count: 0 };
   const kv = new KeyValue();
   const reader = new Reader();
   reader.open(body, 0, body.length);
@@ -96,19 +96,19 @@ function parse(body: Bytes): { kvs: string[]; more: boolean; count: number } {
       const end = reader.bytesField();
       equal(kv.decode(body, reader.fieldStart, end), 0);
       const { createRevision: create, modRevision: main, version, lease } = kv;
-      answer.kvs.push(view({ key: textOf(kv.key), value: textOf(kv.value), create, main, version, lease, sub: 0 }));
-    } else if (tag === 0x18) answer.more = reader.bool();
-    else if (tag === 0x20) answer.count = reader.int64();
+      result.kvs.push(view({ key: textOf(kv.key), value: textOf(kv.value), create, main, version, lease, sub: 0 }));
+    } else if (tag === 0x18) result.more = reader.bool();
+    else if (tag === 0x20) result.count = reader.int64();
     else throw new Error(`field ${tag}`);
   }
   equal(reader.failure, 0);
-  return answer;
+  return result;
 }
 
 /** Reads a range in one go, or in slices of random size with `between` called between them. */
-function read(random: Random, store: Store, asked: NaiveRange, between?: () => void, partBytes = 20) {
+function read(random: Random, store: Store, query: NaiveRange, between?: () => void, partBytes = 20) {
   const cursor = new RangeCursor(store);
-  const request = requestOf(asked);
+  const request = requestOf(query);
   const error = cursor.open(request);
   if (error !== undefined) return error;
   while (!cursor.plan(between === undefined ? undefined : random.below(3))) between?.();
@@ -116,9 +116,9 @@ function read(random: Random, store: Store, asked: NaiveRange, between?: () => v
   const body = new Uint8Array(cursor.bodyBytes);
   let at = 0;
   while (!cursor.done) {
-    const room = between === undefined ? body.length : Math.min(body.length, at + random.below(partBytes));
-    at = cursor.fill(body, at, room);
-    cursor.hold();
+    const limitAt = between === undefined ? body.length : Math.min(body.length, at + random.below(partBytes));
+    at = cursor.fill(body, at, limitAt);
+    cursor.pin();
     between?.();
   }
   equal(at, body.length, 'the length is as planned');
@@ -126,12 +126,12 @@ function read(random: Random, store: Store, asked: NaiveRange, between?: () => v
   return parse(body);
 }
 
-function compare(answer: ReturnType<typeof read>, wanted: NaiveAnswer, asked: NaiveRange): void {
-  if (typeof wanted === 'string' || typeof answer === 'string') {
-    equal(answer, wanted);
+function compare(result: ReturnType<typeof read>, expected: NaiveResult, query: NaiveRange): void {
+  if (typeof expected === 'string' || typeof result === 'string') {
+    equal(result, expected);
     return;
   }
-  deepEqual(answer, { ...wanted, kvs: wanted.kvs.map(view) }, JSON.stringify(asked));
+  deepEqual(result, { ...expected, kvs: expected.kvs.map(view) }, JSON.stringify(query));
 }
 
 function runCompactions(store: Store): void {
@@ -249,8 +249,8 @@ test('agrees with a naive store on random histories', () => {
       if (random.oneIn(12)) pair.store.compactor.step(turn * 1000);
       if (random.oneIn(15)) pair.restart();
       for (let reads = 0; reads < 6; reads++) {
-        const asked = drawRange(random, pair.naive.revision);
-        compare(read(random, pair.store, asked), pair.naive.range(asked), asked);
+        const query = drawRange(random, pair.naive.revision);
+        compare(read(random, pair.store, query), pair.naive.range(query), query);
       }
     }
     runCompactions(pair.store);
@@ -265,15 +265,15 @@ test('a sliced range returns the state at its revision, whatever is written and 
     const pair = new Pair(random);
     for (let turn = 0; turn < 12; turn++) pair.write();
     for (let reads = 0; reads < 10; reads++) {
-      const asked = drawRange(random, pair.naive.revision);
-      const wanted = pair.naive.range(asked);
+      const query = drawRange(random, pair.naive.revision);
+      const expected = pair.naive.range(query);
       let now = 0;
       const between = () => {
         pair.write();
         if (random.oneIn(10)) pair.compact();
         pair.store.compactor.step(now++);
       };
-      compare(read(random, pair.store, asked, between), wanted, asked);
+      compare(read(random, pair.store, query, between), expected, query);
     }
     runCompactions(pair.store);
     pair.compareAll();
@@ -293,8 +293,8 @@ test('a range may take many windows', () => {
   const all = { revision: 0, order: 0, target: 0, countOnly: false, minMod: 0, maxMod: 0, minCreate: 0, maxCreate: 0 };
   for (const keysOnly of [false, true]) {
     for (const limit of [0, 1023, 1024, 1025, 2048, 2499, 2500]) {
-      const asked = { ...all, key: 'a', end: '', keysOnly, limit };
-      compare(read(pair.random, pair.store, asked), pair.naive.range(asked), asked);
+      const query = { ...all, key: 'a', end: '', keysOnly, limit };
+      compare(read(pair.random, pair.store, query), pair.naive.range(query), query);
     }
   }
 });
@@ -324,15 +324,15 @@ test('compactions finish while a range is read, and the range stays whole', () =
     const pair = new Pair(random);
     fill(pair, 'old');
     const options = { keysOnly: random.oneIn(3), order: random.pick([0, 0, 2]), limit: random.pick([0, 2100]) };
-    const asked = { ...everything, ...options };
-    const wanted = pair.naive.range(asked);
+    const query = { ...everything, ...options };
+    const expected = pair.naive.range(query);
     const at = random.pick([0, 2550, 2600]);
     let slices = 0;
     const between = () => {
       // The first slices plan the range, by up to two keys each.
       if ([at, at + 5].includes(slices++)) overwriteAndCompact(pair);
     };
-    compare(read(random, pair.store, asked, between, 500), wanted, asked);
+    compare(read(random, pair.store, query, between, 500), expected, query);
     equal(pair.store.pins.viewAt(2), undefined);
   });
 });
@@ -353,9 +353,9 @@ test('a compacted range ends when it has stalled, when its space is needed, or w
     cursor.fill(new Uint8Array(10), 0, 10);
     pins.tick(nowMs);
   }
-  equal(cursor.lost, false);
+  equal(cursor.isInvalid, false);
   pins.tick(11 * stalledMsMax);
-  deepEqual([cursor.lost, pins.size, pins.viewAt(2)], [true, 0, undefined]);
+  deepEqual([cursor.isInvalid, pins.size, pins.viewAt(2)], [true, 0, undefined]);
 
   let needsSpace = () => {};
   const crowded = overtaken(({ values }) => {
@@ -365,18 +365,18 @@ test('a compacted range ends when it has stalled, when its space is needed, or w
       return view();
     };
   });
-  equal(crowded.cursor.lost, false);
+  equal(crowded.cursor.isInvalid, false);
   needsSpace();
-  deepEqual([crowded.cursor.lost, crowded.pins.size], [true, 0]);
+  deepEqual([crowded.cursor.isInvalid, crowded.pins.size], [true, 0]);
 
   const space = { headroom: 3 };
   const filling = overtaken(({ values }) => Object.assign(values, { space }));
   filling.pins.tick(0);
-  equal(filling.cursor.lost, false);
+  equal(filling.cursor.isInvalid, false);
   space.headroom = 1.9;
   filling.pins.tick(0);
-  equal(filling.cursor.lost, true);
+  equal(filling.cursor.isInvalid, true);
 
-  const short = overtaken(({ store }) => Object.assign(store, { memoryRefusal: () => 'tooManyRequests' }));
-  deepEqual([short.cursor.lost, short.pins.size], [true, 0]);
+  const short = overtaken(({ store }) => Object.assign(store, { checkMemory: () => 'tooManyRequests' }));
+  deepEqual([short.cursor.isInvalid, short.pins.size], [true, 0]);
 });

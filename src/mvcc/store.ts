@@ -28,7 +28,7 @@ import { Pins } from './pins.js';
 import type { ValueStore } from './value-store.js';
 import { WriteTxn } from './write-txn.js';
 
-export interface StoreParts {
+export interface StoreDeps {
   readonly index: KeyIndex;
   readonly values: ValueStore;
   readonly leases: LeaseAttachments;
@@ -46,7 +46,7 @@ export interface StoreOptions {
 
 export const storeDefaults: StoreOptions = { compactionBatchLimit: 1000, compactionSleepMs: 10 };
 
-export type RevisionRefusal = Extract<ErrorName, 'compacted' | 'futureRevision'>;
+export type RevisionError = Extract<ErrorName, 'compacted' | 'futureRevision'>;
 
 export class Store implements History {
   index: KeyIndex;
@@ -82,13 +82,13 @@ export class Store implements History {
   readonly #state = new KeyState();
   readonly #selectionBytes: number;
 
-  constructor(parts: StoreParts, options = storeDefaults) {
-    this.index = parts.index;
-    this.values = parts.values;
-    this.leases = parts.leases;
-    this.counters = parts.counters ?? new MvccCounters();
-    this.log = parts.log ?? silentLogger;
-    this.pins = new Pins(parts.values);
+  constructor(deps: StoreDeps, options = storeDefaults) {
+    this.index = deps.index;
+    this.values = deps.values;
+    this.leases = deps.leases;
+    this.counters = deps.counters ?? new MvccCounters();
+    this.log = deps.log ?? silentLogger;
+    this.pins = new Pins(deps.values);
     this.compactor = new Compactor(this, options);
     this.#selectionBytes = options.selectionBytes ?? Number.POSITIVE_INFINITY;
     this.#txn = new WriteTxn(this);
@@ -104,7 +104,7 @@ export class Store implements History {
     check(!this.isChanging, 'no transaction is under way when the content is replaced');
     this.revision = 1;
     this.compactedRevision = -1;
-    this.pins.loseAll();
+    this.pins.invalidateAll();
     this.compactor.reset();
     this.hashes.clear();
     this.pageCounts = new PageCounts();
@@ -128,7 +128,7 @@ export class Store implements History {
   /**
    * The revision as the index expects it: 0 if `revision` is the newest in the index, because that lookup is faster.
    */
-  at(revision: number): number {
+  indexRevisionOf(revision: number): number {
     return revision < this.revision || (this.isChanging && revision === this.revision) ? revision : 0;
   }
 
@@ -144,24 +144,24 @@ export class Store implements History {
     visit: KeyVisitor,
     budget: Budget,
   ): Bytes | undefined {
-    let cut: Bytes | undefined;
+    let resumeKey: Bytes | undefined;
     let visited = 0;
     const bounded: KeyVisitor = (name, state) => {
       if (visited > 0 && budget.left <= 0) {
-        cut = name.slice();
+        resumeKey = name.slice();
         return false;
       }
       visited++;
       budget.left -= cost.key;
       return visit(name, state);
     };
-    const next = this.index.scan(key, end, this.at(revision), bounded, workSizes.scannedKeys);
+    const next = this.index.scan(key, end, this.indexRevisionOf(revision), bounded, workSizes.scannedKeys);
     if (next !== undefined) budget.left -= (workSizes.scannedKeys - visited) * cost.key;
-    return cut ?? next;
+    return resumeKey ?? next;
   }
 
   /** The error if a range that needs this much memory cannot begin now. */
-  memoryRefusal(bytes: number): ErrorName | undefined {
+  checkMemory(bytes: number): ErrorName | undefined {
     if (bytes > this.#selectionBytes) return 'sortExceedsMemory';
     // Small ranges, such as those of locks, get through while large ones use up the memory.
     const limit = bytes < 65_536 ? 1.25 * this.#selectionBytes : this.#selectionBytes;
@@ -169,14 +169,14 @@ export class Store implements History {
   }
 
   /** The error if `revision` cannot be read now. 0 and below mean the newest revision. */
-  refusalOf(revision: number): RevisionRefusal | undefined {
+  checkRevision(revision: number): RevisionError | undefined {
     if (revision > this.revision) return 'futureRevision';
     if (revision > 0 && revision < this.compactedRevision) return 'compacted';
     return undefined;
   }
 
   /** The stored `KeyValue` of a revision in the index. It must exist, see the invariant above. */
-  stored(main: number, sub: number): Bytes {
+  getStored(main: number, sub: number): Bytes {
     const value = this.values.get(main, sub);
     check(value !== undefined, 'every revision in the index is in the value store');
     return value;
@@ -188,8 +188,8 @@ export class Store implements History {
    */
   get(key: Bytes): Bytes | undefined {
     const state = this.#state;
-    const isThere = this.isChanging ? this.index.findAt(key, this.revision, state) : this.index.find(key, state);
-    return isThere ? this.stored(state.main, state.sub) : undefined;
+    const exists = this.isChanging ? this.index.findAt(key, this.revision, state) : this.index.find(key, state);
+    return exists ? this.getStored(state.main, state.sub) : undefined;
   }
 
   changedAt(key: Bytes, until: number): number {

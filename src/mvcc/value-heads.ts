@@ -5,10 +5,10 @@
 import type { Bytes } from '../base/bytes.js';
 
 /** Number of bytes kept of each value. Two longer values that are equal so far have to be read again. */
-export const headBytesMax = 256;
+export const prefixBytesMax = 256;
 const chunkBytes = 1 << 16;
 
-export class ValueHeads {
+export class ValuePrefixes {
   readonly #chunks: Bytes[] = [];
   #end = chunkBytes;
   #count = 0;
@@ -18,44 +18,44 @@ export class ValueHeads {
 
   /** Stores `value`, or its first bytes, as the next entry. */
   add(value: Bytes): void {
-    this.#add(value.length > headBytesMax ? value.subarray(0, headBytesMax) : value, value.length);
+    this.#add(value.length > prefixBytesMax ? value.subarray(0, prefixBytesMax) : value, value.length);
   }
 
   /** Copies an entry of `from` as the next entry here. */
-  copy(from: ValueHeads, entry: number): void {
-    this.#add(from.#headOf(entry), from.#lengths[entry] as number);
+  copy(from: ValuePrefixes, entry: number): void {
+    this.#add(from.#prefixOf(entry), from.#lengths[entry] as number);
   }
 
   /** Compares two values. Returns 0 when they are equal or differ only after the bytes that are kept. */
   compare(a: number, b: number): number {
     const [chunkA, chunkB] = [this.#chunkOf(a), this.#chunkOf(b)];
     const [lengthA, lengthB] = [this.#lengths[a] as number, this.#lengths[b] as number];
-    const shared = Math.min(lengthA, lengthB, headBytesMax);
+    const shared = Math.min(lengthA, lengthB, prefixBytesMax);
     let atA = (this.#offsets[a] as number) % chunkBytes;
     let atB = (this.#offsets[b] as number) % chunkBytes;
     for (const end = atA + shared; atA < end; atA++, atB++) {
       const difference = (chunkA[atA] as number) - (chunkB[atB] as number);
       if (difference !== 0) return difference;
     }
-    return this.areWhole(a, b) ? lengthA - lengthB : 0;
+    return this.isEitherComplete(a, b) ? lengthA - lengthB : 0;
   }
 
   /** True when at least one of the two values is kept whole, so that they can be compared without a read. */
-  areWhole(a: number, b: number): boolean {
-    return Math.min(this.#lengths[a] as number, this.#lengths[b] as number) <= headBytesMax;
+  isEitherComplete(a: number, b: number): boolean {
+    return Math.min(this.#lengths[a] as number, this.#lengths[b] as number) <= prefixBytesMax;
   }
 
-  #add(head: Bytes, length: number): void {
-    if (this.#end + head.length >= chunkBytes) {
+  #add(prefix: Bytes, length: number): void {
+    if (this.#end + prefix.length >= chunkBytes) {
       this.#chunks.push(new Uint8Array(chunkBytes));
       this.#end = 0;
     }
     if (this.#count === this.#offsets.length) this.#grow();
     const chunk = this.#chunks.length - 1;
-    (this.#chunks[chunk] as Bytes).set(head, this.#end);
+    (this.#chunks[chunk] as Bytes).set(prefix, this.#end);
     this.#offsets[this.#count] = chunk * chunkBytes + this.#end;
     this.#lengths[this.#count++] = length;
-    this.#end += head.length;
+    this.#end += prefix.length;
   }
 
   #grow(): void {
@@ -70,8 +70,8 @@ export class ValueHeads {
     return this.#chunks[Math.floor((this.#offsets[entry] as number) / chunkBytes)] as Bytes;
   }
 
-  #headOf(entry: number): Bytes {
+  #prefixOf(entry: number): Bytes {
     const at = (this.#offsets[entry] as number) % chunkBytes;
-    return this.#chunkOf(entry).subarray(at, at + Math.min(this.#lengths[entry] as number, headBytesMax));
+    return this.#chunkOf(entry).subarray(at, at + Math.min(this.#lengths[entry] as number, prefixBytesMax));
   }
 }

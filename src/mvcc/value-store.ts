@@ -93,9 +93,9 @@ export interface ValueStore {
 
   /**
    * Opens a view of the current content. If the store needs the disk space that the view holds back, it closes the view
-   * and calls `lost`.
+   * and calls `onEvicted`.
    */
-  view(lost: () => void): ValuesView;
+  view(onEvicted: () => void): ValuesView;
   /**
    * Closes views, the oldest first, until the bytes in use and those that views hold back are below `bytes`. If that
    * cannot be reached by closing all of them, closes none and returns false.

@@ -54,12 +54,12 @@ export class WriteTxn {
     const state = this.#state;
     const kv = this.#kv;
     const main = this.#main;
-    const sub = this.#change();
+    const sub = this.#nextSub();
     this.#operations++;
     store.counters.puts++;
     store.counters.putBytes += key.length + value.length;
-    const beforeBytes = this.#followedBytes(key);
-    const replaced = store.index.put(key, main, sub, lease, state);
+    const beforeBytes = this.#trackedBytes(key);
+    const previousLease = store.index.put(key, main, sub, lease, state);
     kv.setKey(key, 0, key.length);
     kv.setValue(value, 0, value.length);
     kv.createRevision = state.create;
@@ -73,8 +73,8 @@ export class WriteTxn {
     const stored = this.#encode();
     store.index.setStoredBytes(stored.length);
     store.values.append(main, sub, false, stored);
-    store.compactor.wrote(stored.length);
-    if (lease !== replaced) {
+    store.compactor.recordWrite(stored.length);
+    if (lease !== previousLease) {
       if (lease === noLease) store.leases.detach(key);
       else store.leases.attach(lease, key);
     }
@@ -83,7 +83,7 @@ export class WriteTxn {
   }
 
   /** The key's stored size. It takes a lookup, so it is 0 while nothing follows sizes. */
-  #followedBytes(key: Bytes): number {
+  #trackedBytes(key: Bytes): number {
     const { sizes, index } = this.#store;
     return sizes !== undefined && index.find(key, this.#state) ? this.#state.storedBytes : 0;
   }
@@ -111,14 +111,14 @@ export class WriteTxn {
 
   /**
    * Deletes keys of a range until the budget is spent. The caller has called `countDelete` once for the whole range.
-   * `meet` is called with each key's state before the key is deleted. Returns the key to continue from, or undefined at
-   * the end.
+   * `beforeDelete` is called with each key's state before the key is deleted. Returns the key to continue from, or
+   * undefined at the end.
    */
   deleteSome(
     key: Bytes,
     end: Bytes | undefined,
     budget: Budget,
-    meet: (state: KeyState) => void = () => {},
+    beforeDelete: (state: KeyState) => void = () => {},
   ): Bytes | undefined {
     const [keys, leased] = [this.#keys, this.#leased];
     const visit: KeyVisitor = (name, state) => {
@@ -127,7 +127,7 @@ export class WriteTxn {
       keys.push(copy);
       leased.push(state.lease !== noLease);
       budget.left -= cost.change + name.length * cost.keyByte;
-      meet(state);
+      beforeDelete(state);
       return true;
     };
     const next = this.#store.visitSome(key, end, this.revision, visit, budget);
@@ -144,7 +144,7 @@ export class WriteTxn {
   /** The encoded `KeyValue` of `key` as the transaction sees it. Valid until the next call to the store. */
   get(key: Bytes): Bytes | undefined {
     const state = this.#state;
-    return this.#store.index.find(key, state) ? this.#store.stored(state.main, state.sub) : undefined;
+    return this.#store.index.find(key, state) ? this.#store.getStored(state.main, state.sub) : undefined;
   }
 
   /** Counts a read that is part of the transaction. */
@@ -165,7 +165,7 @@ export class WriteTxn {
     return this.#encoded.subarray(0, this.#kv.encodeInto(this.#encoded, 0));
   }
 
-  #change(): number {
+  #nextSub(): number {
     this.#store.isChanging = true;
     return this.#changes++;
   }
@@ -173,15 +173,15 @@ export class WriteTxn {
   #tombstone(key: Bytes, leased: boolean): void {
     const store = this.#store;
     const kv = this.#kv;
-    const sub = this.#change();
-    const beforeBytes = this.#followedBytes(key);
+    const sub = this.#nextSub();
+    const beforeBytes = this.#trackedBytes(key);
     check(store.index.tombstone(key, this.#main, sub), 'a key that a deletion found is alive');
     kv.setKey(key, 0, key.length);
     kv.setValue(key, 0, 0);
     kv.createRevision = kv.modRevision = kv.version = kv.leaseLo = kv.leaseHi = 0;
     const stored = this.#encode();
     store.values.append(this.#main, sub, true, stored);
-    store.compactor.wrote(stored.length);
+    store.compactor.recordWrite(stored.length);
     if (leased) store.leases.detach(key);
     store.listener?.changed(this.#main, sub, true, key, stored);
     store.sizes?.resized(key, beforeBytes, 0);

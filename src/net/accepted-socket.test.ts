@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { utf8 } from '../base/bytes.js';
 import { Random } from '../base/random.js';
 import { Dialer } from '../client/connection.js';
-import { whole } from '../http/exchange.js';
+import { buffered } from '../http/exchange.js';
 import { head, Record, setUp, unary } from '../server/fixtures/echo-service.js';
 import { takeOver, writeChunks } from './accepted-socket.js';
 import { Http1Server, http1Limits } from './http1/server.js';
@@ -18,12 +18,12 @@ const letters = ['a', 'b', 'c', 'd', 'e'];
 
 test('requests over HTTP/1.1', async () => {
   // Each response takes a turn, so requests that follow have to wait.
-  const echo = whole(({ body }, respond) => void setImmediate(respond, { status: 200, headers: {}, body }));
+  const echo = buffered(({ body }, respond) => void setImmediate(respond, { status: 200, headers: {}, body }));
   const listener = new Listener();
   listener.serve({ grpc: setUp().server, http1: new Http1Server(echo, http1Limits(1 << 20)) });
   const { port } = await listener.listen({ url: 'http://127.0.0.1:0' });
   const random = new Random(1);
-  const ask = async (letter: string) => {
+  const send = async (letter: string) => {
     const bodies = Array.from({ length: 40 }, (_, i) => letter.repeat(1 + random.below(i % 20 === 0 ? 100_000 : 500)));
     const all = bodies.map((body) => `POST / HTTP/1.1\r\nHost: h\r\nContent-Length: ${body.length}\r\n\r\n${body}`);
     all.push('GET / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n');
@@ -40,11 +40,11 @@ test('requests over HTTP/1.1', async () => {
       await new Promise(setImmediate);
     }
     await once(socket, 'end');
-    const answers = received.split(/HTTP\/1\.1 200 OK\r\n.*?\r\n\r\n/s).slice(1, -1);
-    const wrong = answers.findIndex((answer, i) => answer !== bodies[i]);
-    deepEqual([answers.length, wrong], [bodies.length, -1], `the responses of client ${letter}`);
+    const responses = received.split(/HTTP\/1\.1 200 OK\r\n.*?\r\n\r\n/s).slice(1, -1);
+    const wrong = responses.findIndex((response, i) => response !== bodies[i]);
+    deepEqual([responses.length, wrong], [bodies.length, -1], `the responses of client ${letter}`);
   };
-  await Promise.all(letters.map(ask));
+  await Promise.all(letters.map(send));
   await listener.close(0);
 });
 
@@ -65,10 +65,10 @@ test('a client that sends a lot before it is served has to wait, and loses nothi
     before = takenBytes;
   }
   ok(takenBytes < body.length / 2, `${takenBytes} of ${body.length} bytes were taken`);
-  const echo = whole(({ body }, respond) => respond({ status: 200, headers: {}, body }));
+  const echo = buffered(({ body }, respond) => respond({ status: 200, headers: {}, body }));
   listener.serve({ grpc: setUp().server, http1: new Http1Server(echo, http1Limits(body.length)) });
-  const answer = Buffer.concat(await socket.toArray());
-  equal(answer.subarray(-body.length).equals(body), true);
+  const response = Buffer.concat(await socket.toArray());
+  equal(response.subarray(-body.length).equals(body), true);
   await listener.close(0);
 });
 
@@ -103,7 +103,7 @@ test('messages over HTTP/2', async () => {
   listener.serve({ grpc: setUp().server });
   const { port } = await listener.listen({ url: 'http://127.0.0.1:0' });
   const dialer = new Dialer();
-  const ask = async (letter: string) => {
+  const send = async (letter: string) => {
     const connection = await dialer.dial({ port });
     for (const length of [1, 300_000, 70_000, 10]) {
       const record = new Record();
@@ -121,7 +121,7 @@ test('messages over HTTP/2', async () => {
       equal(record.messages.join() === message, true, `the response to ${length} times ${letter}`);
     }
   };
-  await Promise.all(letters.map(ask));
+  await Promise.all(letters.map(send));
   dialer.close();
   await listener.close(0);
 });

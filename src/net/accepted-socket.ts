@@ -14,11 +14,11 @@ import type { Duplex } from 'node:stream';
 import type { TurnMemory } from './turn-memory.js';
 
 /** Receives each chunk of a connection. The memory may be reused after the call. */
-export type Received = (chunk: Buffer) => void;
+export type OnChunk = (chunk: Buffer) => void;
 
 const input = Buffer.alloc(65_536);
 /** The chunk callback of each socket. */
-const readers = new WeakMap<Duplex, { received?: Received }>();
+const readers = new WeakMap<Duplex, { onChunk?: OnChunk }>();
 const descriptors = new WeakMap<Duplex, number>();
 
 /** Takes over a connection that Node has just accepted, with `noDelay`. Returns it unchanged if Node does not allow that. */
@@ -28,12 +28,12 @@ export function takeOver(accepted: Socket): Socket {
   // Node has no public API for this.
   const handle: unknown = Reflect.get(accepted, '_handle');
   if (typeof handle !== 'object' || handle === null) return accepted;
-  const reader: { received?: Received } = {};
+  const reader: { onChunk?: OnChunk } = {};
   const callback = (length: number): boolean => {
     const chunk = input.subarray(0, length);
     // Until `readChunks` is called, chunks go through the socket's stream, which applies backpressure.
-    if (reader.received === undefined) return socket.push(Buffer.from(chunk));
-    reader.received(chunk);
+    if (reader.onChunk === undefined) return socket.push(Buffer.from(chunk));
+    reader.onChunk(chunk);
     return true;
   };
   const options: SocketConstructorOpts & ConnectOpts = { onread: { buffer: input, callback } };
@@ -47,13 +47,13 @@ export function takeOver(accepted: Socket): Socket {
   return socket;
 }
 
-/** Passes everything that arrives from now on to `received`. */
-export function readChunks(socket: Duplex, received: Received): void {
+/** Passes everything that arrives from now on to `onChunk`. */
+export function readChunks(socket: Duplex, onChunk: OnChunk): void {
   // TLS sockets deliver all data through their stream. On plain sockets, the stream still holds the bytes read for
   // protocol detection.
-  socket.on('data', received);
+  socket.on('data', onChunk);
   const reader = readers.get(socket);
-  if (reader !== undefined) reader.received = received;
+  if (reader !== undefined) reader.onChunk = onChunk;
 }
 
 /**
@@ -63,8 +63,8 @@ export function readChunks(socket: Duplex, received: Received): void {
 export function writeChunks(socket: Duplex, chunks: readonly Uint8Array[], memory: TurnMemory): void {
   const first = chunks[0];
   if (first !== undefined && chunks.length === 1) {
-    const taken = writeNow(socket, first);
-    if (taken < first.length) socket.write(memory.retain(first.subarray(taken)));
+    const written = writeNow(socket, first);
+    if (written < first.length) socket.write(memory.retain(first.subarray(written)));
     return;
   }
   socket.cork();
@@ -74,8 +74,8 @@ export function writeChunks(socket: Duplex, chunks: readonly Uint8Array[], memor
 
 /** Like `socket.write`, but bypasses the stream if nothing is queued. */
 export function writeChunk(socket: Duplex, chunk: Uint8Array): void {
-  const taken = writeNow(socket, chunk);
-  if (taken < chunk.length) socket.write(taken === 0 ? chunk : chunk.subarray(taken));
+  const written = writeNow(socket, chunk);
+  if (written < chunk.length) socket.write(written === 0 ? chunk : chunk.subarray(written));
 }
 
 /** Returns how many bytes the kernel took. */

@@ -8,7 +8,7 @@ import { setImmediate as nextIteration } from 'node:timers/promises';
 import { takeOver } from './accepted-socket.js';
 import { addressOfUrl } from './address.js';
 import { bind } from './bind.js';
-import { Connections } from './connections.js';
+import { ConnectionLimiter } from './connections.js';
 import { limits, serve } from './fixtures/tls-files.js';
 import { Http1Server } from './http1/server.js';
 import { Listener } from './listener.js';
@@ -22,7 +22,7 @@ test('waiting connections are accepted in batches', { skip: process.platform !==
   });
   t.after(() => server.close());
   const names = Array.from({ length: 40 }, (_, i) => `client ${i}`);
-  const answers = names.map(async (name) => {
+  const responses = names.map(async (name) => {
     const socket = connect(address.port, address.host);
     socket.write(name);
     return String(await once(socket, 'data'));
@@ -34,14 +34,14 @@ test('waiting connections are accepted in batches', { skip: process.platform !==
   }
   ok(Math.max(...batches) === 16, `accepted in each iteration: ${batches}`);
   deepEqual(
-    await Promise.all(answers),
+    await Promise.all(responses),
     names.map((name) => `${name} at 127.0.0.1`),
   );
 });
 
 test('at the limit of connections, each waiting one is read before the next can displace it', async (t) => {
   const listener = new Listener({
-    connections: new Connections(
+    connections: new ConnectionLimiter(
       () => 0,
       8,
       () => {},
@@ -50,8 +50,8 @@ test('at the limit of connections, each waiting one is read before the next can 
   t.after(() => listener.close(0));
   const { port } = await listener.listen({ url: 'http://127.0.0.1:0' });
   listener.serve({ http1: new Http1Server(serve, limits) });
-  const answers = Array.from({ length: 60 }, () =>
+  const responses = Array.from({ length: 60 }, () =>
     textOf(connect(port, '127.0.0.1').end('GET /livez HTTP/1.0\r\n\r\n')).catch(String),
   );
-  equal((await Promise.all(answers)).filter((answer) => answer.includes(' 200 ')).length, 60);
+  equal((await Promise.all(responses)).filter((response) => response.includes(' 200 ')).length, 60);
 });

@@ -11,24 +11,24 @@ import { loadKoffi } from '../disk/native-packages.js';
 const linux = { sockNonblock: 0o4000, sockCloexec: 0o2000000 };
 
 /** Returns the descriptor of a connection, or -1. */
-type Accept = (listening: number) => number;
+type Accept = (listenFd: number) => number;
 let accept: Accept | undefined;
 
 export interface BacklogOptions {
   readonly acceptsAtOnce: number;
   readonly allowHalfOpen: boolean;
   /** Without room, each new connection displaces one that has not been read yet, so they must come one at a time. */
-  readonly connections: { readonly hasRoom: boolean } | undefined;
+  readonly connections: { readonly hasCapacity: boolean } | undefined;
 }
 
 /**
- * Passes the waiting connections to `accepted` whenever Node has accepted two without the process sleeping in between.
+ * Passes the waiting connections to `onAccept` whenever Node has accepted two without the process sleeping in between.
  * With Node's own, they are at most `acceptsAtOnce`.
  */
 export function drainBacklog(
   server: Server,
   { acceptsAtOnce, allowHalfOpen, connections }: BacklogOptions,
-  accepted: (socket: Socket) => void,
+  onAccept: (socket: Socket) => void,
 ): void {
   if (process.platform !== 'linux' || 'bun' in process.versions || 'deno' in process.versions) return;
   let idleMs = Number.NaN;
@@ -36,25 +36,25 @@ export function drainBacklog(
     const idleBeforeMs = idleMs;
     idleMs = performance.nodeTiming.idleTime;
     if (idleMs !== idleBeforeMs) return;
-    for (let i = 1; i < acceptsAtOnce && connections?.hasRoom !== false; i++) {
+    for (let i = 1; i < acceptsAtOnce && connections?.hasCapacity !== false; i++) {
       const fd = acceptOn(server);
       if (fd < 0) break;
-      accepted(new Socket({ fd, allowHalfOpen, readable: true, writable: true }));
+      onAccept(new Socket({ fd, allowHalfOpen, readable: true, writable: true }));
     }
   });
 }
 
 function acceptOn(server: Server): number {
   // Node has no public API for this. A server that was closed has no handle.
-  const listening: unknown = Reflect.get(Object(Reflect.get(server, '_handle')), 'fd');
+  const listenFd: unknown = Reflect.get(Object(Reflect.get(server, '_handle')), 'fd');
   accept ??= loadAccept();
-  return typeof listening === 'number' ? accept(listening) : -1;
+  return typeof listenFd === 'number' ? accept(listenFd) : -1;
 }
 
 function loadAccept(): Accept {
   try {
     const accept4 = loadKoffi().load(null).func('int accept4(int, void *, void *, int)');
-    return (listening) => accept4(listening, null, null, linux.sockNonblock | linux.sockCloexec);
+    return (listenFd) => accept4(listenFd, null, null, linux.sockNonblock | linux.sockCloexec);
   } catch {
     return () => -1;
   }

@@ -12,7 +12,7 @@ import { setEtcdKeepalive } from './tcp-keepalive.js';
  */
 const backlog = 65_535;
 
-export interface Bound {
+export interface BoundServer {
   readonly server: Server;
   /** The bound address, including a port chosen by the system. The wildcard is `::`, or `0.0.0.0` without IPv6. */
   readonly address: NetAddress;
@@ -33,17 +33,19 @@ export interface BindOptions {
 /** Rejects with the error text that Go would give. */
 export async function bind(
   address: NetAddress,
-  accepted: (socket: Socket) => void,
+  onAccept: (socket: Socket) => void,
   { reusePort = false, allowHalfOpen = false, isBackground = false, acceptsAtOnce = 16, connections }: BindOptions = {},
-): Promise<Bound> {
+): Promise<BoundServer> {
   removeStaleSocket(address);
-  const arrived = (socket: Socket) => {
+  const onConnection = (socket: Socket) => {
     // If an idle connection is dropped during an outage, a client that only listens, such as a watcher, never finds out.
     setEtcdKeepalive(socket);
-    accepted(isBackground ? socket.unref() : socket);
+    onAccept(isBackground ? socket.unref() : socket);
   };
-  const server = createServer({ noDelay: true, allowHalfOpen }, arrived);
-  drainBacklog(server, { acceptsAtOnce, allowHalfOpen, connections }, (socket) => arrived(socket.setNoDelay(true)));
+  const server = createServer({ noDelay: true, allowHalfOpen }, onConnection);
+  drainBacklog(server, { acceptsAtOnce, allowHalfOpen, connections }, (socket) =>
+    onConnection(socket.setNoDelay(true)),
+  );
   const host = await listen(server, address, reusePort).catch((error: Error) => {
     throw new ListenError(address, error);
   });

@@ -10,7 +10,7 @@ import { type Fields, silentLogger } from '../base/logger.js';
 import { Dialer } from '../client/connection.js';
 import { bodiless } from '../http/exchange.js';
 import { createGrpcServer } from '../wire/grpc/server.js';
-import { Connections, shareDescriptors } from './connections.js';
+import { ConnectionLimiter, createLimiters } from './connections.js';
 import { Http1Server, http1Limits } from './http1/server.js';
 import { Listener } from './listener.js';
 
@@ -34,7 +34,7 @@ class FakeSocket {
 
 const places = (all: readonly FakeSocket[]) => all.map(({ destroyed }) => (destroyed ? '-' : 'o')).join('');
 
-function came(connections: Connections, bytesRead: readonly number[]): FakeSocket[] {
+function came(connections: ConnectionLimiter, bytesRead: readonly number[]): FakeSocket[] {
   return bytesRead.map((bytes) => {
     const socket = new FakeSocket(bytes);
     connections.admit(socket);
@@ -43,7 +43,7 @@ function came(connections: Connections, bytesRead: readonly number[]): FakeSocke
 }
 
 test('the connection that was silent longest is closed first, then the newest', () => {
-  const connections = new Connections(
+  const connections = new ConnectionLimiter(
     () => 4,
     0,
     () => {},
@@ -59,7 +59,7 @@ test('the connection that was silent longest is closed first, then the newest', 
 
 test('health probes are answered when callers hold all slots, and further callers are closed', async () => {
   let closed = 0;
-  const connections = new Connections(
+  const connections = new ConnectionLimiter(
     () => 2,
     1,
     () => closed++,
@@ -75,25 +75,25 @@ test('health probes are answered when callers hold all slots, and further caller
   const { port } = await listener.listen({ url: 'http://127.0.0.1:0' });
   const silent = connect(port, '127.0.0.1');
   await once(silent, 'connect');
-  const gone = once(silent, 'close');
+  const evicted = once(silent, 'close');
   const dialer = new Dialer();
   await dialer.dial({ port });
   // The second caller replaces the silent connection. The third finds no room.
   await dialer.dial({ port });
-  await gone;
+  await evicted;
   await rejects(dialer.dial({ port }));
-  const answer = await fetch(`http://127.0.0.1:${port}/health`, { headers: { connection: 'close' } });
-  equal(await answer.text(), 'healthy');
+  const response = await fetch(`http://127.0.0.1:${port}/health`, { headers: { connection: 'close' } });
+  equal(await response.text(), 'healthy');
   equal(closed, 2);
   dialer.close();
   await listener.close(0);
 });
 
 test('open files reduce the share of clients, and the log reports closed connections once a minute', () => {
-  const told: [string, Fields | undefined][] = [];
+  const logged: [string, Fields | undefined][] = [];
   const log = {
     ...silentLogger,
-    warn: (line: string, fields?: Fields) => told.push([line, fields]),
+    warn: (line: string, fields?: Fields) => logged.push([line, fields]),
     error() {},
     info() {},
   };
@@ -105,7 +105,7 @@ test('open files reduce the share of clients, and the log reports closed connect
     log: { ...log, debug() {}, named: () => silentLogger },
     nowMs: () => nowMs,
   };
-  const { clients, others } = shareDescriptors({ ...shares, limit: 158 });
+  const { clients, others } = createLimiters({ ...shares, limit: 158 });
   const open = came(clients, Array(40).fill(1));
   equal(places(open).lastIndexOf('o') + 1, 7 + 16);
   equal(places(came(others, Array(40).fill(1))).lastIndexOf('o') + 1, 1 + 34);
@@ -113,21 +113,25 @@ test('open files reduce the share of clients, and the log reports closed connect
   files = 8;
   nowMs = 60_000;
   equal(places(came(clients, [1])), '-');
-  equal(counters.connectionsRefused, 17 + 5 + 1);
+  equal(counters.connectionsRejected, 17 + 5 + 1);
   deepEqual(
-    told.map(([, fields]) => Object.values(fields ?? {})[0]),
+    logged.map(([, fields]) => Object.values(fields ?? {})[0]),
     [1, 22],
   );
-  match(told[0]?.[0] ?? '', /file descriptors/);
-  throws(() => shareDescriptors({ ...shares, limit: 150 }), /too low/);
+  match(logged[0]?.[0] ?? '', /file descriptors/);
+  throws(() => createLimiters({ ...shares, limit: 150 }), /too low/);
 });
 
 test('memory limits connections too, other hosts still get in, and the greediest host gives back what is needed', () => {
-  const told: string[] = [];
-  const log = { ...silentLogger, warn: (line: string) => told.push(line) };
+  const logged: string[] = [];
+  const log = { ...silentLogger, warn: (line: string) => logged.push(line) };
   let bytes = 64 * 96 * 1024;
   const shares = { limit: 10_000, files: () => 0, counters: new ClientCounters(), log, nowMs: () => 0 };
-  const { clients, others, followMemory } = shareDescriptors({ ...shares, memoryBytes: () => bytes, isSecure: true });
+  const { clients, others, enforceMemoryLimit } = createLimiters({
+    ...shares,
+    memoryBytes: () => bytes,
+    isSecure: true,
+  });
   const connectFrom = (remoteAddress: string) => {
     const socket = Object.assign(new FakeSocket(1), { remoteAddress });
     clients.admit(socket);
@@ -136,12 +140,12 @@ test('memory limits connections too, other hosts still get in, and the greediest
   };
   for (let i = 0; i < 100; i++) connectFrom('leaking');
   equal(clients.count, 56);
-  match(told.join(), /memory limit/);
+  match(logged.join(), /memory limit/);
   const [other, probe] = [connectFrom('other'), came(clients, [1])];
   equal(places([other, ...probe, ...came(others, [1])]), 'ooo');
   bytes /= 4;
-  followMemory();
+  enforceMemoryLimit();
   deepEqual([clients.count, places([other, ...probe])], [14, 'oo']);
-  const spacious = shareDescriptors({ ...shares, limit: 158, memoryBytes: () => 2 ** 30 });
+  const spacious = createLimiters({ ...shares, limit: 158, memoryBytes: () => 2 ** 30 });
   equal(places(came(spacious.clients, Array(40).fill(1))).lastIndexOf('o') + 1, 7 + 16);
 });

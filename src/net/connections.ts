@@ -16,23 +16,23 @@
 import type { ClientCounters } from '../base/counters.js';
 import type { Logger } from '../base/logger.js';
 import type { ProcessMemory } from './tls/buffer-policy.js';
-import { KeptBuffers, secureConnectionBytes } from './tls/kept-buffers.js';
+import { secureConnectionBytes, TlsBuffers } from './tls/kept-buffers.js';
 
 const filesReserved = 100;
 const othersReserved = 34;
-const visitorsMax = 16;
-const reserved = filesReserved + othersReserved + visitorsMax;
+const probeSlots = 16;
+const reserved = filesReserved + othersReserved + probeSlots;
 /** The part of the unreserved descriptors that is for peers and metrics. */
-const othersPart = 1 / 8;
+const othersFraction = 1 / 8;
 /** The memory that an idle connection takes after messages of a few kilobytes, as measured on Linux. */
 const connectionBytes = { plain: 16 * 1024, secure: secureConnectionBytes };
 /** The buffers of large messages may always take the memory that clients leave, and at least this part of it. */
-const buffersPartMin = 1 / 4;
+const buffersFractionMin = 1 / 4;
 /** Minimum interval between two log lines about closed connections. */
 const logEveryMs = 60_000;
 
 /** The part of a socket that this module uses. */
-interface Peer {
+interface TrackedSocket {
   readonly bytesRead: number;
   readonly remoteAddress?: string | undefined;
   destroy(): unknown;
@@ -40,25 +40,25 @@ interface Peer {
 }
 
 /** The open connections of one kind of port. */
-export class Connections {
+export class ConnectionLimiter {
   readonly #max: () => number;
-  readonly #visitorsMax: number;
-  readonly #closed: () => void;
+  readonly #probeSlots: number;
+  readonly #onEvict: () => void;
   /** Maps each open connection to its remote host. */
-  readonly #open = new Map<Peer, string>();
+  readonly #open = new Map<TrackedSocket, string>();
   readonly #countByHost = new Map<string, number>();
   /** Connections that had not sent anything when last checked, oldest first. */
-  readonly #silent = new Set<Peer>();
+  readonly #idle = new Set<TrackedSocket>();
 
   constructor(
     max: () => number,
-    visitors: number,
+    probeSlots: number,
     closed: () => void,
-    readonly buffers?: KeptBuffers,
+    readonly buffers?: TlsBuffers,
   ) {
     this.#max = max;
-    this.#visitorsMax = visitors;
-    this.#closed = closed;
+    this.#probeSlots = probeSlots;
+    this.#onEvict = closed;
   }
 
   get count(): number {
@@ -66,80 +66,80 @@ export class Connections {
   }
 
   /** Whether another connection can be admitted without closing one. */
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.#open.size < this.#max();
   }
 
   /** Registers a new connection. Destroys it if there is no room. */
-  admit(socket: Peer): void {
+  admit(socket: TrackedSocket): void {
     const host = socket.remoteAddress ?? '';
     this.#open.set(socket, host);
     this.#countByHost.set(host, (this.#countByHost.get(host) ?? 0) + 1);
-    this.#silent.add(socket);
-    socket.once('close', () => this.#forget(socket));
-    this.#keepTo(this.#max() + this.#visitorsMax, socket);
+    this.#idle.add(socket);
+    socket.once('close', () => this.#remove(socket));
+    this.#evictDownTo(this.#max() + this.#probeSlots, socket);
   }
 
   /** Admits a long-lived gRPC connection. Returns false if the limit is reached. */
-  admitPermanently(socket: Peer): boolean {
-    return this.#keepTo(this.#max(), socket);
+  admitPermanently(socket: TrackedSocket): boolean {
+    return this.#evictDownTo(this.#max(), socket);
   }
 
   /** Closes up to `count` connections that exceed the limit: the newest of the hosts that have the most. */
   shed(count: number): void {
     let left = Math.min(count, this.#open.size - this.#max());
     if (left <= 0) return;
-    const heldBy = (socket: Peer) => this.#countByHost.get(this.#open.get(socket) ?? '') ?? 0;
+    const heldBy = (socket: TrackedSocket) => this.#countByHost.get(this.#open.get(socket) ?? '') ?? 0;
     for (const socket of [...this.#open.keys()].reverse().sort((a, b) => heldBy(b) - heldBy(a))) {
       if (left-- === 0) return;
       this.#close(socket);
     }
   }
 
-  #close(socket: Peer): void {
-    this.#forget(socket);
+  #close(socket: TrackedSocket): void {
+    this.#remove(socket);
     socket.destroy();
-    this.#closed();
+    this.#onEvict();
   }
 
-  #keepTo(max: number, latest: Peer): boolean {
+  #evictDownTo(max: number, latest: TrackedSocket): boolean {
     while (this.#open.size > max) {
-      const leaving = this.#longestSilent(latest) ?? this.#ofGreediestHost(latest);
-      this.#close(leaving);
-      if (leaving === latest) return false;
+      const victim = this.#oldestIdle(latest) ?? this.#newestOfBusiestHost(latest);
+      this.#close(victim);
+      if (victim === latest) return false;
     }
     return true;
   }
 
-  #longestSilent(latest: Peer): Peer | undefined {
-    for (const socket of this.#silent) {
+  #oldestIdle(latest: TrackedSocket): TrackedSocket | undefined {
+    for (const socket of this.#idle) {
       if (socket === latest) continue;
-      this.#silent.delete(socket);
+      this.#idle.delete(socket);
       if (socket.bytesRead === 0) return socket;
     }
     return undefined;
   }
 
   /** Another host loses a connection only if it has far more, so that equal hosts do not displace each other. */
-  #ofGreediestHost(latest: Peer): Peer {
+  #newestOfBusiestHost(latest: TrackedSocket): TrackedSocket {
     const own = this.#countByHost.get(this.#open.get(latest) ?? '') ?? 0;
     const [host, most] = [...this.#countByHost].reduce((a, b) => (b[1] > a[1] ? b : a));
     if (most <= Math.max(2 * own, this.#open.size / 16)) return latest;
     return [...this.#open.keys()].findLast((socket) => this.#open.get(socket) === host) ?? latest;
   }
 
-  #forget(socket: Peer): void {
+  #remove(socket: TrackedSocket): void {
     const host = this.#open.get(socket);
     if (host === undefined) return;
     const left = (this.#countByHost.get(host) ?? 0) - 1;
     if (left > 0) this.#countByHost.set(host, left);
     else this.#countByHost.delete(host);
     this.#open.delete(socket);
-    this.#silent.delete(socket);
+    this.#idle.delete(socket);
   }
 }
 
-export interface DescriptorShares {
+export interface ConnectionBudget {
   /** Number of descriptors that the process may open. 0 if unknown. */
   readonly limit: number;
   /** The number of open data files, which grows with the database. */
@@ -155,8 +155,8 @@ export interface DescriptorShares {
   nowMs(): number;
 }
 
-export function shareDescriptors(shares: DescriptorShares) {
-  const { limit, files, memoryBytes, processMemory, isSecure, counters, log, nowMs } = shares;
+export function createLimiters(budget: ConnectionBudget) {
+  const { limit, files, memoryBytes, processMemory, isSecure, counters, log, nowMs } = budget;
   if (limit > 0 && limit <= reserved) {
     log.error('file descriptor limit of etcd process is too low; please set higher', {
       limit,
@@ -167,13 +167,13 @@ export function shareDescriptors(shares: DescriptorShares) {
   const descriptors = () => (limit === 0 ? Number.POSITIVE_INFINITY : Math.max(0, limit - reserved - files()));
   const budgetBytes = memoryBytes ?? (() => Number.POSITIVE_INFINITY);
   const eachBytes = connectionBytes[isSecure ? 'secure' : 'plain'];
-  const fitting = () => Math.floor(budgetBytes() / eachBytes);
-  const left = () => Math.min(descriptors(), fitting());
-  const clientsMax = () => Math.ceil(left() * (1 - othersPart));
+  const maxByMemory = () => Math.floor(budgetBytes() / eachBytes);
+  const left = () => Math.min(descriptors(), maxByMemory());
+  const clientsMax = () => Math.ceil(left() * (1 - othersFraction));
   let loggedMs = Number.NEGATIVE_INFINITY;
   let unlogged = 0;
-  const closed = (isForMemory = fitting() < descriptors()) => {
-    counters.connectionsRefused++;
+  const closed = (isForMemory = maxByMemory() < descriptors()) => {
+    counters.connectionsRejected++;
     unlogged++;
     if (nowMs() - loggedMs < logEveryMs) return;
     if (isForMemory)
@@ -190,17 +190,18 @@ export function shareDescriptors(shares: DescriptorShares) {
     loggedMs = nowMs();
     unlogged = 0;
   };
-  const roomBytes = (): number => Math.max(budgetBytes() - clients.count * eachBytes, budgetBytes() * buffersPartMin);
-  const buffers = new KeptBuffers(roomBytes, () => closed(true), processMemory, nowMs);
-  const clients = new Connections(clientsMax, visitorsMax, closed, buffers);
-  const others = new Connections(() => othersReserved + Math.floor(left() * othersPart), 0, closed);
-  let fitted = fitting();
+  const bufferBudget = (): number =>
+    Math.max(budgetBytes() - clients.count * eachBytes, budgetBytes() * buffersFractionMin);
+  const buffers = new TlsBuffers(bufferBudget, () => closed(true), processMemory, nowMs);
+  const clients = new ConnectionLimiter(clientsMax, probeSlots, closed, buffers);
+  const others = new ConnectionLimiter(() => othersReserved + Math.floor(left() * othersFraction), 0, closed);
+  let lastMaxByMemory = maxByMemory();
   /** Closes the connections whose memory is needed for something else by now. Call it regularly if `memoryBytes` changes. */
-  const followMemory = () => {
-    const before = fitted;
-    fitted = fitting();
-    if (fitted < before) for (const port of [clients, others]) port.shed(before - fitted);
+  const enforceMemoryLimit = () => {
+    const before = lastMaxByMemory;
+    lastMaxByMemory = maxByMemory();
+    if (lastMaxByMemory < before) for (const port of [clients, others]) port.shed(before - lastMaxByMemory);
     buffers.shed();
   };
-  return { clients, others, followMemory };
+  return { clients, others, enforceMemoryLimit };
 }

@@ -11,7 +11,7 @@ import { type DialOptions, dial } from './dial.js';
 import { listen } from './fixtures/test-server.js';
 import { ofServer, testCa } from './fixtures/tls-files.js';
 import { parseProxy } from './proxy-rules.js';
-import { factsOf } from './socket-facts.js';
+import { connectionInfoOf } from './socket-facts.js';
 import { dialErrorText } from './tls/tls-errors.js';
 
 const trusting = { ca: testCa.cert };
@@ -68,9 +68,11 @@ test('the errors of a proxy name it, but not its password', async () => {
     ['socks5', ['\x05\x02', '\x01\x01'], 'username/password authentication failed'],
     ['socks5', ['\x05\0', '\x05\x05\0\x01'], 'connection refused'],
   ];
-  for (const [scheme, replies, why] of failures) {
+  for (const [scheme, replies, reason] of failures) {
     const address = `127.0.0.1:${await listen(createServer(scripted(replies)))}`;
-    await rejects(readThrough(`${scheme}://me:secret@${address}`), { message: `${why} (from the proxy ${address})` });
+    await rejects(readThrough(`${scheme}://me:secret@${address}`), {
+      message: `${reason} (from the proxy ${address})`,
+    });
   }
 });
 
@@ -106,7 +108,7 @@ const hasIpv6 = Object.values(networkInterfaces()).some((each) => each?.some(({ 
 test('every wildcard accepts both families', { skip: !hasIpv6 }, async () => {
   for (const wildcard of ['0.0.0.0', '', '[::]']) {
     const { server, address } = await bind(addressOfUrl(`http://${wildcard}:0`), (socket) =>
-      socket.end(factsOf(socket).local ?? ''),
+      socket.end(connectionInfoOf(socket).local ?? ''),
     );
     try {
       const { port } = address;

@@ -4,7 +4,7 @@
  *     const socket = await dial({ host, port, proxy: proxyFor({ host, port }, 'grpc'), signal });
  */
 import { connect, type LookupFunction, type OnReadOpts, type Socket } from 'node:net';
-import { faultText } from '../base/fault.js';
+import { errorText } from '../base/fault.js';
 import { canonicalHost, parseIp } from '../base/ip.js';
 import type { HostPort } from '../base/urls.js';
 import { inDialOrder } from './dns/dial-order.js';
@@ -61,21 +61,21 @@ async function dialThrough(options: DialOptions): Promise<Socket> {
       onread: tls === undefined ? options.onread : undefined,
     });
     onTcp(socket);
-    return secured(socket, { ...options, host: canonicalHost(host) || '127.0.0.1' });
+    return upgradeToTls(socket, { ...options, host: canonicalHost(host) || '127.0.0.1' });
   }
   if (proxy === undefined || path !== '') return dialDirectly(options);
   const socket = await dialProxy(proxy, options);
   if (options.isForwarded === true) return socket;
-  await step(socket, options, openTunnel(socket, proxy, { host, port }));
-  return secured(socket, options);
+  await awaitStep(socket, options, openTunnel(socket, proxy, { host, port }));
+  return upgradeToTls(socket, options);
 }
 
 /** Adds TLS to an open connection, if the options ask for it. */
-async function secured(socket: Socket, options: DialOptions): Promise<Socket> {
+async function upgradeToTls(socket: Socket, options: DialOptions): Promise<Socket> {
   const { host, tls } = options;
   if (tls === undefined) return socket;
   try {
-    return established(connectSecurely({ ...tlsTo(host, tls), socket }), options);
+    return waitForConnect(connectSecurely({ ...tlsOptionsFor(host, tls), socket }), options);
   } catch (cause) {
     // Node has rejected the TLS settings, so no TLS socket owns this one.
     socket.destroy();
@@ -94,8 +94,8 @@ async function dialDirectly(options: DialOptions): Promise<Socket> {
   const socket =
     tls === undefined
       ? connect({ ...common, ...(onread && { onread }) })
-      : connectSecurely({ ...(path === '' ? tlsTo(host, tls) : tls), ...common });
-  await established(socket, options);
+      : connectSecurely({ ...(path === '' ? tlsOptionsFor(host, tls) : tls), ...common });
+  await waitForConnect(socket, options);
   return socket.setNoDelay(true).setKeepAlive(true, keepaliveDelayMs);
 }
 
@@ -106,13 +106,13 @@ async function dialProxy({ host, port, protocol }: ProxyServer, options: DialOpt
     return await dialDirectly({ host, port, tls, localAddress, isBackground, signal });
   } catch (cause) {
     signal?.throwIfAborted();
-    const why = cause instanceof Error ? dialErrorText(cause) : faultText(cause);
-    throw Object.assign(new Error(`proxyconnect tcp: ${why}`, { cause }), { code: 'EPROXY' });
+    const reason = cause instanceof Error ? dialErrorText(cause) : errorText(cause);
+    throw Object.assign(new Error(`proxyconnect tcp: ${reason}`, { cause }), { code: 'EPROXY' });
   }
 }
 
 /** The server name (SNI) must be in ASCII, and have no final dot. */
-function tlsTo(host: string, tls: SecureOptions): SecureOptions {
+function tlsOptionsFor(host: string, tls: SecureOptions): SecureOptions {
   const { servername = parseIp(host) === undefined ? host : '' } = tls;
   return { ...tls, host, servername: asciiName(servername).replace(/\.$/, '') };
 }
@@ -128,17 +128,17 @@ function lookupWith({ localAddress, filter = (all) => all, signal }: DialOptions
   return (name, { all }, done) => {
     find(name).then(
       (found) => (all === true ? done(null, found) : done(null, found[0]?.address ?? '', found[0]?.family)),
-      (cause: Error) => done(cause instanceof LookupError ? whileDialing(cause) : cause, []),
+      (cause: Error) => done(cause instanceof LookupError ? dialLookupError(cause) : cause, []),
     );
   };
 }
 
 const familyOf = (address: string) => (address.includes(':') ? 6 : 4);
 
-const whileDialing = (cause: LookupError): Error =>
+const dialLookupError = (cause: LookupError): Error =>
   Object.assign(new Error(`dial tcp: ${cause.message}`, { cause }), { code: cause.code });
 
-async function established(socket: Socket, options: DialOptions): Promise<Socket> {
+async function waitForConnect(socket: Socket, options: DialOptions): Promise<Socket> {
   if (options.isBackground === true) socket.unref();
   const done = new Promise<void>((resolve, reject) => {
     socket.once('encrypted' in socket ? 'secureConnect' : 'connect', resolve);
@@ -146,15 +146,15 @@ async function established(socket: Socket, options: DialOptions): Promise<Socket
     socket.on('error', reject);
     socket.once('close', () => reject(new Error('EOF')));
   });
-  await step(socket, options, done);
+  await awaitStep(socket, options, done);
   return socket;
 }
 
 /** Waits for one step of dialling. The socket is closed if that fails, or if the caller gives up. */
-async function step(socket: Socket, { signal }: DialOptions, done: Promise<void>): Promise<void> {
-  const giveUp = () => socket.destroy();
-  if (signal?.aborted === true) giveUp();
-  signal?.addEventListener('abort', giveUp);
+async function awaitStep(socket: Socket, { signal }: DialOptions, done: Promise<void>): Promise<void> {
+  const abort = () => socket.destroy();
+  if (signal?.aborted === true) abort();
+  signal?.addEventListener('abort', abort);
   try {
     await done;
     signal?.throwIfAborted();
@@ -162,6 +162,6 @@ async function step(socket: Socket, { signal }: DialOptions, done: Promise<void>
     socket.destroy();
     throw signal?.aborted === true ? signal.reason : cause;
   } finally {
-    signal?.removeEventListener('abort', giveUp);
+    signal?.removeEventListener('abort', abort);
   }
 }

@@ -4,7 +4,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { type ClientHttp2Session, connect } from 'node:http2';
 import { connect as dial } from 'node:net';
 import { after, before, test } from 'node:test';
-import { bodiless, type Exchange, type Receiver, type Serve, whole } from '../http/exchange.js';
+import { bodiless, buffered, type Exchange, type Receiver, type Serve } from '../http/exchange.js';
 import { plainHandler } from '../http/http2.js';
 import { router } from '../http/router.js';
 import { createGrpcServer } from '../wire/grpc/server.js';
@@ -41,7 +41,7 @@ class Endless implements Receiver {
     }
   }
 
-  gone(): void {
+  canceled(): void {
     this.left = true;
   }
 }
@@ -51,7 +51,7 @@ const serve = router(
     ['/echo', echo],
     ['/endless', (exchange) => new Endless(exchange)],
     ['/none', bodiless(({ body }, respond) => respond(plain(`${body.length}`)))],
-    ['/below/', whole(({ path, query, body }, respond) => respond(plain(`${path} ${query} ${body.length}`)))],
+    ['/below/', buffered(({ path, query, body }, respond) => respond(plain(`${path} ${query} ${body.length}`)))],
   ]),
 );
 const plain = (body: string) => ({ status: 200, headers: { 'Content-Type': 'text/plain' }, body });
@@ -73,16 +73,16 @@ after(async () => {
   await listener.close(0);
 });
 
-type Answer = { readonly status: number; readonly type: string | null; readonly body: string };
-type Ask = (method: string, path: string, body?: readonly Uint8Array[]) => Promise<Answer>;
+type Reply = { readonly status: number; readonly type: string | null; readonly body: string };
+type Send = (method: string, path: string, body?: readonly Uint8Array[]) => Promise<Reply>;
 
-const overHttp1: Ask = async (method, path, body) => {
+const overHttp1: Send = async (method, path, body) => {
   const stream = body === undefined ? {} : { body: ReadableStream.from(body), duplex: 'half' as const };
   const response = await fetch(`${url}${path}`, { method, ...stream });
   return { status: response.status, type: response.headers.get('content-type'), body: await response.text() };
 };
 
-const overHttp2: Ask = async (method, path, body = []) => {
+const overHttp2: Send = async (method, path, body = []) => {
   const stream = session.request({ ':method': method, ':path': path }, { endStream: body.length === 0 });
   const head = new Promise<Record<string, unknown>>((resolve) => stream.once('response', resolve));
   for (const piece of body) stream.write(piece);
@@ -93,23 +93,27 @@ const overHttp2: Ask = async (method, path, body = []) => {
   return { status: Number(status), type: String(type), body: Buffer.concat(pieces).toString() };
 };
 
-for (const [version, ask] of [['1.1', overHttp1] as const, ['2', overHttp2] as const]) {
+for (const [version, send] of [['1.1', overHttp1] as const, ['2', overHttp2] as const]) {
   test(`HTTP/${version}: a streamed body is echoed piece by piece`, async () => {
     const pieces = Array.from({ length: 20 }, (_, i) => Buffer.from(String.fromCharCode(65 + i).repeat(5000)));
-    deepEqual(await ask('POST', '/echo', pieces), { status: 200, type: 'x/y', body: pieces.join('') });
+    deepEqual(await send('POST', '/echo', pieces), { status: 200, type: 'x/y', body: pieces.join('') });
   });
 
   test(`HTTP/${version}: paths`, async () => {
-    equal((await ask('GET', '/below/a%20b/c?d=e')).body, '/below/a b/c d=e 0');
-    equal((await ask('GET', '/elsewhere')).status, 404);
-    equal((await ask('GET', '/below/%zz')).status, 400);
-    deepEqual(await ask('HEAD', '/below/x'), { status: 200, type: 'text/plain', body: '' });
+    equal((await send('GET', '/below/a%20b/c?d=e')).body, '/below/a b/c d=e 0');
+    equal((await send('GET', '/elsewhere')).status, 404);
+    equal((await send('GET', '/below/%zz')).status, 400);
+    deepEqual(await send('HEAD', '/below/x'), { status: 200, type: 'text/plain', body: '' });
   });
 
   test(`HTTP/${version}: the size limit applies only to handlers that need the whole body`, async () => {
-    equal((await ask('POST', '/below/x', [Buffer.alloc(1000)])).body, '/below/x  1000');
-    equal((await ask('POST', '/below/x', [Buffer.alloc(1001)])).status, 413);
-    equal((await ask('POST', '/none', [Buffer.alloc(1000)])).body, '0', 'a handler that ignores the body has no limit');
+    equal((await send('POST', '/below/x', [Buffer.alloc(1000)])).body, '/below/x  1000');
+    equal((await send('POST', '/below/x', [Buffer.alloc(1001)])).status, 413);
+    equal(
+      (await send('POST', '/none', [Buffer.alloc(1000)])).body,
+      '0',
+      'a handler that ignores the body has no limit',
+    );
   });
 }
 

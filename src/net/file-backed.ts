@@ -11,27 +11,27 @@ export type FileOrContent = string | Uint8Array;
 
 export class FileBacked<T> {
   readonly #files: readonly (FileOrContent | undefined)[];
-  readonly #make: (contents: readonly (Bytes | undefined)[]) => T;
-  readonly #failed: (cause: unknown) => void;
+  readonly #load: (contents: readonly (Bytes | undefined)[]) => T;
+  readonly #onError: (cause: unknown) => void;
   /** The state of the files when they were last read. */
   #state: string;
   #value: T;
 
   /**
-   * Throws if the value cannot be made. Later failures are passed to `failed`, once for each change of the files.
-   * `make` gets the contents in the order of `files`.
+   * Throws if the value cannot be made. Later failures are passed to `onError`, once for each change of the files.
+   * `load` gets the contents in the order of `files`.
    */
   constructor(
     files: readonly (FileOrContent | undefined)[],
-    make: (contents: readonly (Bytes | undefined)[]) => T,
-    failed: (cause: unknown) => void,
+    load: (contents: readonly (Bytes | undefined)[]) => T,
+    onError: (cause: unknown) => void,
   ) {
     this.#files = files;
-    this.#make = make;
-    this.#failed = failed;
+    this.#load = load;
+    this.#onError = onError;
     // The state is taken first, so that a change while the files are read is noticed the next time.
     this.#state = stateOf(files);
-    this.#value = make(files.map(contentOf));
+    this.#value = load(files.map(contentOf));
   }
 
   /** Always up to date. This costs a few microseconds, because it checks whether the files have changed. */
@@ -40,9 +40,9 @@ export class FileBacked<T> {
     if (state === this.#state) return this.#value;
     this.#state = state;
     try {
-      this.#value = this.#make(this.#files.map(contentOf));
+      this.#value = this.#load(this.#files.map(contentOf));
     } catch (cause) {
-      this.#failed(cause);
+      this.#onError(cause);
     }
     return this.#value;
   }

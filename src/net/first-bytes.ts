@@ -3,16 +3,16 @@ import type { Socket } from 'node:net';
 import { preface } from '../wire/http2/protocol.js';
 
 /** Length of `PRI `. No HTTP/1.1 method has that name. */
-const decisiveBytes = 4;
+const sniffBytes = 4;
 
 /** The first byte of a TLS handshake. No HTTP method begins with it. */
 const tlsHandshake = 0x16;
 
-export type FirstProtocol = 'http2' | 'http1' | 'tls';
+export type SniffedProtocol = 'http2' | 'http1' | 'tls';
 /** Called when the protocol is known. The socket then delivers all its bytes again, from the first one on. */
-export type Decided = (protocol: FirstProtocol) => void;
+export type OnProtocol = (protocol: SniffedProtocol) => void;
 
-export class FirstBytes {
+export class ProtocolSniffer {
   readonly #sinceMs = new Map<Socket, number>();
 
   /** The number of connections whose protocol is not known yet. */
@@ -20,7 +20,7 @@ export class FirstBytes {
     return this.#sinceMs.size;
   }
 
-  read(socket: Socket, nowMs: number, decided: Decided): void {
+  read(socket: Socket, nowMs: number, onProtocol: OnProtocol): void {
     this.#sinceMs.set(socket, nowMs);
     socket.on('error', () => socket.destroy());
     socket.on('close', () => this.#sinceMs.delete(socket));
@@ -32,7 +32,7 @@ export class FirstBytes {
       socket.off('data', sniff);
       socket.pause();
       this.#sinceMs.delete(socket);
-      decided(protocol);
+      onProtocol(protocol);
       socket.unshift(first);
       // Do not resume for TLS, because the wrapping TLS socket reads the connection itself.
       if (protocol !== 'tls') socket.resume();
@@ -51,9 +51,9 @@ export class FirstBytes {
 }
 
 /** Returns undefined if more bytes are needed. */
-function protocolOf(first: Buffer): FirstProtocol | undefined {
+function protocolOf(first: Buffer): SniffedProtocol | undefined {
   if (first[0] === tlsHandshake) return 'tls';
-  const seen = first.subarray(0, decisiveBytes);
+  const seen = first.subarray(0, sniffBytes);
   if (!seen.equals(preface.subarray(0, seen.length))) return 'http1';
-  return seen.length < decisiveBytes ? undefined : 'http2';
+  return seen.length < sniffBytes ? undefined : 'http2';
 }

@@ -9,31 +9,31 @@ const staleMs = 7_000;
 const [tlsHandshake, prefaceBytes, frameHeadBytes, headersFrame] = [0x16, 24, 9, 1];
 
 export class HeldConnections {
-  readonly #held = new Map<Socket, { readonly sinceMs: number; readonly begin: () => void }>();
+  readonly #held = new Map<Socket, { readonly sinceMs: number; readonly serve: () => void }>();
 
   get size(): number {
     return this.#held.size;
   }
 
-  add(socket: Socket, begin: () => void): void {
-    this.#held.set(socket, { sinceMs: performance.now(), begin });
+  add(socket: Socket, serve: () => void): void {
+    this.#held.set(socket, { sinceMs: performance.now(), serve });
     socket.on('error', () => socket.destroy()).on('close', () => this.#held.delete(socket));
   }
 
   release(): void {
-    for (const [socket, { sinceMs, begin }] of this.#held) {
-      if (performance.now() - sinceMs >= staleMs) this.#inspect(socket, begin);
-      else if (this.#held.delete(socket)) begin();
+    for (const [socket, { sinceMs, serve }] of this.#held) {
+      if (performance.now() - sinceMs >= staleMs) this.#inspect(socket, serve);
+      else if (this.#held.delete(socket)) serve();
     }
   }
 
-  #inspect(socket: Socket, begin: () => void): void {
+  #inspect(socket: Socket, serve: () => void): void {
     const decide = () => {
       if (!this.#held.delete(socket) || socket.destroyed) return;
       const received: Buffer | null = socket.read();
       if (socket.readableEnded || (received !== null && mayWrite(received))) return void socket.destroy();
       if (received !== null) socket.unshift(received);
-      begin();
+      serve();
     };
     // What the kernel has is read in the poll phase, which lies between two rounds of immediates.
     socket.read(0);

@@ -3,7 +3,7 @@
  * bodies or keep connections (peers, S3) use the layer below, `route-agent.ts`.
  */
 import type { IncomingHttpHeaders, IncomingMessage } from 'node:http';
-import { anyOf } from '../base/any-of.js';
+import { anySignal } from '../base/any-of.js';
 import { timerDelayMs } from '../base/timer-limit.js';
 import { HttpRoute, type RouteOptions } from './http-route.js';
 import { peerAddress } from './peers/peer-url.js';
@@ -20,22 +20,22 @@ export interface RequestOptions extends RouteOptions, Pick<RequestHead, 'signal'
 export interface HttpRequest extends RequestHead, RequestOptions {
   readonly body?: string | undefined;
   /** Default: 4 MiB. */
-  readonly replyBytesMax?: number;
+  readonly responseBytesMax?: number;
   /** Called when the response headers have arrived. */
   onHeaders?(): void;
 }
 
-export interface HttpReply {
+export interface HttpClientResponse {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
   readonly body: string;
 }
 
 /** Rejects with Go's error text unless the whole response arrives. The original error is the `cause`. */
-export async function request(origin: string, options: HttpRequest): Promise<HttpReply> {
-  const { method, path, headers = {}, body, timeoutMs, dialTimeoutMs, replyBytesMax = 4 << 20 } = options;
+export async function request(origin: string, options: HttpRequest): Promise<HttpClientResponse> {
+  const { method, path, headers = {}, body, timeoutMs, dialTimeoutMs, responseBytesMax = 4 << 20 } = options;
   const timeout = timeoutMs === undefined ? undefined : AbortSignal.timeout(timerDelayMs(timeoutMs));
-  const signal = timeout === undefined ? options.signal : anyOf(timeout, options.signal);
+  const signal = timeout === undefined ? options.signal : anySignal(timeout, options.signal);
   try {
     // Most runs of quoratectl make no HTTP request.
     const { RouteAgent } = await import('./route-agent.js');
@@ -47,13 +47,17 @@ export async function request(origin: string, options: HttpRequest): Promise<Htt
         .end(body),
     );
     options.onHeaders?.();
-    return { status: response.statusCode ?? 0, headers: response.headers, body: await bodyOf(response, replyBytesMax) };
+    return {
+      status: response.statusCode ?? 0,
+      headers: response.headers,
+      body: await bodyOf(response, responseBytesMax),
+    };
   } catch (cause) {
     throw new Error(timeout?.aborted === true ? 'context deadline exceeded' : dialErrorText(cause as Error), { cause });
   }
 }
 
-export const get = (origin: string, path: string, options: RequestOptions): Promise<HttpReply> =>
+export const get = (origin: string, path: string, options: RequestOptions): Promise<HttpClientResponse> =>
   request(origin, { ...options, method: 'GET', path });
 
 async function bodyOf(response: IncomingMessage, bytesMax: number): Promise<string> {

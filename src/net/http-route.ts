@@ -6,7 +6,7 @@
 import type { OnReadOpts, Socket } from 'node:net';
 import type { NetAddress } from './address.js';
 import { dial } from './dial.js';
-import { loginHeader, type ProxyServer, proxyFor } from './proxy-rules.js';
+import { type ProxyServer, proxyAuthHeader, proxyFor } from './proxy-rules.js';
 import type { SecureDialing } from './tls/secure-dialing.js';
 
 export interface HttpServer extends NetAddress {
@@ -27,7 +27,7 @@ export class HttpRoute {
   readonly #options: RouteOptions;
   readonly #proxy: ProxyServer | undefined;
   /** The error to report instead of connecting, if any. */
-  readonly #refusal: unknown;
+  readonly #proxyError: unknown;
 
   constructor(server: HttpServer, options: RouteOptions) {
     this.server = server;
@@ -37,7 +37,7 @@ export class HttpRoute {
     try {
       this.#proxy = proxy ?? proxyFor(server, server.secure ? 'https' : 'http');
     } catch (cause) {
-      this.#refusal = cause;
+      this.#proxyError = cause;
     }
   }
 
@@ -52,11 +52,11 @@ export class HttpRoute {
 
   /** The headers that each request needs. */
   get headers(): Readonly<Record<string, string>> {
-    return { Host: this.server.authority, ...(this.#proxy && this.#isForwarded && loginHeader(this.#proxy)) };
+    return { Host: this.server.authority, ...(this.#proxy && this.#isForwarded && proxyAuthHeader(this.#proxy)) };
   }
 
   async dial(signal: AbortSignal, onread?: OnReadOpts): Promise<Socket> {
-    if (this.#refusal !== undefined) throw this.#refusal;
+    if (this.#proxyError !== undefined) throw this.#proxyError;
     const { host, port, path, secure } = this.server;
     const { dialing, serverName = path === '' ? host : 'localhost' } = this.#options;
     const proxy = this.#proxy;

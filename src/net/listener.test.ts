@@ -16,7 +16,7 @@ import { createGrpcServer } from '../wire/grpc/server.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { frameType, preface } from '../wire/http2/protocol.js';
 import { Http1Server, http1Limits } from './http1/server.js';
-import { Listener, type ListenerOptions, type Serving } from './listener.js';
+import { Listener, type ListenerOptions, type Servers } from './listener.js';
 import { Turn } from './turn.js';
 
 const folder = mkdtempSync(join(tmpdir(), 'quorate-listener-'));
@@ -38,7 +38,7 @@ const http1 = () =>
     http1Limits(1000),
   );
 
-function serving(served: Serving, options: ListenerOptions = {}): Listener {
+function serving(served: Servers, options: ListenerOptions = {}): Listener {
   const listener = new Listener(options);
   listener.serve(served);
   // Also if the test fails, or the process would never end.
@@ -46,31 +46,31 @@ function serving(served: Serving, options: ListenerOptions = {}): Listener {
   return listener;
 }
 
-interface Answer {
+interface CallResult {
   readonly messages: string[];
   readonly code: number;
   readonly reason: string;
 }
 
 /** The event handlers of one call, and a promise of its outcome. */
-function waiting(): { events: ClientEvents; answer: Promise<Answer> } {
+function waiting(): { events: ClientEvents; response: Promise<CallResult> } {
   const messages: string[] = [];
-  let settle: (answer: Answer) => void;
-  const answer = new Promise<Answer>((resolve) => {
+  let settle: (response: CallResult) => void;
+  const response = new Promise<CallResult>((resolve) => {
     settle = resolve;
   });
   const events: ClientEvents = {
     message: (_call, bytes, start, end) => void messages.push(text(bytes.subarray(start, end))),
     ended: (_call, code, reason) => settle({ messages, code, reason }),
   };
-  return { events, answer };
+  return { events, response };
 }
 
-async function say(dialer: Dialer, target: { port: number } | { path: string }, message: string): Promise<Answer> {
+async function say(dialer: Dialer, target: { port: number } | { path: string }, message: string): Promise<CallResult> {
   const connection = await dialer.dial(target);
-  const { events, answer } = waiting();
+  const { events, response } = waiting();
   connection.call(new CallHead('/test.Echo/Unary', 'localhost'), utf8(message), events);
-  return answer;
+  return response;
 }
 
 test('one port serves HTTP/2 and HTTP/1.1, however the first bytes are split', async () => {
@@ -79,10 +79,10 @@ test('one port serves HTTP/2 and HTTP/1.1, however the first bytes are split', a
   const dialer = new Dialer();
   deepEqual(await say(dialer, { port }, 'hello'), { messages: ['hello'], code: 0, reason: '' });
 
-  const asked = request({ port, path: '/version' });
-  asked.end();
-  const [answer] = await once(asked, 'response');
-  equal(String((await answer.toArray()).join('')), 'GET /version over 1.1');
+  const pending = request({ port, path: '/version' });
+  pending.end();
+  const [response] = await once(pending, 'response');
+  equal(String((await response.toArray()).join('')), 'GET /version over 1.1');
 
   for (const [bytes, expected] of [
     [utf8('GET /slowly HTTP/1.1\r\nHost: x\r\n\r\n'), /GET \/slowly over 1.1/],
@@ -112,11 +112,11 @@ test('connections that arrive before serve is called are answered later', async 
   const { port } = await listener.listen({ url: 'http://127.0.0.1:0' });
   const dialer = new Dialer();
   const called = say(dialer, { port }, 'early');
-  const asked = fetch(`http://127.0.0.1:${port}/early`);
+  const pending = fetch(`http://127.0.0.1:${port}/early`);
   while (listener.connections < 2) await new Promise(setImmediate);
   listener.serve({ grpc: createGrpcServer(services), http1: http1() });
   deepEqual((await called).messages, ['early']);
-  equal(await (await asked).text(), 'GET /early over 1.1');
+  equal(await (await pending).text(), 'GET /early over 1.1');
   dialer.close();
   await listener.close(0);
 });
@@ -185,7 +185,7 @@ test('callbacks for the end of a turn run before its replies leave', async () =>
   const head = new CallHead('/test.Echo/Unary', 'localhost');
   const calls = Array.from({ length: 5 }, waiting);
   for (const { events } of calls) connection.call(head, utf8('x'), events);
-  for (const { answer } of calls) deepEqual((await answer).messages, ['batched']);
+  for (const { response } of calls) deepEqual((await response).messages, ['batched']);
   deepEqual(order, [...new Array(5).fill('message'), 'turn ends']);
   dialer.close();
   await listener.close(0);
@@ -209,10 +209,10 @@ test('a client that does not read stops its stream', async () => {
     port,
     limits: { streamWindowBytes: 0x7fff_ffff, connectionWindowBytes: 0x7fff_ffff },
   });
-  const { events, answer } = waiting();
+  const { events, response } = waiting();
   held.length = 0;
-  const asked = connection.open(new CallHead('/test.Echo/Hold', 'localhost'), events);
-  asked.send(utf8('begin'));
+  const pending = connection.open(new CallHead('/test.Echo/Hold', 'localhost'), events);
+  pending.send(utf8('begin'));
   while (held.length === 0) await new Promise(setImmediate);
   const [call] = held as [Call];
   const release = [...dialer.sockets()].map(stopReading);
@@ -230,7 +230,7 @@ test('a client that does not read stops its stream', async () => {
   for (const resume of release) resume();
   while (!call.writable) await new Promise(setImmediate);
   call.end();
-  equal((await answer).messages.length, sent / chunk.length);
+  equal((await response).messages.length, sent / chunk.length);
   dialer.close();
   await listener.close(0);
 });
@@ -256,7 +256,7 @@ test('a client that sends requests without reading the replies is not read', asy
   const waits = listener.queuedBytes;
   ok(waits < 20_000_000, `${waits} of 50,000,000 bytes wait`);
   release();
-  for (const { answer } of calls) equal((await answer).code, 0);
+  for (const { response } of calls) equal((await response).code, 0);
   equal(listener.queuedBytes, 0);
   dialer.close();
   await listener.close(0);
@@ -268,7 +268,7 @@ test('a graceful shutdown serves calls in flight and closes idle connections imm
   const dialer = new Dialer();
   const connection = await dialer.dial({ port });
   held.length = 0;
-  const { events, answer } = waiting();
+  const { events, response } = waiting();
   const call = connection.open(new CallHead('/test.Echo/Hold', 'localhost'), events);
   call.send(utf8('x'));
   const idle = await dial(port);
@@ -278,7 +278,7 @@ test('a graceful shutdown serves calls in flight and closes idle connections imm
   await rejects(dial(port));
   held[0]?.send(utf8('still here'));
   held[0]?.end();
-  deepEqual(await answer, { messages: ['still here'], code: 0, reason: '' });
+  deepEqual(await response, { messages: ['still here'], code: 0, reason: '' });
   await closed;
   equal(listener.connections, 0);
   dialer.close();

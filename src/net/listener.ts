@@ -22,15 +22,15 @@ import { ChunkPool } from '../wire/http2/output.js';
 import { takeOver } from './accepted-socket.js';
 import { addressKey, addressOfUrl, isSecure, type NetAddress, printAddress, resolveAddress } from './address.js';
 import { bind } from './bind.js';
-import type { Connections } from './connections.js';
-import { FirstBytes, type FirstProtocol } from './first-bytes.js';
+import type { ConnectionLimiter } from './connections.js';
+import { ProtocolSniffer, type SniffedProtocol } from './first-bytes.js';
 import { HeldConnections } from './held-connections.js';
 import type { Http1Server } from './http1/server.js';
 import { IdleTicker } from './idle-ticker.js';
-import { factsOf, isEncrypted } from './socket-facts.js';
-import { MachineSocket } from './sockets.js';
+import { connectionInfoOf, isEncrypted } from './socket-facts.js';
+import { Http2Socket } from './sockets.js';
 import { Handshakes } from './tls/handshakes.js';
-import { socketBeneath } from './tls/tls-alert.js';
+import { rawSocketOf } from './tls/tls-alert.js';
 import { hasCertificate, type TlsSettings } from './tls/tls-settings.js';
 import type { TlsWarnings } from './tls/tls-warnings.js';
 import { Turn } from './turn.js';
@@ -39,7 +39,7 @@ export interface ListenerOptions {
   /** Timeout for the TLS handshake, and again for the first bytes that show the protocol. */
   readonly handshakeTimeoutMs?: number;
   /** Limits the number of connections. Listeners of the same kind share it. */
-  readonly connections?: Connections;
+  readonly connections?: ConnectionLimiter;
   /** Shared between listeners whose members run in one process and should end their turns together. */
   readonly turn?: Turn;
   /** Receives warnings about failed handshakes, unreadable certificates, and certificates set for a plaintext URL. */
@@ -64,7 +64,7 @@ export interface ListenOptions {
 /**
  * The servers behind a listener: `grpc` gets HTTP/2 connections, and `http1` gets the others. If only one is given, it gets all connections.
  */
-export type Serving =
+export type Servers =
   | { readonly grpc: GrpcServer; readonly http1?: Http1Server }
   /** `isForClients` marks a port for HTTP only, as opposed to a port whose member cannot serve. */
   | { readonly grpc?: undefined; readonly http1: Http1Server; readonly isForClients?: boolean };
@@ -83,10 +83,10 @@ const tickMs = 25;
 /** The tick interval while no connection is urgent. The remaining timeouts are seconds long. */
 const idleTickMs = 500;
 /** Above this many connections, each tick checks only some of them. Each is still checked a few times a second. */
-const tickedAtOnce = 500;
+const socketsPerTick = 500;
 const ticksMax = 8;
 /** How long a server that is being replaced has to send its last replies. */
-const dismissMs = 200;
+const replaceGraceMs = 200;
 
 export class Listener {
   readonly #options: ListenerOptions;
@@ -98,13 +98,13 @@ export class Listener {
   readonly #bindings = new Map<string, Binding>();
   /** Connections that wait for `serve`. */
   readonly #held = new HeldConnections();
-  #holds = true;
-  readonly #firstBytes = new FirstBytes();
-  readonly #sockets = new Set<MachineSocket<ServerCall>>();
+  #isHolding = true;
+  readonly #sniffer = new ProtocolSniffer();
+  readonly #sockets = new Set<Http2Socket<ServerCall>>();
   /** The position in the connection list at which the next tick continues. */
-  #nextTicked: IterableIterator<MachineSocket<ServerCall>> = this.#sockets.values();
+  #nextTicked: IterableIterator<Http2Socket<ServerCall>> = this.#sockets.values();
   readonly #http1Sockets = new Set<Socket>();
-  #serving: Serving | undefined;
+  #protocolServers: Servers | undefined;
   readonly #ticker = new IdleTicker({ busyMs: tickMs, idleMs: idleTickMs }, () => this.#tick());
 
   constructor(options: ListenerOptions = {}) {
@@ -117,19 +117,19 @@ export class Listener {
    * Starts serving the held connections and all later ones. If it replaces a server, that server's connections are
    * closed.
    */
-  serve(serving: Serving): void {
-    if (this.#serving !== undefined) this.#dismiss(this.#serving);
-    this.#serving = serving;
+  serve(servers: Servers): void {
+    if (this.#protocolServers !== undefined) this.#retire(this.#protocolServers);
+    this.#protocolServers = servers;
     this.#held.release();
   }
 
   /** Sets whether connections wait for `serve`. If not, they are closed, and so are those that wait already. */
-  hold(holds: boolean): void {
-    this.#holds = holds;
-    if (!holds) this.#held.close();
+  hold(isHolding: boolean): void {
+    this.#isHolding = isHolding;
+    if (!isHolding) this.#held.close();
   }
 
-  #drain(sockets: Iterable<MachineSocket<ServerCall>> = this.#sockets): void {
+  #drain(sockets: Iterable<Http2Socket<ServerCall>> = this.#sockets): void {
     for (const { machine } of sockets) {
       // The time that a quiet connection last saw is too old to count its grace period from.
       machine?.http2.resumeClock(this.nowMs());
@@ -138,13 +138,13 @@ export class Listener {
     this.#ticker.wake();
   }
 
-  #dismiss({ http1 }: Serving): void {
+  #retire({ http1 }: Servers): void {
     const sockets = [...this.#http1Sockets, ...[...this.#sockets].map(({ socket }) => socket)];
     this.#drain();
     http1?.close();
     setTimeout(() => {
       for (const socket of sockets) socket.destroy();
-    }, dismissMs).unref();
+    }, replaceGraceMs).unref();
   }
 
   /** The clock that `Call.deadlineMs` refers to. */
@@ -152,9 +152,9 @@ export class Listener {
 
   /** Number of open connections in any state. */
   get connections(): number {
-    let begun = this.#held.size + this.#firstBytes.size;
-    for (const { handshakes } of this.#bindings.values()) begun += handshakes?.size ?? 0;
-    return begun + this.#sockets.size + this.#http1Sockets.size;
+    let pending = this.#held.size + this.#sniffer.size;
+    for (const { handshakes } of this.#bindings.values()) pending += handshakes?.size ?? 0;
+    return pending + this.#sockets.size + this.#http1Sockets.size;
   }
 
   /** Bytes of replies that are buffered because clients do not read them. */
@@ -182,7 +182,7 @@ export class Listener {
     const binding: Binding = { isPlain: handshakes === undefined, handshakes };
     // Only plain sockets use the shared read buffer, because Node's TLS layer does its own reading.
     const accepted = (socket: Socket) =>
-      this.#arrived(binding.handshakes === undefined ? takeOver(socket) : socket, binding);
+      this.#onConnection(binding.handshakes === undefined ? takeOver(socket) : socket, binding);
     const bound = await bind(address, accepted, this.#options);
     this.#bindings.set(addressKey(bound.address), binding);
     this.#servers.add(bound.server);
@@ -197,7 +197,7 @@ export class Listener {
       tls,
       { timeoutMs: this.#handshakeTimeoutMs, checksAddresses },
       {
-        protocols: () => protocolsOf(this.#serving),
+        protocols: () => protocolsOf(this.#protocolServers),
         secured: this.#accept,
         failed: (handshake) => warnings?.rejected(handshake),
         unreadable: (files) => warnings?.unreadable(files),
@@ -205,20 +205,20 @@ export class Listener {
     );
   }
 
-  #arrived(socket: Socket, binding: Binding): void {
+  #onConnection(socket: Socket, binding: Binding): void {
     this.#options.connections?.admit(socket);
     if (socket.destroyed) return;
     this.#ticker.wake();
-    if (this.#serving !== undefined) return this.#begin(socket, binding);
-    if (!this.#holds) return void socket.destroy();
-    this.#held.add(socket, () => this.#begin(socket, binding));
+    if (this.#protocolServers !== undefined) return this.#startConnection(socket, binding);
+    if (!this.#isHolding) return void socket.destroy();
+    this.#held.add(socket, () => this.#startConnection(socket, binding));
   }
 
-  #begin(socket: Socket, { isPlain, handshakes }: Binding): void {
+  #startConnection(socket: Socket, { isPlain, handshakes }: Binding): void {
     if (handshakes === undefined) return this.#accept(socket);
     if (!isPlain) return handshakes.begin(socket);
     const acceptedMs = this.nowMs();
-    this.#firstBytes.read(socket, acceptedMs, (protocol) => {
+    this.#sniffer.read(socket, acceptedMs, (protocol) => {
       if (protocol === 'tls') handshakes.begin(socket);
       else this.#serveAs(protocol, socket, acceptedMs);
     });
@@ -228,16 +228,16 @@ export class Listener {
   readonly #accept = (socket: Socket): void => {
     const acceptedMs = this.nowMs();
     const chosen = isEncrypted(socket) && socket.alpnProtocol;
-    const { grpc, http1 } = this.#serving ?? {};
+    const { grpc, http1 } = this.#protocolServers ?? {};
     if (typeof chosen === 'string') this.#serveAs(chosen === alpn.http2 ? 'http2' : 'http1', socket, acceptedMs);
     else if (grpc === undefined || http1 === undefined) this.#serveAs('http1', socket, acceptedMs);
-    else this.#firstBytes.read(socket, acceptedMs, (protocol) => this.#serveAs(protocol, socket, acceptedMs));
+    else this.#sniffer.read(socket, acceptedMs, (protocol) => this.#serveAs(protocol, socket, acceptedMs));
   };
 
   /** If there is a server for one protocol only, it gets all connections. */
-  #serveAs(protocol: FirstProtocol, socket: Socket, acceptedMs: number): void {
-    check(this.#serving !== undefined, 'connections are held until serve is called');
-    const { grpc, http1 } = this.#serving;
+  #serveAs(protocol: SniffedProtocol, socket: Socket, acceptedMs: number): void {
+    check(this.#protocolServers !== undefined, 'connections are held until serve is called');
+    const { grpc, http1 } = this.#protocolServers;
     if (grpc !== undefined && (protocol === 'http2' || http1 === undefined)) this.#serveHttp2(socket, acceptedMs, grpc);
     else if (http1 !== undefined) this.#serveHttp1(socket, http1);
   }
@@ -248,32 +248,33 @@ export class Listener {
     const connection = http1.connect(socket);
     this.#countBuffers(
       socket,
-      () => connection.leave(),
+      () => connection.closeWhenIdle(),
       () => connection.isServing,
     );
   }
 
-  #countBuffers(socket: Socket, leave: () => void, isWaiting: () => boolean): void {
-    if (isEncrypted(socket))
-      this.#options.connections?.buffers?.observe(socket, socketBeneath(socket), leave, isWaiting);
+  #countBuffers(socket: Socket, close: () => void, isWaiting: () => boolean): void {
+    if (isEncrypted(socket)) this.#options.connections?.buffers?.observe(socket, rawSocketOf(socket), close, isWaiting);
   }
 
   /** `acceptedMs` is when the connection was accepted. The timeout for the client's preface runs from then. */
   #serveHttp2(socket: Socket, acceptedMs: number, grpc: GrpcServer): void {
-    if (this.#options.connections?.admitPermanently(socketBeneath(socket)) === false) return;
-    const held = new MachineSocket<ServerCall>(socket, this.#turn, this.nowMs, () => this.#sockets.delete(held));
+    if (this.#options.connections?.admitPermanently(rawSocketOf(socket)) === false) return;
+    const http2Socket = new Http2Socket<ServerCall>(socket, this.#turn, this.nowMs, () =>
+      this.#sockets.delete(http2Socket),
+    );
     const machine = grpc.connect({
-      facts: factsOf(socket),
+      facts: connectionInfoOf(socket),
       pool: this.#pool,
       nowMs: acceptedMs,
-      wake: () => this.#turn.markDirty(held),
+      wake: () => this.#turn.markDirty(http2Socket),
     });
-    held.onUrgent = () => this.#ticker.wake();
-    this.#sockets.add(held);
-    held.attach(machine);
+    http2Socket.onUrgent = () => this.#ticker.wake();
+    this.#sockets.add(http2Socket);
+    http2Socket.attach(machine);
     this.#countBuffers(
       socket,
-      () => this.#drain([held]),
+      () => this.#drain([http2Socket]),
       () => machine.hasWaitingCall,
     );
   }
@@ -281,8 +282,8 @@ export class Listener {
   /** Returns whether the next tick is needed soon. */
   #tick(): boolean {
     const nowMs = this.nowMs();
-    let isBusy = this.#sockets.size >= tickedAtOnce;
-    const count = Math.max(tickedAtOnce, Math.ceil(this.#sockets.size / ticksMax));
+    let isBusy = this.#sockets.size >= socketsPerTick;
+    const count = Math.max(socketsPerTick, Math.ceil(this.#sockets.size / ticksMax));
     for (let i = 0; i < count; i++) {
       const { value: socket, done } = this.#nextTicked.next();
       if (done === true) {
@@ -290,9 +291,9 @@ export class Listener {
         break;
       }
       socket.tick(nowMs);
-      isBusy ||= socket.machine?.isUrgent === true;
+      isBusy ||= socket.machine?.needsFrequentTicks === true;
     }
-    this.#firstBytes.expire(nowMs, this.#handshakeTimeoutMs);
+    this.#sniffer.expire(nowMs, this.#handshakeTimeoutMs);
     return isBusy;
   }
 
@@ -305,9 +306,9 @@ export class Listener {
     this.#servers.clear();
     this.#held.close();
     for (const { handshakes } of this.#bindings.values()) handshakes?.close();
-    this.#firstBytes.close();
+    this.#sniffer.close();
     this.#drain();
-    this.#serving?.http1?.close();
+    this.#protocolServers?.http1?.close();
     const untilMs = this.nowMs() + graceMs;
     while (this.connections > 0 && this.nowMs() < untilMs) await new Promise((resolve) => setTimeout(resolve, 5));
     for (const { socket } of this.#sockets) socket.destroy();
@@ -316,10 +317,10 @@ export class Listener {
   }
 }
 
-function protocolsOf(serving: Serving | undefined): readonly string[] {
+function protocolsOf(servers: Servers | undefined): readonly string[] {
   const protocols: string[] = [];
-  if (serving?.grpc !== undefined) protocols.push(alpn.http2);
-  if (serving?.http1 !== undefined) protocols.push(alpn.http1);
-  if (serving?.grpc === undefined && serving?.isForClients === true) protocols.push(servingProtocol);
+  if (servers?.grpc !== undefined) protocols.push(alpn.http2);
+  if (servers?.http1 !== undefined) protocols.push(alpn.http1);
+  if (servers?.grpc === undefined && servers?.isForClients === true) protocols.push(servingProtocol);
   return protocols;
 }

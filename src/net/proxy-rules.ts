@@ -36,13 +36,13 @@ export function parseProxy(text: string, traffic: Traffic): ProxyServer | undefi
     /^(?:([a-z][a-z\d+.-]*):\/\/)?(?:([^/?#]*)@)?([^/?#@]+)(?:[/?#][^@]*)?$/i.exec(text.trim()) ?? [];
   const address = urlAddress(`http://${authority}`);
   if (!address.ok || authority === '') return undefined;
-  const named = /^socks5h?$/i.test(scheme) ? 'socks5' : /^https$/i.test(scheme) ? 'https' : 'http';
+  const protocol = /^socks5h?$/i.test(scheme) ? 'socks5' : /^https$/i.test(scheme) ? 'https' : 'http';
   // Whatever the scheme says, Go's gRPC talks to a proxy without TLS, by default on port 443.
-  const isOfGrpc = traffic === 'grpc' && named !== 'socks5';
-  const { host, port = portsDefault[isOfGrpc ? 'https' : named] } = address.value;
+  const isGrpcProxy = traffic === 'grpc' && protocol !== 'socks5';
+  const { host, port = portsDefault[isGrpcProxy ? 'https' : protocol] } = address.value;
   const [, user = '', password = ''] = /^([^:]*):?(.*)$/s.exec(userInfo ?? '') ?? [];
   const login = { user: percentDecode(user), password: percentDecode(password) };
-  return { protocol: isOfGrpc ? 'http' : named, host, port, ...(userInfo !== undefined && { login }) };
+  return { protocol: isGrpcProxy ? 'http' : protocol, host, port, ...(userInfo !== undefined && { login }) };
 }
 
 function isExempt({ host, port }: HostPort, noProxy: string): boolean {
@@ -68,7 +68,7 @@ function matches(entry: string, target: Ip | string, targetPort: number): boolea
 }
 
 /** The header with the credentials for an HTTP proxy. */
-export function loginHeader({ login }: ProxyServer): Readonly<Record<string, string>> {
+export function proxyAuthHeader({ login }: ProxyServer): Readonly<Record<string, string>> {
   if (login === undefined) return {};
   return { 'Proxy-Authorization': `Basic ${Buffer.from(`${login.user}:${login.password}`).toString('base64')}` };
 }

@@ -9,7 +9,7 @@ import { create, type DescMethod, toJsonString } from '@bufbuild/protobuf';
 import type { Passwords } from '../auth/passwords.js';
 import { utf8 } from '../base/bytes.js';
 import { Auth, Cluster, KV, Maintenance } from '../gen/etcdserverpb/rpc_pb.js';
-import type { Assembled } from '../member/assembly.js';
+import type { AssembledMember } from '../member/assembly.js';
 import { MemoryServers, TypedCall } from '../server/fixtures/memory-servers.js';
 import { plainPasswords } from '../server/fixtures/plain-passwords.js';
 import { Http1Server, http1Limits } from './http1/server.js';
@@ -31,7 +31,7 @@ class Stage {
       args[1] === 'slow' ? this.hashing.push(() => plainPasswords.hash(...args)) : plainPasswords.hash(...args);
     const servers = new MemoryServers(3, { servesV2: true }, { ...plainPasswords, hash });
     t.mock.method(performance, 'now', () => servers.nowMs);
-    servers.answer = (_member, { path }, answered) =>
+    servers.handlePeer = (_member, { path }, answered) =>
       answered(path === '/version' ? { status: 200, body: utf8('{"etcdserver":"3.7.0"}') } : undefined);
     this.servers = servers;
     this.leader = Number(servers.leader?.id);
@@ -45,8 +45,8 @@ class Stage {
     servers.settle();
   }
 
-  get state(): Assembled {
-    return this.servers.member(this.leader).parts;
+  get state(): AssembledMember {
+    return this.servers.member(this.leader).assembled;
   }
 }
 
@@ -59,7 +59,7 @@ function grpc({ servers, follower, chief }: Stage, [method, fields]: V3, timeout
   const call = new TypedCall(servers.methods(follower), method, chief);
   if (timeoutMs !== undefined) call.deadlineMs = servers.nowMs + timeoutMs;
   call.say(fields);
-  return { succeeded: () => call.refusal === '', leave: () => call.cancel() };
+  return { succeeded: () => call.error === '', leave: () => call.cancel() };
 }
 
 /** A client that leaves closes its connection, which the server sees only as the end of its input. */
@@ -95,7 +95,7 @@ function json(stage: Stage, [method, fields, path]: V3, timeoutMs?: number): Pro
 const waits = {
   'a leader'({ servers, follower }: Stage) {
     servers.isolate(follower);
-    servers.until(() => servers.member(follower).replica.leader === 0n, 'the loss of the leader');
+    servers.until(() => servers.member(follower).localMember.leader === 0n, 'the loss of the leader');
     return { end: () => servers.heal() };
   },
   'a read index'({ servers, follower }: Stage) {
@@ -136,7 +136,7 @@ interface Row {
   readonly v3?: V3;
   readonly v2?: V2;
   /** Whether the write has happened. A read has none. */
-  isWritten?(state: Assembled): boolean;
+  isWritten?(state: AssembledMember): boolean;
   /** Applying checks no permission, and a member that gets a leader proposes before it has caught up. */
   readonly missesRevocation?: true;
 }
@@ -144,11 +144,11 @@ interface Row {
 const update = {
   v3: [Cluster.method.memberUpdate, { ID: 3n, peerURLs }, 'cluster/member/update'],
   v2: ['PUT /v2/members/3', JSON.stringify({ peerURLs })],
-  isWritten: ({ members }: Assembled) => members.list().some(({ peerUrls }) => peerUrls[0] === peerURLs[0]),
+  isWritten: ({ members }: AssembledMember) => members.list().some(({ peerUrls }) => peerUrls[0] === peerURLs[0]),
 } as const;
 const userAdd = {
   v3: [Auth.method.userAdd, { name: 'ada', password: 'slow' }, 'auth/user/add'],
-  isWritten: ({ auth }: Assembled) => auth.user('ada') !== undefined,
+  isWritten: ({ auth }: AssembledMember) => auth.user('ada') !== undefined,
 } as const;
 
 const rows: readonly Row[] = [
@@ -228,5 +228,5 @@ for (const event of ['leaves', 'times out', 'loses its role'] as const)
     servers.heal();
     servers.pass(1000);
     equal(client.succeeded(), event !== 'leaves');
-    for (const { parts } of servers.members) equal(parts.store.get(key) !== undefined, true);
+    for (const { assembled } of servers.members) equal(assembled.store.get(key) !== undefined, true);
   });

@@ -1,25 +1,25 @@
 // Proves: host names in URLs are resolved, each is looked up once, and failed lookups are retried.
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { parsed, refused } from '../base/go-text.js';
+import { parsed, parseFailure } from '../base/go-text.js';
 import { silentLogger } from '../base/logger.js';
 import { resolverFor } from './resolve-urls.js';
 
 const urls = ['http://a:1', 'http://a:2', 'https://b:1', 'http://localhost:1', 'http://10.0.0.9:1', 'unix://c:1'];
 
 test('names, addresses and sockets', async () => {
-  const asked: string[] = [];
+  const queried: string[] = [];
   let misses = 2;
   const resolve = await resolverFor(urls, {
     log: silentLogger,
     retryMs: 1,
     async find(host) {
-      asked.push(host);
+      queried.push(host);
       if (host === 'b' && misses-- > 0) throw new Error('not yet');
       return host === 'a' ? '10.0.0.1' : 'fd00::1';
     },
   });
-  deepEqual(asked, ['a', 'b', 'b', 'b']);
+  deepEqual(queried, ['a', 'b', 'b', 'b']);
   deepEqual(resolve(urls), parsed(['http://10.0.0.1:1', 'http://10.0.0.1:2', 'https://[fd00::1]:1', ...urls.slice(3)]));
 });
 
@@ -27,7 +27,7 @@ test('a name that does not resolve', async () => {
   const find = () => Promise.reject(new Error('ENOTFOUND'));
   const resolve = await resolverFor(urls, { log: silentLogger, waitMs: 5, retryMs: 1, find });
   deepEqual(resolve(['http://10.0.0.9:1']), parsed(['http://10.0.0.9:1']));
-  deepEqual(resolve(urls), refused('failed to resolve "http://a:1" (lookup a: no such host)'));
+  deepEqual(resolve(urls), parseFailure('failed to resolve "http://a:1" (lookup a: no such host)'));
 });
 
 test('addresses get one spelling', async () => {
@@ -41,6 +41,6 @@ test('a name without an answer is not waited for once the others are enough', as
     host === 'b'
       ? Promise.resolve('10.0.0.2')
       : new Promise<string>((_, reject) => signal.addEventListener('abort', reject));
-  const resolve = await resolverFor(urls, { log: silentLogger, find, isEnough: (sofar) => sofar(['https://b:1']).ok });
+  const resolve = await resolverFor(urls, { log: silentLogger, find, canStop: (sofar) => sofar(['https://b:1']).ok });
   deepEqual(resolve(['https://b:1']), parsed(['https://10.0.0.2:1']));
 });

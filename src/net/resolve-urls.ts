@@ -1,8 +1,8 @@
 /** Resolves the hosts in URLs, so that they can be compared. It retries names that do not resolve, up to a time limit. */
 import { setMaxListeners } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { faultText } from '../base/fault.js';
-import { type Parsed, parsed, printDuration, quote, refused } from '../base/go-text.js';
+import { errorText } from '../base/fault.js';
+import { type Parsed, parsed, parseFailure, printDuration, quote } from '../base/go-text.js';
 import { joinHostPort, parseIp, printIp } from '../base/ip.js';
 import type { Logger } from '../base/logger.js';
 import { urlAddress, urlOf } from '../base/urls.js';
@@ -21,14 +21,14 @@ export interface ResolverOptions {
   /** Looks up the address of a name, and rejects if it has none. The default is the system's resolver. */
   readonly find?: (host: string, signal: AbortSignal) => Promise<string>;
   /** Called after each lookup. If it returns true, the remaining lookups are abandoned. */
-  readonly isEnough?: (resolve: Resolve) => boolean;
+  readonly canStop?: (resolve: Resolve) => boolean;
 }
 
 /** Looks up all host names in `urls` in parallel. Returns a function that resolves URLs from those results. */
 export async function resolverFor(urls: readonly string[], options: ResolverOptions): Promise<Resolve> {
-  const enough = new AbortController();
-  setMaxListeners(0, enough.signal);
-  const limits = { untilMs: performance.now() + (options.waitMs ?? waitMsMax), signal: enough.signal };
+  const abort = new AbortController();
+  setMaxListeners(0, abort.signal);
+  const limits = { untilMs: performance.now() + (options.waitMs ?? waitMsMax), signal: abort.signal };
   const urlsByName = new Map<string, string>();
   for (const url of urls) {
     const host = partsOf(url)?.host;
@@ -36,19 +36,19 @@ export async function resolverFor(urls: readonly string[], options: ResolverOpti
   }
   const found = new Map<string, Parsed<string>>();
   const resolve = resolveFrom(found);
-  if (options.isEnough?.(resolve) === true) return resolve;
+  if (options.canStop?.(resolve) === true) return resolve;
   const lookUp = async ([host, url]: [string, string]) => {
     found.set(host, await addressOf(url, host, limits, options));
-    if (options.isEnough?.(resolve) === true) enough.abort();
+    if (options.canStop?.(resolve) === true) abort.abort();
   };
   await Promise.allSettled([...urlsByName].map(lookUp));
   return resolve;
 }
 
 function resolveFrom(found: ReadonlyMap<string, Parsed<string>>): Resolve {
-  return (wanted) => {
+  return (urls) => {
     const resolved: string[] = [];
-    for (const url of wanted) {
+    for (const url of urls) {
       const result = withAddress(url, found);
       if (!result.ok) return result;
       resolved.push(result.value);
@@ -71,12 +71,12 @@ function withAddress(url: string, found: ReadonlyMap<string, Parsed<string>>): P
   if (parts === undefined) return parsed(url);
   const { scheme, host, port } = parts;
   const ip = parseIp(host);
-  const address = ip === undefined ? (found.get(host) ?? refused(unknown(host))) : parsed(printIp(ip));
-  if (!address.ok) return refused(`failed to resolve ${quote(url)} (${address.why})`);
+  const address = ip === undefined ? (found.get(host) ?? parseFailure(noSuchHostText(host))) : parsed(printIp(ip));
+  if (!address.ok) return parseFailure(`failed to resolve ${quote(url)} (${address.why})`);
   return parsed(urlOf(scheme, joinHostPort(address.value, port)));
 }
 
-const unknown = (host: string) => `lookup ${host}: no such host`;
+const noSuchHostText = (host: string) => `lookup ${host}: no such host`;
 
 /** Rejects only if the signal is aborted. */
 async function addressOf(
@@ -92,9 +92,10 @@ async function addressOf(
       return parsed(address);
     } catch (cause) {
       signal.throwIfAborted();
-      const error = faultText(cause);
+      const error = errorText(cause);
       log.warn('failed to resolve URL Host', { url, host, 'retry-interval': printDuration(retryMs), error });
-      if (performance.now() + retryMs > untilMs) return refused(cause instanceof LookupError ? error : unknown(host));
+      if (performance.now() + retryMs > untilMs)
+        return parseFailure(cause instanceof LookupError ? error : noSuchHostText(host));
       await sleep(retryMs, undefined, { signal });
     }
   }

@@ -38,9 +38,9 @@ export class RouteAgent extends Agent {
   }
 
   /** Opens a request whose body the caller writes. It emits 'socket' when the connection is established. */
-  open(route: HttpRoute, head: RequestHead, answered: (response: IncomingMessage) => void): ClientRequest {
+  open(route: HttpRoute, head: RequestHead, onResponse: (response: IncomingMessage) => void): ClientRequest {
     const { host, port, path, secure } = route.server;
-    let dialing: AbortController | undefined;
+    let dialAbort: AbortController | undefined;
     const options = {
       ...head,
       // The agent uses this as the key of its connection pool.
@@ -49,47 +49,47 @@ export class RouteAgent extends Agent {
       headers: { ...route.headers, ...head.headers },
       agent: this,
       connect: () => {
-        dialing = new AbortController();
-        if (head.signal?.aborted === true) dialing.abort(head.signal.reason);
-        return this.#dial(route, dialing);
+        dialAbort = new AbortController();
+        if (head.signal?.aborted === true) dialAbort.abort(head.signal.reason);
+        return this.#dial(route, dialAbort);
       },
     };
-    const sent = this.#request(options, answered);
-    if (dialing === undefined) return sent;
+    const sent = this.#request(options, onResponse);
+    if (dialAbort === undefined) return sent;
     // A destroyed request emits no event until it has a socket.
     sent.destroy = (error) => {
-      dialing?.abort(error);
+      dialAbort?.abort(error);
       return Object.getPrototypeOf(sent).destroy.call(sent, error);
     };
     return sent;
   }
 
   /** Node throws if a header or the path has a character that it cannot send. Such a request fails like a dial instead. */
-  #request(options: RequestOptions, answered: (response: IncomingMessage) => void): ClientRequest {
+  #request(options: RequestOptions, onResponse: (response: IncomingMessage) => void): ClientRequest {
     try {
-      return request(options, answered);
+      return request(options, onResponse);
     } catch (cause) {
       const failing = { agent: this, connect: () => Promise.reject(cause) };
       return request(failing);
     }
   }
 
-  async #dial(route: HttpRoute, dialing: AbortController): Promise<Socket> {
-    const late = setTimeout(
-      () => dialing.abort(new Error(`dial tcp ${route.server.authority}: i/o timeout`)),
+  async #dial(route: HttpRoute, dialAbort: AbortController): Promise<Socket> {
+    const timer = setTimeout(
+      () => dialAbort.abort(new Error(`dial tcp ${route.server.authority}: i/o timeout`)),
       this.#dialTimeoutMs,
     );
-    this.#dials.add(dialing);
+    this.#dials.add(dialAbort);
     try {
-      return await route.dial(dialing.signal);
+      return await route.dial(dialAbort.signal);
     } finally {
-      clearTimeout(late);
-      this.#dials.delete(dialing);
+      clearTimeout(timer);
+      this.#dials.delete(dialAbort);
     }
   }
 
   override destroy(): void {
-    for (const dialing of this.#dials) dialing.abort();
+    for (const dialAbort of this.#dials) dialAbort.abort();
     super.destroy();
   }
 

@@ -5,7 +5,7 @@ import { createServer } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import { type TestContext, test } from 'node:test';
 import { silentLogger } from '../base/logger.js';
-import { askForMembers } from './running-cluster.js';
+import { fetchMembers } from './running-cluster.js';
 import { SecureDialing } from './tls/secure-dialing.js';
 
 const dialing = new SecureDialing({}, silentLogger);
@@ -29,8 +29,8 @@ async function peer(t: TestContext, clusterId: string, isLearner: boolean | 'unl
 test("a voter's list is preferred to that of a learner", async (t) => {
   const [learner, voter] = [await peer(t, '1', true), await peer(t, '2', false)];
   const idFrom = async (...urls: string[]) => {
-    const answer = await askForMembers(urls, { timeoutMs: 60_000, dialing }, silentLogger);
-    return answer.ok ? answer.value.id : answer.why;
+    const result = await fetchMembers(urls, { timeoutMs: 60_000, dialing }, silentLogger);
+    return result.ok ? result.value.id : result.why;
   };
   equal(await idFrom(learner, await peer(t, '3', 'unlisted'), voter), 2n);
   equal(await idFrom(learner), 1n);

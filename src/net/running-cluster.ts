@@ -1,12 +1,12 @@
 /** Fetches the member list from a running cluster. */
-import { faultText } from '../base/fault.js';
-import { type Parsed, parsed, refused } from '../base/go-text.js';
+import { errorText } from '../base/fault.js';
+import { type Parsed, parsed, parseFailure } from '../base/go-text.js';
 import { idFromHex } from '../base/ids.js';
 import { parseJson } from '../base/json.js';
 import type { Logger } from '../base/logger.js';
 import type { RunningCluster } from '../cluster/joining.js';
 import { membersOfJson } from '../cluster/member.js';
-import { get, type HttpReply, type RequestOptions } from './http-client.js';
+import { get, type HttpClientResponse, type RequestOptions } from './http-client.js';
 
 /** etcd's timeout for a request for the list of members. */
 export const membersTimeoutMs = 10_000;
@@ -15,38 +15,38 @@ export const membersTimeoutMs = 10_000;
  * Asks the URLs one after the other, and uses the first answer of a peer that lists itself as a voter. Any other list
  * counts only if there is no such answer, because a read replica may be far behind for a long time.
  */
-export async function askForMembers(
+export async function fetchMembers(
   urls: readonly string[],
-  ask: RequestOptions,
+  options: RequestOptions,
   log: Logger,
 ): Promise<Parsed<RunningCluster>> {
   let fallback: Parsed<RunningCluster> | undefined;
   for (const url of urls) {
     try {
-      const answer = await clusterAt(url, ask);
-      if (!answer.ok) log.warn(answer.why, { address: `${url}/members` });
-      else if (answer.value.members.length === 0)
-        fallback ??= refused('failed to get raft cluster member(s) from the given URLs');
-      else if (answer.value.members.some(({ isLearner, peerUrls }) => !isLearner && peerUrls.includes(url)))
-        return answer;
-      else if (fallback?.ok !== true) fallback = answer;
+      const result = await fetchCluster(url, options);
+      if (!result.ok) log.warn(result.why, { address: `${url}/members` });
+      else if (result.value.members.length === 0)
+        fallback ??= parseFailure('failed to get raft cluster member(s) from the given URLs');
+      else if (result.value.members.some(({ isLearner, peerUrls }) => !isLearner && peerUrls.includes(url)))
+        return result;
+      else if (fallback?.ok !== true) fallback = result;
     } catch (cause) {
-      log.warn('failed to get cluster response', { address: `${url}/members`, error: faultText(cause) });
+      log.warn('failed to get cluster response', { address: `${url}/members`, error: errorText(cause) });
     }
   }
-  return fallback ?? refused('could not retrieve cluster information from the given URLs');
+  return fallback ?? parseFailure('could not retrieve cluster information from the given URLs');
 }
 
 /** Rejects if the member does not answer. */
-export async function clusterAt(url: string, ask: RequestOptions): Promise<Parsed<RunningCluster>> {
-  return clusterIn(await get(url, '/members', ask));
+export async function fetchCluster(url: string, options: RequestOptions): Promise<Parsed<RunningCluster>> {
+  return parseCluster(await get(url, '/members', options));
 }
 
 /** Reads an answer to `GET /members`. */
-export function clusterIn({ headers, body }: HttpReply): Parsed<RunningCluster> {
+export function parseCluster({ headers, body }: HttpClientResponse): Parsed<RunningCluster> {
   const members = membersOfJson(parseJson(body));
   const id = idFromHex(String(headers['x-etcd-cluster-id'] ?? ''));
-  if (members === undefined) return refused('failed to unmarshal cluster response');
-  if (id === undefined) return refused('failed to parse cluster ID');
+  if (members === undefined) return parseFailure('failed to unmarshal cluster response');
+  if (id === undefined) return parseFailure('failed to parse cluster ID');
   return parsed({ id: id as RunningCluster['id'], members });
 }

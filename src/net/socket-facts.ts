@@ -5,31 +5,31 @@ import { Socket } from 'node:net';
 import type { Duplex } from 'node:stream';
 import type { TLSSocket } from 'node:tls';
 import { joinHostPort } from '../base/ip.js';
-import type { ConnectionFacts } from '../wire/connection-facts.js';
+import type { ConnectionInfo } from '../wire/connection-facts.js';
 
-const known = new WeakMap<Duplex, ConnectionFacts>();
+const cache = new WeakMap<Duplex, ConnectionInfo>();
 
 /** `instanceof` would load `node:tls`, with its root certificates, in programs that do not need it. */
 export const isEncrypted = (socket: Duplex): socket is TLSSocket => (socket as Partial<TLSSocket>).encrypted === true;
 
-export function factsOf(socket: Duplex): ConnectionFacts {
-  const before = known.get(socket);
-  if (before !== undefined) return before;
+export function connectionInfoOf(socket: Duplex): ConnectionInfo {
+  const cached = cache.get(socket);
+  if (cached !== undefined) return cached;
   const { remoteAddress, remotePort, localAddress, localPort } = socket instanceof Socket ? socket : {};
-  const facts = {
+  const info = {
     // As in Go, `@` stands for no address.
     peer: addressText(remoteAddress, remotePort) ?? '@',
     local: addressText(localAddress, localPort),
     secure: isEncrypted(socket),
     commonName: undefined,
   };
-  known.set(socket, facts);
-  return facts;
+  cache.set(socket, info);
+  return info;
 }
 
 /** Records the common name of a client's certificate. Call this only after the certificate has passed all checks. */
-export function identify(socket: TLSSocket, commonName: string): void {
-  known.set(socket, { ...factsOf(socket), commonName });
+export function setCommonName(socket: TLSSocket, commonName: string): void {
+  cache.set(socket, { ...connectionInfoOf(socket), commonName });
 }
 
 /** Returns `127.0.0.1:51312`, or undefined if there is no address. */

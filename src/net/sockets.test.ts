@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { noBytes } from '../base/bytes.js';
 import type { Connection } from '../wire/http2/connection.js';
 import type { Stream } from '../wire/http2/stream.js';
-import { type Machine, MachineSocket } from './sockets.js';
+import { type Http2Machine, Http2Socket } from './sockets.js';
 import { Turn } from './turn.js';
 
 /** A socket whose peer takes nothing until `accept` is called. */
@@ -21,7 +21,7 @@ class UnreadSocket extends Duplex {
 }
 
 /** A machine with 2 MB of output. */
-function machineOf(isServer: boolean): Machine<Stream> {
+function machineOf(isServer: boolean): Http2Machine<Stream> {
   const output = { pendingBytes: 0, written() {} };
   const sender = { blocked: false, queuedBytes: 0, output, pump() {} };
   const http2 = { isServer, sender, finished: false } as unknown as Connection<Stream>;
@@ -39,7 +39,7 @@ for (const isServer of [true, false])
     const socket = new UnreadSocket();
     // The clock makes every chunk look slow, so that the connection also yields to others.
     let nowMs = 0;
-    const held = new MachineSocket(
+    const held = new Http2Socket(
       socket as unknown as Socket,
       new Turn(),
       () => (nowMs += 10),
@@ -75,7 +75,7 @@ test('a connection that is finished sends all of its last response', () => {
       output.pendingBytes = 0;
       return [bytes];
     };
-    const held = new MachineSocket(
+    const held = new Http2Socket(
       socket as unknown as Socket,
       new Turn(),
       () => 0,

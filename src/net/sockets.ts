@@ -7,7 +7,7 @@
  */
 import type { Socket } from 'node:net';
 import { type Bytes, plainBytes } from '../base/bytes.js';
-import { type Connection, unansweredPing } from '../wire/http2/connection.js';
+import { type Connection, pingTimeoutReason } from '../wire/http2/connection.js';
 import type { Stream } from '../wire/http2/stream.js';
 import { readChunks, writeChunk } from './accepted-socket.js';
 import { isEncrypted } from './socket-facts.js';
@@ -30,13 +30,13 @@ const chunkMsMax = 2;
  */
 const lingerMs = 1_000;
 /** Like `lingerMs`, for a peer that violated the protocol. Its socket is no longer read. */
-const cutMs = 300;
+const failedLingerMs = 300;
 
 /** The state machine behind a socket: `ServerConnection` or `ClientConnection`. */
-export interface Machine<S extends Stream> {
+export interface Http2Machine<S extends Stream> {
   readonly http2: Connection<S>;
   /** Whether something is due so soon that ticks must be frequent. */
-  readonly isUrgent?: boolean;
+  readonly needsFrequentTicks?: boolean;
   receive(chunk: Bytes, nowMs: number): void;
   takeOutput(): Bytes[];
   /** Starts the calls that were delayed by backpressure. Returns true if there were any. */
@@ -55,7 +55,7 @@ export interface Machine<S extends Stream> {
 export const hasPeerClosed = ({ readableEnded, errored }: Pick<Socket, 'readableEnded' | 'errored'>): boolean =>
   readableEnded || errored !== null;
 
-export class MachineSocket<S extends Stream> implements Flushable {
+export class Http2Socket<S extends Stream> implements Flushable {
   /** Called when input has made the machine urgent. */
   onUrgent: (() => void) | undefined;
   /**
@@ -63,10 +63,10 @@ export class MachineSocket<S extends Stream> implements Flushable {
    * requests, which could then be applied after the caller's later ones.
    */
   resettable: Socket | undefined;
-  #machine: Machine<S> | undefined;
+  #machine: Http2Machine<S> | undefined;
   /** When the length of the socket's write queue last changed, and its length then. */
-  #movedMs = 0;
-  #heldBytes = 0;
+  #progressMs = 0;
+  #queuedBytes = 0;
   #ended = false;
   readonly #isSecure: boolean;
 
@@ -74,13 +74,13 @@ export class MachineSocket<S extends Stream> implements Flushable {
     readonly socket: Socket,
     readonly turn: Turn,
     readonly nowMs: () => number,
-    readonly onClose: (socket: MachineSocket<S>) => void,
+    readonly onClose: (socket: Http2Socket<S>) => void,
   ) {
     this.#isSecure = isEncrypted(socket);
   }
 
   /** Starts passing the socket's bytes to the machine. */
-  attach(machine: Machine<S>): void {
+  attach(machine: Http2Machine<S>): void {
     this.#machine = machine;
     const { socket } = this;
     socket.setNoDelay(true);
@@ -104,7 +104,7 @@ export class MachineSocket<S extends Stream> implements Flushable {
     if (machine === undefined) return;
     const nowMs = this.nowMs();
     machine.receive(chunk, nowMs);
-    if (machine.isUrgent === true) this.onUrgent?.();
+    if (machine.needsFrequentTicks === true) this.onUrgent?.();
     this.turn.begin();
     if (this.nowMs() - nowMs > chunkMsMax) this.#yieldToOthers(machine);
     if (machine.http2.finished) this.turn.markDirty(this);
@@ -118,7 +118,7 @@ export class MachineSocket<S extends Stream> implements Flushable {
    * Our own client always reads, because its queue holds requests. If both sides waited for the other one to read,
    * neither ever would.
    */
-  #waitsForReader({ http2: { isServer, sender } }: Machine<S>): boolean {
+  #waitsForReader({ http2: { isServer, sender } }: Http2Machine<S>): boolean {
     return isServer && sender.blocked && this.socket.writableLength > unreadBytesMax;
   }
 
@@ -126,14 +126,14 @@ export class MachineSocket<S extends Stream> implements Flushable {
    * Pauses the socket until the other sockets have been read. Otherwise the kernel could deliver megabytes from this
    * one first.
    */
-  #yieldToOthers(machine: Machine<S>): void {
+  #yieldToOthers(machine: Http2Machine<S>): void {
     this.socket.pause();
     setImmediate(() => {
       if (!this.#waitsForReader(machine) && !this.#ended) this.socket.resume();
     });
   }
 
-  get machine(): Machine<S> | undefined {
+  get machine(): Http2Machine<S> | undefined {
     return this.#machine;
   }
 
@@ -166,14 +166,14 @@ export class MachineSocket<S extends Stream> implements Flushable {
     this.socket.uncork();
   }
 
-  #block(machine: Machine<S>): void {
+  #block(machine: Http2Machine<S>): void {
     const { sender } = machine.http2;
-    if (!sender.blocked) this.#movedMs = this.nowMs();
+    if (!sender.blocked) this.#progressMs = this.nowMs();
     sender.blocked = true;
     if (this.#waitsForReader(machine)) this.socket.pause();
   }
 
-  #drained(machine: Machine<S>): void {
+  #drained(machine: Http2Machine<S>): void {
     const { sender } = machine.http2;
     sender.output.written();
     if (!sender.blocked) return;
@@ -189,13 +189,13 @@ export class MachineSocket<S extends Stream> implements Flushable {
     if (this.#ended) return;
     this.#ended = true;
     // A socket that has been shut down cannot be reset.
-    if (this.resettable !== undefined && this.#machine?.http2.failure === unansweredPing && this.socket.writable)
+    if (this.resettable !== undefined && this.#machine?.http2.failure === pingTimeoutReason && this.socket.writable)
       return void this.resettable.resetAndDestroy();
     this.socket.end();
     // After a protocol violation, the peer may still have megabytes in flight that are not worth reading.
-    const cut = this.#machine?.http2.failure !== '';
-    if (cut) this.socket.pause();
-    setTimeout(() => this.socket.destroy(), cut ? cutMs : lingerMs).unref();
+    const hasFailed = this.#machine?.http2.failure !== '';
+    if (hasFailed) this.socket.pause();
+    setTimeout(() => this.socket.destroy(), hasFailed ? failedLingerMs : lingerMs).unref();
   }
 
   tick(nowMs: number): void {
@@ -204,15 +204,15 @@ export class MachineSocket<S extends Stream> implements Flushable {
     machine.tick(nowMs);
     const { http2 } = machine;
     if (this.socket.writableLength === 0) http2.sender.output.written();
-    if (http2.sender.blocked) this.#endIfStuck(nowMs, http2.limits.stalledReplyMs);
+    if (http2.sender.blocked) this.#closeIfStalled(nowMs, http2.limits.stalledReplyMs);
     if (http2.finished && !this.#ended) this.turn.markDirty(this);
   }
 
-  #endIfStuck(nowMs: number, timeoutMs: number): void {
-    const heldBytes = this.socket.writableLength;
-    if (heldBytes !== this.#heldBytes) {
-      this.#heldBytes = heldBytes;
-      this.#movedMs = nowMs;
-    } else if (nowMs - this.#movedMs >= timeoutMs) this.socket.destroy();
+  #closeIfStalled(nowMs: number, timeoutMs: number): void {
+    const queuedBytes = this.socket.writableLength;
+    if (queuedBytes !== this.#queuedBytes) {
+      this.#queuedBytes = queuedBytes;
+      this.#progressMs = nowMs;
+    } else if (nowMs - this.#progressMs >= timeoutMs) this.socket.destroy();
   }
 }

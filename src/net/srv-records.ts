@@ -21,7 +21,7 @@ export function srvService(kind: 'etcd-client' | 'etcd-server', scheme: SrvSchem
 export async function srvRecords(
   service: string,
   domain: string,
-  dns = chosenByProgram(),
+  dns = customResolver(),
 ): Promise<readonly SrvRecord[]> {
   const name = `_${service}._tcp.${domain}`;
   const records = await (dns === undefined ? resolver().srvRecordsOf(name) : recordsFrom(dns, name));
@@ -29,31 +29,31 @@ export async function srvRecords(
 }
 
 async function recordsFrom(dns: SrvResolver, name: string): Promise<readonly SrvRecord[]> {
-  let why = noSuchHost;
+  let reason = noSuchHost;
   // The caller's name servers may not know our search domains, so the name as it was given comes first.
   for (const fullName of namesToTry(name, { ...thisSystem().dns(), ndots: 0 })) {
     try {
       return await dns.resolveSrv(name.endsWith('.') ? fullName : fullName.slice(0, -1));
     } catch (cause) {
-      why = reasonOf(cause);
-      if (why !== noSuchHost) break;
+      reason = reasonOf(cause);
+      if (reason !== noSuchHost) break;
     }
   }
-  throw new LookupError(name, why, withDnsPort(dns.getServers()[0] ?? ''));
+  throw new LookupError(name, reason, withDnsPort(dns.getServers()[0] ?? ''));
 }
 
 /** The name servers of this system, for a caller that wraps them. Like Node's resolvers, it searches no domains. */
 export const systemSrv: SrvResolver = {
-  getServers: () => (chosenByProgram() ?? new Resolver()).getServers(),
+  getServers: () => (customResolver() ?? new Resolver()).getServers(),
   resolveSrv: async (name) =>
-    chosenByProgram()?.resolveSrv(name) ?? [...(await resolver().srvRecordsOf(name.replace(/\.?$/, '.')))],
+    customResolver()?.resolveSrv(name) ?? [...(await resolver().srvRecordsOf(name.replace(/\.?$/, '.')))],
 };
 
 /** Node's default name servers, recorded on first use. */
 let nodeServers: string | undefined;
 
 /** Returns Node's default resolver if the program has given it other name servers with `dns.setServers`. */
-function chosenByProgram(): SrvResolver | undefined {
+function customResolver(): SrvResolver | undefined {
   nodeServers ??= new Resolver().getServers().join();
   return systemDns.getServers().join() === nodeServers ? undefined : systemDns;
 }

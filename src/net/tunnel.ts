@@ -3,31 +3,31 @@ import type { Socket } from 'node:net';
 import { ipBytes, isIpv4, joinHostPort, parseIp } from '../base/ip.js';
 import type { HostPort } from '../base/urls.js';
 import { asciiName } from './dns/resolver.js';
-import { loginHeader, type ProxyServer } from './proxy-rules.js';
+import { type ProxyServer, proxyAuthHeader } from './proxy-rules.js';
 
 const headBytesMax = 65_536;
 
 /** `socket` must be connected to the proxy. Once this resolves, it is a tunnel to `target`. */
 export async function openTunnel(socket: Socket, proxy: ProxyServer, { host, port }: HostPort): Promise<void> {
-  const ask = proxy.protocol === 'socks5' ? askSocks : askHttp;
-  const refusal = await ask(socket, proxy, { host: asciiName(host), port }).catch((cause: unknown) => {
-    if (cause instanceof EndedEarly) return cause.message;
+  const handshake = proxy.protocol === 'socks5' ? socksConnect : httpConnect;
+  const error = await handshake(socket, proxy, { host: asciiName(host), port }).catch((cause: unknown) => {
+    if (cause instanceof UnexpectedEof) return cause.message;
     throw cause;
   });
-  if (refusal !== undefined) throw new Error(`${refusal} (from the proxy ${joinHostPort(proxy.host, proxy.port)})`);
+  if (error !== undefined) throw new Error(`${error} (from the proxy ${joinHostPort(proxy.host, proxy.port)})`);
 }
 
 /** Resolves to the reason if the proxy refuses. */
-async function askHttp(socket: Socket, proxy: ProxyServer, { host, port }: HostPort): Promise<string | undefined> {
+async function httpConnect(socket: Socket, proxy: ProxyServer, { host, port }: HostPort): Promise<string | undefined> {
   const authority = joinHostPort(host.replace('%', '%25'), port);
-  const headers = Object.entries({ Host: authority, ...loginHeader(proxy) }).map((header) => header.join(': '));
+  const headers = Object.entries({ Host: authority, ...proxyAuthHeader(proxy) }).map((header) => header.join(': '));
   socket.write(`${[`CONNECT ${authority} HTTP/1.1`, ...headers].join('\r\n')}\r\n\r\n`);
   // Read byte by byte, because any data after the proxy's headers comes from the target server.
-  let head = (await take(socket, 5)).toString('latin1');
+  let head = (await readExactly(socket, 5)).toString('latin1');
   if (head !== 'HTTP/') return 'malformed HTTP response';
   for (let end = ''; !/\n\r?\n$/.test(end); ) {
     if (head.length === headBytesMax) return 'the response headers are too long';
-    const next = (await take(socket, 1)).toString('latin1');
+    const next = (await readExactly(socket, 1)).toString('latin1');
     head += next;
     end = end.slice(-2) + next;
   }
@@ -48,7 +48,7 @@ const socks = {
   ipv6: 4,
   textBytesMax: 255,
 } as const;
-const socksRefusals = [
+const socksErrors = [
   'general SOCKS server failure',
   'connection not allowed by ruleset',
   'network unreachable',
@@ -59,42 +59,46 @@ const socksRefusals = [
   'address type not supported',
 ];
 
-async function askSocks(socket: Socket, { login }: ProxyServer, { host, port }: HostPort): Promise<string | undefined> {
+async function socksConnect(
+  socket: Socket,
+  { login }: ProxyServer,
+  { host, port }: HostPort,
+): Promise<string | undefined> {
   if ([host, login?.user ?? '', login?.password ?? ''].some((text) => Buffer.byteLength(text) > socks.textBytesMax))
     return 'the host, user or password is too long for SOCKS';
   const methods = login === undefined ? [socks.noLogin] : [socks.noLogin, socks.password];
   socket.write(Buffer.of(socks.version, methods.length, ...methods));
-  const [version, method] = await take(socket, 2);
+  const [version, method] = await readExactly(socket, 2);
   if (version !== socks.version) return `unexpected protocol version ${version}`;
   if (method === socks.password && login !== undefined) {
-    socket.write(Buffer.of(1, ...counted(login.user), ...counted(login.password)));
-    if ((await take(socket, 2))[1] !== 0) return 'username/password authentication failed';
+    socket.write(Buffer.of(1, ...lengthPrefixed(login.user), ...lengthPrefixed(login.password)));
+    if ((await readExactly(socket, 2))[1] !== 0) return 'username/password authentication failed';
   } else if (method !== socks.noLogin) return 'no acceptable authentication methods';
   const ip = parseIp(host);
   const address =
-    ip === undefined ? [socks.name, ...counted(host)] : [isIpv4(ip) ? socks.ipv4 : socks.ipv6, ...ipBytes(ip)];
+    ip === undefined ? [socks.name, ...lengthPrefixed(host)] : [isIpv4(ip) ? socks.ipv4 : socks.ipv6, ...ipBytes(ip)];
   socket.write(Buffer.of(socks.version, socks.connect, 0, ...address, port >> 8, port & 0xff));
-  const [, code = 0, , type] = await take(socket, 4);
-  if (code !== 0) return socksRefusals[code - 1] ?? `unknown code ${code}`;
+  const [, code = 0, , type] = await readExactly(socket, 4);
+  if (code !== 0) return socksErrors[code - 1] ?? `unknown code ${code}`;
   // The proxy's own address and port follow.
-  const addressBytes = type === socks.name ? (await take(socket, 1)).readUInt8() : type === socks.ipv6 ? 16 : 4;
-  await take(socket, addressBytes + 2);
+  const addressBytes = type === socks.name ? (await readExactly(socket, 1)).readUInt8() : type === socks.ipv6 ? 16 : 4;
+  await readExactly(socket, addressBytes + 2);
   return undefined;
 }
 
-const counted = (text: string): number[] => [Buffer.byteLength(text), ...Buffer.from(text)];
+const lengthPrefixed = (text: string): number[] => [Buffer.byteLength(text), ...Buffer.from(text)];
 
-class EndedEarly extends Error {
-  override readonly name = 'EndedEarly';
+class UnexpectedEof extends Error {
+  override readonly name = 'UnexpectedEof';
 }
 
 /** Reads exactly the given number of bytes. */
-async function take(socket: Socket, count: number): Promise<Buffer> {
+async function readExactly(socket: Socket, count: number): Promise<Buffer> {
   const bytes: Buffer[] = [];
   while (bytes.length < count) {
     const byte: Buffer | null = socket.read(1);
     if (byte !== null) bytes.push(byte);
-    else if (socket.destroyed || socket.readableEnded) throw socket.errored ?? new EndedEarly('unexpected EOF');
+    else if (socket.destroyed || socket.readableEnded) throw socket.errored ?? new UnexpectedEof('unexpected EOF');
     else await nextInput(socket);
   }
   return Buffer.concat(bytes);

@@ -5,7 +5,7 @@ import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { test } from 'node:test';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { utf8 } from '../base/bytes.js';
-import { type Serve, unanswered } from '../http/exchange.js';
+import { pendingReceiver, type Serve } from '../http/exchange.js';
 import { takeOver } from './accepted-socket.js';
 import { Http1Server, http1Limits } from './http1/server.js';
 
@@ -13,7 +13,7 @@ const kind = { status: 200, headers: {} };
 const bodyOf = (path: string) => path.repeat(1000);
 const serve: Serve = (exchange) => {
   exchange.reply(kind, utf8(bodyOf(exchange.head.path)));
-  return unanswered;
+  return pendingReceiver;
 };
 const get = (path: string) => `GET ${path} HTTP/1.1\r\nHost: h\r\n\r\n`;
 

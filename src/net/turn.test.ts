@@ -10,7 +10,7 @@ test('a turn that answers a request ends once', () => {
     if (events.push('end') === 1) turn.markDirty({ flush: () => events.push('flush') });
   });
   turn.begin();
-  turn.settle();
-  turn.settle();
+  turn.endNow();
+  turn.endNow();
   deepEqual(events, ['end', 'flush']);
 });

@@ -7,11 +7,11 @@ const kubernetesMs = 600_000;
 const samplesPerAge = 128;
 
 /** The retention plus one interval. A number of revisions can last any time, because large writes are few. */
-export const configuredSpanMs = (wanted: AutoCompaction): number =>
-  wanted.mode === 'revision' ? Infinity : wanted.retentionMs + Math.min(wanted.retentionMs, hourMs);
+export const configuredSpanMs = (config: AutoCompaction): number =>
+  config.mode === 'revision' ? Infinity : config.retentionMs + Math.min(config.retentionMs, hourMs);
 
 export class HistorySpan {
-  readonly #wanted: AutoCompaction | undefined;
+  readonly #config: AutoCompaction | undefined;
   /** When revisions that are not compacted yet were first seen, oldest first. */
   #samples: { readonly atMs: number; readonly revision: number }[] = [];
   #compacted: number | undefined;
@@ -23,8 +23,8 @@ export class HistorySpan {
   /** Whether there were three, and the next is not overdue. A few by hand promise no more. */
   #isRegular = false;
 
-  constructor(wanted: AutoCompaction | undefined) {
-    this.#wanted = wanted;
+  constructor(config: AutoCompaction | undefined) {
+    this.#config = config;
   }
 
   tick(nowMs: number, revision: number, compacted: number): void {
@@ -45,10 +45,10 @@ export class HistorySpan {
 
   /** Unless clients compact regularly, it goes by the flags, or else expects the compactions of Kubernetes. */
   get ms(): number {
-    const wanted = this.#wanted;
-    const seenMs = Math.max(this.#ageMs, ...this.#peaksMs);
-    if (wanted === undefined) return this.#isRegular ? seenMs : Math.max(seenMs, kubernetesMs);
-    const isByClients = this.#isRegular && wanted.mode === 'periodic' && seenMs < wanted.retentionMs;
-    return isByClients ? seenMs : configuredSpanMs(wanted);
+    const config = this.#config;
+    const observedMs = Math.max(this.#ageMs, ...this.#peaksMs);
+    if (config === undefined) return this.#isRegular ? observedMs : Math.max(observedMs, kubernetesMs);
+    const isByClients = this.#isRegular && config.mode === 'periodic' && observedMs < config.retentionMs;
+    return isByClients ? observedMs : configuredSpanMs(config);
   }
 }

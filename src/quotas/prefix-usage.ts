@@ -17,10 +17,10 @@ import { NamedTenant, Tenant } from './tenant.js';
 /** Children whose names differ only after this length count as one. */
 const childNameBytesMax = 256;
 /** A new child with no more keys than this is counted at once. */
-const firstKeys = 16;
+const inlineKeysMax = 16;
 const keysPerStep = 64;
 /** A full table drops the emptiest of this many children. */
-const candidates = 8;
+const evictionSample = 8;
 
 /** A prefix that rules name. */
 interface Scope {
@@ -53,7 +53,7 @@ class Child extends Tenant {
   }
 }
 
-export interface PrefixUsageParts {
+export interface PrefixUsageDeps {
   readonly index: KeyIndex;
   readonly taskQueue: TaskQueue;
   readonly childrenMax: number;
@@ -63,7 +63,7 @@ export interface PrefixUsageParts {
 }
 
 export class PrefixUsage implements SizeListener {
-  readonly #parts: PrefixUsageParts;
+  readonly #deps: PrefixUsageDeps;
   /** In the order of their prefixes. */
   readonly #scopes: Scope[] = [];
   #children: Child[] = [];
@@ -73,9 +73,9 @@ export class PrefixUsage implements SizeListener {
   #searches: { readonly scope: Scope; from: Bytes }[] = [];
   readonly #task: Task;
 
-  constructor(rules: readonly Rule[], parts: PrefixUsageParts) {
-    this.#parts = parts;
-    this.#task = parts.taskQueue.start(this.#countAll());
+  constructor(rules: readonly Rule[], deps: PrefixUsageDeps) {
+    this.#deps = deps;
+    this.#task = deps.taskQueue.start(this.#countAll());
     this.setRules(rules);
   }
 
@@ -90,14 +90,14 @@ export class PrefixUsage implements SizeListener {
       this.#scopes.push(scope);
     }
     for (const scope of new Set([...scopes, ...old.values()])) {
-      const alike = byName.get(scope.name) ?? [];
+      const scopeRules = byName.get(scope.name) ?? [];
       this.#setOwnRules(
         scope,
-        alike.filter(({ subject }) => subject === 'prefix'),
+        scopeRules.filter(({ subject }) => subject === 'prefix'),
       );
       this.#setChildRules(
         scope,
-        alike.filter(({ subject }) => subject === 'eachChildOf'),
+        scopeRules.filter(({ subject }) => subject === 'eachChildOf'),
       );
     }
     this.#children = this.#children.filter(({ scope }) => scope.childRules.length > 0);
@@ -188,9 +188,9 @@ export class PrefixUsage implements SizeListener {
   #addChild(scope: Scope, suffix: string): Child {
     const child = new Child(scope, suffix);
     const { length } = this.#children;
-    this.#children[length < this.#parts.childrenMax ? length : this.#dropChild()] = child;
+    this.#children[length < this.#deps.childrenMax ? length : this.#evictChild()] = child;
     scope.children.set(suffix, child);
-    this.#count(child, firstKeys);
+    this.#count(child, inlineKeysMax);
     if (child.uncountedFrom !== undefined) {
       this.#uncounted.add(child);
       this.#task.wakeIfIdle();
@@ -199,24 +199,24 @@ export class PrefixUsage implements SizeListener {
   }
 
   /** Returns the place that it has freed. */
-  #dropChild(): number {
-    const nowMs = this.#parts.nowMs();
-    let [place, least] = [0, Infinity];
-    for (let i = 0; i < candidates; i++) {
+  #evictChild(): number {
+    const nowMs = this.#deps.nowMs();
+    let [index, lowest] = [0, Infinity];
+    for (let i = 0; i < evictionSample; i++) {
       this.#nextCandidate = (this.#nextCandidate + 1) % this.#children.length;
       const fullness = (this.#children[this.#nextCandidate] as Child).fullness(nowMs);
-      if (fullness < least) [place, least] = [this.#nextCandidate, fullness];
+      if (fullness < lowest) [index, lowest] = [this.#nextCandidate, fullness];
     }
-    const child = this.#children[place] as Child;
+    const child = this.#children[index] as Child;
     child.scope.children.delete(child.suffix);
     this.#uncounted.delete(child);
-    return place;
+    return index;
   }
 
   *#countAll(): Slices {
     for (;;) {
       yield this.isCounting ? 0 : untilWoken;
-      for (let step = 0; step < this.#parts.stepsPerSlice && this.isCounting; step++) {
+      for (let step = 0; step < this.#deps.stepsPerSlice && this.isCounting; step++) {
         const [tenant] = this.#uncounted;
         if (tenant === undefined) this.#findChild();
         else this.#count(tenant, keysPerStep);
@@ -232,7 +232,7 @@ export class PrefixUsage implements SizeListener {
       return true;
     };
     const { name, uncountedFrom = name } = tenant;
-    tenant.uncountedFrom = this.#parts.index.scan(uncountedFrom, endOfPrefix(name), 0, add, keysMax);
+    tenant.uncountedFrom = this.#deps.index.scan(uncountedFrom, endOfPrefix(name), 0, add, keysMax);
     if (tenant.uncountedFrom === undefined) this.#uncounted.delete(tenant);
   }
 
@@ -241,11 +241,11 @@ export class PrefixUsage implements SizeListener {
     if (search === undefined) return;
     const { scope } = search;
     let suffix: string | undefined;
-    const look: KeyVisitor = (key) => {
+    const visit: KeyVisitor = (key) => {
       suffix = childSuffix(scope, key);
       return suffix === undefined;
     };
-    let next = this.#parts.index.scan(search.from, endOfPrefix(scope.prefix), 0, look, keysPerStep);
+    let next = this.#deps.index.scan(search.from, endOfPrefix(scope.prefix), 0, visit, keysPerStep);
     if (suffix !== undefined) next = endOfPrefix((scope.children.get(suffix) ?? this.#addChild(scope, suffix)).name);
     if (next === undefined) this.#searches.pop();
     else search.from = next;

@@ -12,13 +12,13 @@ import type { AutoCompaction } from '../mvcc/auto-compaction.js';
 import type { Store } from '../mvcc/store.js';
 import type { RequestOp } from '../wire/messages/txn-request.js';
 import { HistorySpan } from './history-span.js';
-import { PrefixUsage, type PrefixUsageParts } from './prefix-usage.js';
+import { PrefixUsage, type PrefixUsageDeps } from './prefix-usage.js';
 import { checksumOf, isForUsers, type Rule, type RulesSource } from './rules.js';
 import { budgets, historyRateOf, type RateBudget, rateOf, type Tenant, User } from './tenant.js';
 import { fastestRule, unratedTenant } from './warnings.js';
 import { WriteGrowth } from './write-growth.js';
 
-export interface QuotasParts extends Omit<PrefixUsageParts, 'index'> {
+export interface QuotasDeps extends Omit<PrefixUsageDeps, 'index'> {
   readonly store: Store;
   readonly log: Logger;
   readonly autoCompaction: AutoCompaction | undefined;
@@ -33,8 +33,8 @@ export interface TenantLimit {
   readonly limit: LimitName;
 }
 
-const logEveryMs = 60_000;
-const sweepEveryMs = 10_000;
+const logIntervalMs = 60_000;
+const sweepIntervalMs = 10_000;
 
 export class Quotas {
   readonly source: RulesSource;
@@ -49,7 +49,7 @@ export class Quotas {
   readonly #history: HistorySpan;
   /** How many requests each rule has refused or warned of. */
   readonly excesses = new Map<Rule, { count: number; loggedMs: number }>();
-  readonly #parts: QuotasParts;
+  readonly #deps: QuotasDeps;
   /** Undefined while a snapshot replaces the store. */
   #usage: PrefixUsage | undefined;
   #userRules: readonly Rule[] = [];
@@ -57,27 +57,27 @@ export class Quotas {
   readonly #users = new Map<string, User>();
   #sweptMs = 0;
 
-  constructor(source: RulesSource, parts: QuotasParts) {
+  constructor(source: RulesSource, deps: QuotasDeps) {
     this.source = source;
-    this.#parts = parts;
-    this.#history = new HistorySpan(parts.autoCompaction);
-    this.#adoptRules();
+    this.#deps = deps;
+    this.#history = new HistorySpan(deps.autoCompaction);
+    this.#loadRules();
   }
 
   tick(nowMs: number): void {
-    if (this.source.rules !== this.rules) this.#adoptRules();
-    const { store, log } = this.#parts;
+    if (this.source.rules !== this.rules) this.#loadRules();
+    const { store, log } = this.#deps;
     this.#history.tick(nowMs, store.revision, store.compactedRevision);
-    const lacksUsers = this.hasUserRules && !this.#parts.hasUsers();
+    const lacksUsers = this.hasUserRules && !this.#deps.hasUsers();
     if (lacksUsers && !this.lacksUsers)
       log.warn('the quota rules for users apply to nobody until authentication or --client-cert-auth is on');
     this.lacksUsers = lacksUsers;
-    if (nowMs - this.#sweptMs < sweepEveryMs) return;
+    if (nowMs - this.#sweptMs < sweepIntervalMs) return;
     this.#sweptMs = nowMs;
     for (const [name, user] of this.#users) if (user.isIdle(nowMs)) this.#users.delete(name);
   }
 
-  #adoptRules(): void {
+  #loadRules(): void {
     this.rules = this.source.rules;
     this.checksum = checksumOf(this.rules);
     this.#userRules = this.rules.filter(isForUsers);
@@ -86,24 +86,24 @@ export class Quotas {
     this.unratedRule = unratedTenant(this.rules)?.number ?? 0;
     this.excesses.clear();
     for (const [name, user] of this.#users) user.setRules(this.#rulesOfUser(name, user.isRoot));
-    this.#followStore();
+    this.#trackStore();
   }
 
-  forgetCounts(): void {
+  clearCounts(): void {
     this.#usage?.close();
-    this.#usage = this.#parts.store.sizes = undefined;
+    this.#usage = this.#deps.store.sizes = undefined;
   }
 
   recount(): void {
-    this.forgetCounts();
-    this.#followStore();
+    this.clearCounts();
+    this.#trackStore();
   }
 
-  #followStore(): void {
-    const { store } = this.#parts;
+  #trackStore(): void {
+    const { store } = this.#deps;
     const rules = this.rules.filter((rule) => !isForUsers(rule));
     this.#usage?.setRules(rules);
-    this.#usage ??= new PrefixUsage(rules, { ...this.#parts, index: store.index });
+    this.#usage ??= new PrefixUsage(rules, { ...this.#deps, index: store.index });
     store.sizes = rules.length > 0 ? this.#usage : undefined;
   }
 
@@ -147,7 +147,7 @@ export class Quotas {
   }
 
   growthOf(write: RequestOp): WriteGrowth | undefined {
-    return this.#usage && new WriteGrowth(write, this.#parts.store, this.#usage);
+    return this.#usage && new WriteGrowth(write, this.#deps.store, this.#usage);
   }
 
   /** Whether the write adds to a tenant whose size is limited. */
@@ -171,7 +171,7 @@ export class Quotas {
   }
 
   /** Charges a request to its rates, and returns how long it must wait. If that is too long, returns the limit instead. */
-  pace(
+  throttle(
     user: Tenant | undefined,
     growth: WriteGrowth | undefined,
     waitMsMax: number,
@@ -181,8 +181,8 @@ export class Quotas {
     for (const [tenant, { writtenBytes }] of growth?.byTenant ?? [])
       if (writtenBytes > 0 && tenant.rules.some(hasRate)) charges.push([tenant, writtenBytes]);
     if (charges.length === 0) return 0;
-    const nowMs = this.#parts.nowMs();
-    if (budget === budgets.usual) for (const [tenant, amount] of charges) tenant.asked(amount, nowMs);
+    const nowMs = this.#deps.nowMs();
+    if (budget === budgets.usual) for (const [tenant, amount] of charges) tenant.recordRequest(amount, nowMs);
     let longestMs = 0;
     for (const [tenant] of charges)
       for (let at = 0; at < tenant.rules.length; at++) {
@@ -203,15 +203,15 @@ export class Quotas {
     const excess = this.excesses.get(exceeded.rule) ?? { count: 0, loggedMs: -Infinity };
     this.excesses.set(exceeded.rule, excess);
     excess.count++;
-    const nowMs = this.#parts.nowMs();
-    if (nowMs - excess.loggedMs < logEveryMs) return;
+    const nowMs = this.#deps.nowMs();
+    if (nowMs - excess.loggedMs < logIntervalMs) return;
     excess.loggedMs = nowMs;
     const { warnOnly, ...fields } = this.rowOf(exceeded);
-    this.#parts.log.warn(warnOnly ? 'a request exceeds a quota that only warns' : 'a quota refused a request', fields);
+    this.#deps.log.warn(warnOnly ? 'a request exceeds a quota that only warns' : 'a quota refused a request', fields);
   }
 
   rowOf({ tenant, rule, limit }: TenantLimit): QuotaRow {
-    const used = tenant.used(limit, this.#parts.nowMs());
+    const used = tenant.used(limit, this.#deps.nowMs());
     return {
       rule: rule.number,
       tenant: visibleText(tenant.name),
@@ -232,7 +232,7 @@ export class Quotas {
 
   /** For each limit of each rule, the share that its fullest tenant uses. */
   *highestShares(): Generator<readonly [Rule, LimitName, number]> {
-    const nowMs = this.#parts.nowMs();
+    const nowMs = this.#deps.nowMs();
     const highest = this.rules.map(() => limitNames.map(() => 0));
     for (const tenant of this.#tenants)
       for (const rule of tenant.rules) {
@@ -247,16 +247,16 @@ export class Quotas {
 
   /** The limits that these tenants are closest to. Children and users that use nothing are left out. */
   fullest(rowsMax: number, tenants: readonly Tenant[] = this.#tenants): QuotaRow[] {
-    const nowMs = this.#parts.nowMs();
+    const nowMs = this.#deps.nowMs();
     const found: (TenantLimit & { readonly share: number })[] = [];
-    let least = -1;
-    const trim = () => found.sort((a, b) => b.share - a.share).splice(rowsMax)[0]?.share ?? least;
+    let cutoff = -1;
+    const trim = () => found.sort((a, b) => b.share - a.share).splice(rowsMax)[0]?.share ?? cutoff;
     for (const tenant of tenants)
       for (const rule of tenant.rules)
         for (const limit of limitNames) {
           const share = rule[limit] < Infinity ? tenant.used(limit, nowMs) / rule[limit] : -1;
-          if (share <= least || (share === 0 && tenant.keys === 0 && rule.subject !== 'prefix')) continue;
-          if (found.push({ tenant, rule, limit, share }) > 2 * rowsMax) least = trim();
+          if (share <= cutoff || (share === 0 && tenant.keys === 0 && rule.subject !== 'prefix')) continue;
+          if (found.push({ tenant, rule, limit, share }) > 2 * rowsMax) cutoff = trim();
         }
     trim();
     return found.map((each) => this.rowOf(each));

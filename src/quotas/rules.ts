@@ -1,7 +1,7 @@
 /** The rules of `--quotas-file`, and how they are read from the parsed YAML. Nothing here is replicated or stored. */
 import { type Bytes, readUint32, utf8 } from '../base/bytes.js';
 import { sha1 } from '../base/digest.js';
-import { type Parsed, parsed, quote, refused } from '../base/go-text.js';
+import { type Parsed, parsed, parseFailure, quote } from '../base/go-text.js';
 import { isUserLimit, type LimitName, limitNames } from '../diagnosis/quotas.js';
 
 const subjects = ['prefix', 'eachChildOf', 'user', 'eachUser'] as const;
@@ -60,40 +60,40 @@ export function checksumOf(rules: readonly Rule[]): number {
 /** Every scalar in `document` is a string, or null if the value is left out. */
 export function rulesOf(document: unknown): Parsed<readonly Rule[]> {
   // An empty file is more likely half written than meant to lift every limit.
-  if (!isTable(document) || !Array.isArray(document.rules))
-    return refused('expected a list under "rules"; write "rules: []" for none');
-  const stray = Object.keys(document).find((key) => key !== 'rules');
-  if (stray !== undefined) return refused(`unknown field ${quote(stray)} beside "rules"`);
+  if (!isObject(document) || !Array.isArray(document.rules))
+    return parseFailure('expected a list under "rules"; write "rules: []" for none');
+  const unknown = Object.keys(document).find((key) => key !== 'rules');
+  if (unknown !== undefined) return parseFailure(`unknown field ${quote(unknown)} beside "rules"`);
   if (document.rules.length > rulesMax)
-    return refused(`more than ${rulesMax} rules; use eachChildOf or eachUser for many tenants`);
+    return parseFailure(`more than ${rulesMax} rules; use eachChildOf or eachUser for many tenants`);
   const rules: Rule[] = [];
   for (const entry of document.rules) {
     const rule = ruleOf(entry, rules.length + 1);
-    if (typeof rule === 'string') return refused(`rule ${rules.length + 1}: ${rule}`);
+    if (typeof rule === 'string') return parseFailure(`rule ${rules.length + 1}: ${rule}`);
     rules.push(rule);
   }
   return parsed(rules);
 }
 
-const isTable = (value: unknown): value is Readonly<Record<string, unknown>> =>
+const isObject = (value: unknown): value is Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** Returns the rule, or what is wrong with it. */
 function ruleOf(entry: unknown, number: number): Rule | string {
-  if (!isTable(entry)) return 'expected fields such as "prefix" and "liveBytes"';
-  const given = new Map<string, string>();
+  if (!isObject(entry)) return 'expected fields such as "prefix" and "liveBytes"';
+  const texts = new Map<string, string>();
   const { exemptUpdates: exempt = [], except: excepted = [], ...scalars } = entry;
   for (const [field, value] of Object.entries(scalars)) {
     if (!fields.includes(field)) return `unknown field ${quote(field)}; the fields are ${fields.join(', ')}`;
     if (typeof value !== 'string') return `${field} needs a single value`;
-    given.set(field, value);
+    texts.set(field, value);
   }
-  const [subject, ...others] = subjects.filter((each) => given.has(each));
+  const [subject, ...others] = subjects.filter((each) => texts.has(each));
   if (subject === undefined || others.length > 0) return `expected exactly one of ${subjects.join(', ')}`;
-  const name = given.get(subject) ?? '';
-  const warnOnly = booleanOf(given.get('warnOnly') ?? 'false');
+  const name = texts.get(subject) ?? '';
+  const warnOnly = booleanOf(texts.get('warnOnly') ?? 'false');
   if (warnOnly === undefined) return 'warnOnly must be true or false';
-  const limits = nameFault(subject, name) ?? limitsOf(subject, given);
+  const limits = validateName(subject, name) ?? limitsOf(subject, texts);
   if (typeof limits === 'string') return limits;
   const exemptUpdates = exemptPrefixesOf(exempt, isForUsers({ subject }) ? '' : name);
   if (typeof exemptUpdates === 'string') return exemptUpdates;
@@ -121,19 +121,19 @@ function exceptOf(list: unknown, subject: Rule['subject'], parent: string): stri
 
 function exemptPrefixesOf(list: unknown, tenant: string): Bytes[] | string {
   const isPrefix = (each: unknown) =>
-    typeof each === 'string' && /^[^*]+$/.test(each) && nameFault('prefix', each) === undefined;
+    typeof each === 'string' && /^[^*]+$/.test(each) && validateName('prefix', each) === undefined;
   if (!Array.isArray(list) || list.length > exemptMax || !list.every(isPrefix))
     return `exemptUpdates must be a list of up to ${exemptMax} prefixes without wildcards, such as [leases/]`;
   const prefixes = list.map(String).sort();
   if (prefixes.length > 0 && !/(^|[/:])$/.test(tenant))
     return 'with exemptUpdates, the prefix must end with "/" or ":"';
-  const isWhole = (each: string) => each.startsWith(tenant) || (tenant.endsWith('/') && each.startsWith('/'));
-  if (tenant !== '' && prefixes.some(isWhole))
+  const isAbsolute = (each: string) => each.startsWith(tenant) || (tenant.endsWith('/') && each.startsWith('/'));
+  if (tenant !== '' && prefixes.some(isAbsolute))
     return "exemptUpdates takes what follows the tenant's prefix, such as leases/";
   return prefixes.map(utf8);
 }
 
-function nameFault(subject: Rule['subject'], name: string): string | undefined {
+function validateName(subject: Rule['subject'], name: string): string | undefined {
   if (subject === 'eachUser') return booleanOf(name) === true ? undefined : 'eachUser must be true';
   if (utf8(name).length > nameBytesMax) return `${subject} is longer than ${nameBytesMax} bytes`;
   if (/(^|[/:])\*+(\/|$)/.test(name)) return `${subject} takes no wildcard; see eachChildOf and eachUser`;
@@ -142,11 +142,11 @@ function nameFault(subject: Rule['subject'], name: string): string | undefined {
   return subject === 'user' && name === '' ? 'user is empty' : undefined;
 }
 
-function limitsOf(subject: Rule['subject'], given: ReadonlyMap<string, string>): Record<LimitName, number> | string {
+function limitsOf(subject: Rule['subject'], texts: ReadonlyMap<string, string>): Record<LimitName, number> | string {
   const limits = { ...noLimits };
   const allowed = limitNames.filter((limit) => isUserLimit(limit) === isForUsers({ subject }));
   for (const limit of limitNames) {
-    const text = given.get(limit);
+    const text = texts.get(limit);
     if (text === undefined) continue;
     if (!allowed.includes(limit)) return `${subject} takes ${allowed.join(', ')}, but not ${limit}`;
     const isSize = limit === 'liveBytes' || limit === 'bytesPerSecond';
@@ -156,7 +156,7 @@ function limitsOf(subject: Rule['subject'], given: ReadonlyMap<string, string>):
       return `${limit} must be ${isSize ? 'a size above 0, such as 500MiB or 2GB' : 'a whole number above 0'}, not ${quote(text)}`;
     limits[limit] = amount;
   }
-  return allowed.some((limit) => given.has(limit)) ? limits : `no limit is set; ${subject} takes ${allowed.join(', ')}`;
+  return allowed.some((limit) => texts.has(limit)) ? limits : `no limit is set; ${subject} takes ${allowed.join(', ')}`;
 }
 
 function booleanOf(text: string): boolean | undefined {

@@ -69,28 +69,28 @@ export abstract class Tenant {
   uncountedFrom: Bytes | undefined = undefined;
   #excesses: readonly Excess[] | undefined = undefined;
   /** For each budget and rule, the time at which its rate will have paid for everything that was admitted. */
-  #paidMs: number[] | undefined = undefined;
+  #paidUntilMs: number[] | undefined = undefined;
   #perSecond = 0;
-  #askedMs = 0;
+  #requestedMs = 0;
 
   constructor(public rules: readonly Rule[]) {}
 
   /** Keeps what it has spent of the margins and rates that stay the same. */
   setRules(rules: readonly Rule[]): void {
-    const [old, paidMs] = [this.rules, this.#paidMs];
+    const [old, paidUntilMs] = [this.rules, this.#paidUntilMs];
     this.rules = rules;
     this.#excesses &&= this.#excesses.flatMap((excess) => {
       const { limit, rule: before } = excess;
       const rule = rules.find((each) => each[limit] === before[limit] && each.warnOnly === before.warnOnly);
       return rule === undefined ? [] : { ...excess, rule };
     });
-    if (paidMs === undefined) return;
-    this.#paidMs = [];
+    if (paidUntilMs === undefined) return;
+    this.#paidUntilMs = [];
     for (const [at, rule] of rules.entries()) {
       const from = old.findIndex((each) => rateOf(each) === rateOf(rule) && each.warnOnly === rule.warnOnly);
       for (let budget = 0; from >= 0 && budget <= reserves; budget++) {
-        const ms = paidMs[budget * old.length + from];
-        if (ms !== undefined) this.#paidMs[budget * rules.length + at] = ms;
+        const ms = paidUntilMs[budget * old.length + from];
+        if (ms !== undefined) this.#paidUntilMs[budget * rules.length + at] = ms;
       }
     }
   }
@@ -118,17 +118,17 @@ export abstract class Tenant {
     const after = this[limit] + growth[limit];
     if (createsKey && !claimsKey && !deletesKey) return after <= rule[limit];
     // A queue that is full of items needs room for a small key beside each, such as its count of attempts.
-    const times = deletesKey && keys <= 1 && liveBytes <= smallBytes ? 2 : 1;
+    const factor = deletesKey && keys <= 1 && liveBytes <= smallBytes ? 2 : 1;
     const margin = marginOf(limit, rule[limit]);
-    if (after <= times * (rule[limit] + margin)) return true;
+    if (after <= factor * (rule[limit] + margin)) return true;
     if (growth[limit] > 0 && (createsKey || stepBytes > smallBytes)) return false;
-    const known = this.#excesses?.find((each) => each.rule === rule && each.limit === limit);
-    const excess = known ?? { rule, limit, from: Math.max(this[limit], rule[limit] + margin), granted: 0 };
+    const existing = this.#excesses?.find((each) => each.rule === rule && each.limit === limit);
+    const excess = existing ?? { rule, limit, from: Math.max(this[limit], rule[limit] + margin), granted: 0 };
     // Deletions earn nothing here, because writes in flight may all count on the same one.
     const granted = excess.granted + (limit === 'keys' ? 1 : Math.max(liveBytes, stepBytes));
     if (after > excess.from + margin && granted > margin) return false;
     excess.granted = granted;
-    if (known === undefined) this.#excesses = [...(this.#excesses ?? []), excess];
+    if (existing === undefined) this.#excesses = [...(this.#excesses ?? []), excess];
     return true;
   }
 
@@ -143,30 +143,30 @@ export abstract class Tenant {
 
   /** How long a request must wait for the rate of `rules[at]`. Its own size does not matter, so none is too large. */
   waitMs(at: number, budget: RateBudget, nowMs: number): number {
-    return Math.max(0, (this.#paidMs?.[budget * this.rules.length + at] ?? nowMs) - nowMs - burstMs);
+    return Math.max(0, (this.#paidUntilMs?.[budget * this.rules.length + at] ?? nowMs) - nowMs - burstMs);
   }
 
   /** Charges admitted bytes or requests to every rate. */
   charge(amount: number, budget: RateBudget, nowMs: number): void {
-    this.#paidMs ??= this.rules.map(() => nowMs);
+    this.#paidUntilMs ??= this.rules.map(() => nowMs);
     for (let at = 0; at < this.rules.length; at++) {
       const rule = this.rules[at] as Rule;
       // Such a rule stops nothing, so its debt would outlast the excess.
       if (rule.warnOnly && this.waitMs(at, budget, nowMs) > 0) continue;
       const perSecond = budget === budgets.usual ? rateOf(rule) : reserveOf(rule);
-      const place = budget * this.rules.length + at;
-      this.#paidMs[place] = Math.max(this.#paidMs[place] ?? nowMs, nowMs) + (1000 * amount) / perSecond;
+      const index = budget * this.rules.length + at;
+      this.#paidUntilMs[index] = Math.max(this.#paidUntilMs[index] ?? nowMs, nowMs) + (1000 * amount) / perSecond;
     }
   }
 
   /** Counts bytes or requests for the reported rate, whether they are admitted or not. */
-  asked(amount: number, nowMs: number): void {
+  recordRequest(amount: number, nowMs: number): void {
     this.#perSecond = this.#rateAt(nowMs) + (1000 * amount) / averageMs;
-    this.#askedMs = nowMs;
+    this.#requestedMs = nowMs;
   }
 
   #rateAt(nowMs: number): number {
-    return this.#perSecond === 0 ? 0 : this.#perSecond * Math.exp((this.#askedMs - nowMs) / averageMs);
+    return this.#perSecond === 0 ? 0 : this.#perSecond * Math.exp((this.#requestedMs - nowMs) / averageMs);
   }
 
   used(limit: LimitName, nowMs: number): number {

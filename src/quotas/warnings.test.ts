@@ -3,7 +3,7 @@ import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { configuredSpanMs, HistorySpan } from './history-span.js';
 import { checksumOf, rulesOf } from './rules.js';
-import { type HistoryRoom, historyWarnings, ruleWarnings } from './warnings.js';
+import { type HistoryLimits, historyWarnings, ruleWarnings } from './warnings.js';
 
 function parsed(...rules: object[]) {
   const result = rulesOf({ rules });
@@ -27,8 +27,8 @@ test('slips and unreachable limits are named', () => {
 
 const rated = { eachChildOf: '/t/', bytesPerSecond: '1MB' };
 const ample = { members: 3, spanMs: 10_000, quotaBytes: Infinity, memoryBytes: Infinity };
-const ofHistory = (room: Partial<HistoryRoom>, ...rules: object[]) =>
-  [...historyWarnings(parsed(...rules), { ...ample, ...room })].join();
+const ofHistory = (limits: Partial<HistoryLimits>, ...rules: object[]) =>
+  [...historyWarnings(parsed(...rules), { ...ample, ...limits })].join();
 
 test('the history of the smallest writes must fit the quota and the memory', () => {
   match(ofHistory({ memoryBytes: 164e6 }, rated), /165 MB of history.*memory/);
@@ -48,9 +48,9 @@ test('every tenant needs a rate, but a limit that tenants share does not', () =>
 });
 
 test('a number of revisions bounds nothing', () => {
-  const wanted = { mode: 'revision', retention: 100_000 } as const;
-  match(ofHistory({ spanMs: configuredSpanMs(wanted) }, rated), /mode=periodic/);
-  equal(new HistorySpan(wanted).ms, Infinity);
+  const config = { mode: 'revision', retention: 100_000 } as const;
+  match(ofHistory({ spanMs: configuredSpanMs(config) }, rated), /mode=periodic/);
+  equal(new HistorySpan(config).ms, Infinity);
 });
 
 test('compactions by clients shorten the retention only while they go on', () => {

@@ -24,16 +24,16 @@ function contains(outer: Rule, inner: Rule): boolean {
   }
 }
 
-const enforcedAround = (rule: Rule, rules: readonly Rule[]): Rule[] =>
+const enclosingRules = (rule: Rule, rules: readonly Rule[]): Rule[] =>
   rules.filter((outer) => !outer.warnOnly && contains(outer, rule));
 
 export function ruleWarnings(rules: readonly Rule[]): string[] {
   return rules.flatMap((rule) =>
-    [...slipsIn(rule), ...unreachableLimits(rule, rules)].map((text) => `rule ${rule.number}: ${text}`),
+    [...likelyTypos(rule), ...unreachableLimits(rule, rules)].map((text) => `rule ${rule.number}: ${text}`),
   );
 }
 
-function* slipsIn({ subject, name, except = [] }: Rule): Generator<string> {
+function* likelyTypos({ subject, name, except = [] }: Rule): Generator<string> {
   for (const each of [name, ...except])
     if (/[*?]|^[\u2018-\u201e^]|\$\{|\{\{|\s$/.test(each))
       yield `${quote(each)} is matched literally, including any wildcard, variable, quotation mark or space`;
@@ -44,9 +44,9 @@ function* slipsIn({ subject, name, except = [] }: Rule): Generator<string> {
 }
 
 function* unreachableLimits(rule: Rule, rules: readonly Rule[]): Generator<string> {
-  const around = enforcedAround(rule, rules);
+  const enclosing = enclosingRules(rule, rules);
   for (const limit of limitNames) {
-    const lower = rule[limit] < Infinity ? around.find((outer) => outer[limit] < rule[limit]) : undefined;
+    const lower = rule[limit] < Infinity ? enclosing.find((outer) => outer[limit] < rule[limit]) : undefined;
     if (lower === undefined) continue;
     const unless = lower.subject === 'eachUser' && rule.subject === 'user' ? ' unless the user has the role root' : '';
     const remedy =
@@ -60,7 +60,7 @@ export function fastestRule(rules: readonly Rule[]): Rule | undefined {
   return rules
     .filter((rule) => !rule.warnOnly && rule.bytesPerSecond < Infinity)
     .sort((a, b) => b.bytesPerSecond - a.bytesPerSecond)
-    .find((rule) => enforcedAround(rule, rules).every((outer) => outer.bytesPerSecond >= rule.bytesPerSecond));
+    .find((rule) => enclosingRules(rule, rules).every((outer) => outer.bytesPerSecond >= rule.bytesPerSecond));
 }
 
 /** A rule whose tenants have no `bytesPerSecond`, or such a child under its `except` as a rule with the same number. */
@@ -77,7 +77,7 @@ export function unratedTenant(rules: readonly Rule[]): Rule | undefined {
   );
 }
 
-export interface HistoryRoom {
+export interface HistoryLimits {
   readonly members: number;
   /** Undefined without automatic compaction, and infinite if that keeps a number of revisions. */
   readonly spanMs: number | undefined;
@@ -88,7 +88,7 @@ export interface HistoryRoom {
 
 export function* historyWarnings(
   rules: readonly Rule[],
-  { members, spanMs, quotaBytes, memoryBytes }: HistoryRoom,
+  { members, spanMs, quotaBytes, memoryBytes }: HistoryLimits,
 ): Generator<string> {
   const unrated = unratedTenant(rules);
   if (unrated !== undefined) {
@@ -104,9 +104,9 @@ export function* historyWarnings(
   const [rate, seconds] = [historyRateOf(rule), Math.ceil(spanMs / 1000)];
   if (rate * members * seconds <= Math.min(quotaBytes, memoryBytes)) return;
   const product = `${printBytes(rate)} a second with the smallest writes, through ${members === 1 ? '1 member' : `${members} members`}, for ${seconds} s`;
-  const room =
+  const capacity =
     memoryBytes < quotaBytes
       ? `the memory has room for ${printBytes(memoryBytes)}`
       : `the database's quota is ${printBytes(quotaBytes)}`;
-  yield `rule ${rule.number}: one tenant can store ${printBytes(rate * members * seconds)} of history (${product}), but ${room}; lower bytesPerSecond or the retention`;
+  yield `rule ${rule.number}: one tenant can store ${printBytes(rate * members * seconds)} of history (${product}), but ${capacity}; lower bytesPerSecond or the retention`;
 }

@@ -27,7 +27,7 @@ export const compactionMarker = utf8('compact_rev_key');
 const numberOperands = [compareOperand.version, compareOperand.create, compareOperand.mod];
 /** Nearly every Kubernetes object is smaller than this. */
 const reservedBytesMax = 64 << 10;
-const nothing: Growth = {
+const noGrowth: Growth = {
   keys: 0,
   liveBytes: 0,
   stepBytes: 0,
@@ -84,7 +84,7 @@ export class WriteGrowth {
   #add(op: RequestOp, conflicts: Conflicts, sums: Growths): void {
     if (op.kind === 'put') {
       const { key } = op;
-      this.#addTo(sums, key, this.#ofPut(op, key, conflicts));
+      this.#addTo(sums, key, this.#growthOfPut(op, key, conflicts));
     } else if (op.kind === 'deleteRange' && op.rangeEnd.length === 0) this.#addDeletion(op.key, sums);
     else if (op.kind === 'txn') this.#addTxn(op, sums);
   }
@@ -99,21 +99,22 @@ export class WriteGrowth {
     this.#deleted ??= new Set();
     if (this.#deleted.has(revision)) return;
     this.#deleted.add(revision);
-    this.#addTo(sums, key, { ...nothing, keys: -1, liveBytes: -state.storedBytes, deletesKey: true });
+    this.#addTo(sums, key, { ...noGrowth, keys: -1, liveBytes: -state.storedBytes, deletesKey: true });
   }
 
   #addTxn({ compare, success, failure }: TxnRequest, sums: Growths): void {
     this.#compares ||= compare.length > 0;
-    const [either, otherwise]: [Growths, Growths] = [new Map(), new Map()];
+    const [onSuccess, onFailure]: [Growths, Growths] = [new Map(), new Map()];
     const conflicts = this.#conflictsOf(compare);
-    for (const inner of success) this.#add(inner, conflicts, either);
+    for (const inner of success) this.#add(inner, conflicts, onSuccess);
     // A claim marks a key that must exist with a few small ones.
-    if (this.#createsKey && this.isSmall && [...either.values()].some(({ createsKey }) => createsKey))
-      for (const guard of compare) if (needsKey(guard)) this.#addTo(either, guard.key, { ...nothing, claimsKey: true });
-    for (const inner of failure) this.#add(inner, undefined, otherwise);
-    for (const tenant of otherwise.keys()) if (!either.has(tenant)) either.set(tenant, nothing);
-    for (const tenant of either.keys()) merge(either, tenant, otherwise.get(tenant) ?? nothing, Math.max);
-    for (const [tenant, growth] of either) merge(sums, tenant, growth, sum);
+    if (this.#createsKey && this.isSmall && [...onSuccess.values()].some(({ createsKey }) => createsKey))
+      for (const guard of compare)
+        if (needsKey(guard)) this.#addTo(onSuccess, guard.key, { ...noGrowth, claimsKey: true });
+    for (const inner of failure) this.#add(inner, undefined, onFailure);
+    for (const tenant of onFailure.keys()) if (!onSuccess.has(tenant)) onSuccess.set(tenant, noGrowth);
+    for (const tenant of onSuccess.keys()) merge(onSuccess, tenant, onFailure.get(tenant) ?? noGrowth, Math.max);
+    for (const [tenant, growth] of onSuccess) merge(sums, tenant, growth, sum);
   }
 
   #conflictsOf(compares: readonly Compare[]): Conflicts {
@@ -125,7 +126,7 @@ export class WriteGrowth {
     return failing.length === 0 ? undefined : new Set(failing.map(({ key }) => latin1.decode(key)));
   }
 
-  #ofPut(put: PutRequest, key: Bytes, conflicts: Conflicts): Growth {
+  #growthOfPut(put: PutRequest, key: Bytes, conflicts: Conflicts): Growth {
     const old = this.#store.index.find(key, state) ? state : undefined;
     const writtenBytes = old !== undefined && put.ignoreValue ? old.storedBytes : this.#storedBytes(put, old);
     // A put that cannot run must get its usual answer, such as a conflict, and not a refusal.
@@ -171,8 +172,8 @@ function isOutdated(
   index: KeyIndex,
   revision: number,
 ): boolean {
-  const isOfRevision = target !== compareTarget.version && operand === numberOperands[target] && rangeEnd.length === 0;
-  if (!isOfRevision || result !== compareResult.equal || number <= 0 || number > revision) return false;
+  const isRevision = target !== compareTarget.version && operand === numberOperands[target] && rangeEnd.length === 0;
+  if (!isRevision || result !== compareResult.equal || number <= 0 || number > revision) return false;
   return !index.find(key, state) || number !== (target === compareTarget.mod ? state.main : state.create);
 }
 
@@ -187,15 +188,15 @@ function needsKey({ target, result, operand, number }: Compare): boolean {
 const sum = (a: number, b: number): number => a + b;
 
 function merge(into: Growths, tenant: Tenant, more: Growth, combine: (a: number, b: number) => number): void {
-  const known = into.get(tenant);
-  if (known === undefined) return void into.set(tenant, more);
+  const existing = into.get(tenant);
+  if (existing === undefined) return void into.set(tenant, more);
   into.set(tenant, {
-    keys: combine(known.keys, more.keys),
-    liveBytes: combine(known.liveBytes, more.liveBytes),
-    stepBytes: Math.max(known.stepBytes, more.stepBytes),
-    writtenBytes: combine(known.writtenBytes, more.writtenBytes),
-    createsKey: known.createsKey || more.createsKey,
-    claimsKey: known.claimsKey || more.claimsKey,
-    deletesKey: known.deletesKey || more.deletesKey,
+    keys: combine(existing.keys, more.keys),
+    liveBytes: combine(existing.liveBytes, more.liveBytes),
+    stepBytes: Math.max(existing.stepBytes, more.stepBytes),
+    writtenBytes: combine(existing.writtenBytes, more.writtenBytes),
+    createsKey: existing.createsKey || more.createsKey,
+    claimsKey: existing.claimsKey || more.claimsKey,
+    deletesKey: existing.deletesKey || more.deletesKey,
   });
 }

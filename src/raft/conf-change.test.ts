@@ -6,7 +6,14 @@ import type { MemberId } from '../base/ids.js';
 import type { Random } from '../base/random.js';
 import { type ConfChangeSingle, confChangeType } from '../wire/raftpb/types.js';
 import { enterJoint, leaveJoint, restore, simple } from './conf-change.js';
-import { brokenRule, byId, type Configuration, isJoint, noConfiguration, toConfState } from './configuration.js';
+import {
+  byId,
+  type Configuration,
+  isJoint,
+  noConfiguration,
+  toConfState,
+  validateConfiguration,
+} from './configuration.js';
 
 type Part = 'voter' | 'learner';
 
@@ -85,7 +92,7 @@ test('membership changes agree with set arithmetic', () => {
       plain = expected;
       at = changed.configuration;
       deepEqual(at, show(plain));
-      equal(brokenRule(at), undefined);
+      equal(validateConfiguration(at), undefined);
       // Every fresh member is part of the new configuration: a member removed by the same change is not reported.
       const members = new Set([...at.voters, ...at.outgoing, ...at.learners]);
       for (const id of changed.fresh) ok(members.has(id));

@@ -18,12 +18,12 @@ import {
   confChangeTransition,
   confChangeType,
 } from '../wire/raftpb/types.js';
-import { brokenRule, byId, type Configuration, isJoint, noConfiguration } from './configuration.js';
+import { byId, type Configuration, isJoint, noConfiguration, validateConfiguration } from './configuration.js';
 
 export type AnyConfChange = ConfChange | ConfChangeV2;
 
 /** `fresh`: members without recorded progress. One of them may have been a member before. */
-export type Changed =
+export type ConfResult =
   | { readonly ok: true; readonly configuration: Configuration; readonly fresh: readonly MemberId[] }
   | { readonly ok: false; readonly error: string };
 
@@ -48,35 +48,35 @@ export function leavesJoint(change: ConfChangeV2): boolean {
  * Applies a requested change. A single change is applied as a simple one unless the request asks for a joint
  * configuration. Several changes always go through a joint configuration.
  */
-export function change(from: Configuration, asked: ConfChangeV2): Changed {
-  if (leavesJoint(asked)) return leaveJoint(from);
-  if (asked.transition === confChangeTransition.auto && asked.changes.length === 1) return simple(from, asked.changes);
-  return enterJoint(from, asked.changes, asked.transition !== confChangeTransition.jointExplicit);
+export function change(from: Configuration, cc: ConfChangeV2): ConfResult {
+  if (leavesJoint(cc)) return leaveJoint(from);
+  if (cc.transition === confChangeTransition.auto && cc.changes.length === 1) return simple(from, cc.changes);
+  return enterJoint(from, cc.changes, cc.transition !== confChangeTransition.jointExplicit);
 }
 
-const refuse = (error: string): Changed => ({ ok: false, error });
+const reject = (error: string): ConfResult => ({ ok: false, error });
 
-export function simple(from: Configuration, changes: readonly ConfChangeSingle[]): Changed {
-  if (isJoint(from)) return refuse("can't apply simple config change in joint config");
+export function simple(from: Configuration, changes: readonly ConfChangeSingle[]): ConfResult {
+  if (isJoint(from)) return reject("can't apply simple config change in joint config");
   const draft = new Draft(from);
-  const refused = draft.apply(changes);
-  if (refused !== undefined) return refuse(refused);
+  const error = draft.apply(changes);
+  if (error !== undefined) return reject(error);
   const added = [...draft.voters].filter((id) => !from.voters.includes(id)).length;
   const removed = from.voters.filter((id) => !draft.voters.has(id)).length;
-  if (added + removed > 1) return refuse('more than one voter changed without entering joint config');
+  if (added + removed > 1) return reject('more than one voter changed without entering joint config');
   return draft.finish(false);
 }
 
-export function enterJoint(from: Configuration, changes: readonly ConfChangeSingle[], autoLeave: boolean): Changed {
-  if (isJoint(from)) return refuse('config is already joint');
-  if (from.voters.length === 0) return refuse("can't make a zero-voter config joint");
+export function enterJoint(from: Configuration, changes: readonly ConfChangeSingle[], autoLeave: boolean): ConfResult {
+  if (isJoint(from)) return reject('config is already joint');
+  if (from.voters.length === 0) return reject("can't make a zero-voter config joint");
   const draft = new Draft({ ...from, outgoing: from.voters });
-  const refused = draft.apply(changes);
-  return refused === undefined ? draft.finish(autoLeave) : refuse(refused);
+  const error = draft.apply(changes);
+  return error === undefined ? draft.finish(autoLeave) : reject(error);
 }
 
-export function leaveJoint(from: Configuration): Changed {
-  if (!isJoint(from)) return refuse("can't leave a non-joint config");
+export function leaveJoint(from: Configuration): ConfResult {
+  if (!isJoint(from)) return reject("can't leave a non-joint config");
   const learners = [...from.learners, ...from.learnersNext].sort(byId);
   const configuration = { voters: from.voters, outgoing: [], learners, learnersNext: [], autoLeave: false };
   return { ok: true, configuration, fresh: [] };
@@ -86,7 +86,7 @@ export function leaveJoint(from: Configuration): Changed {
  * Rebuilds the configuration that a stored state describes. It applies changes to the empty configuration, so that the
  * rules for changes are checked too.
  */
-export function restore(state: ConfState): Changed {
+export function restore(state: ConfState): ConfResult {
   const add = (ids: readonly MemberId[], type: ConfChangeType) => ids.map((nodeId) => ({ type, nodeId }));
   const incoming = [
     ...add(state.votersOutgoing, confChangeType.removeNode),
@@ -94,20 +94,20 @@ export function restore(state: ConfState): Changed {
     ...add(state.learners, confChangeType.addLearnerNode),
     ...add(state.learnersNext, confChangeType.addLearnerNode),
   ];
-  let at = noConfiguration;
+  let current = noConfiguration;
   // A plain configuration is built one member at a time. A joint one is entered from its outgoing voters.
   const joint = state.votersOutgoing.length > 0;
   for (const single of joint ? add(state.votersOutgoing, confChangeType.addNode) : incoming) {
-    const changed = simple(at, [single]);
+    const changed = simple(current, [single]);
     if (!changed.ok) return changed;
-    at = changed.configuration;
+    current = changed.configuration;
   }
-  const reached = joint
-    ? enterJoint(at, incoming, state.autoLeave)
-    : { ok: true as const, configuration: at, fresh: [] };
-  if (!reached.ok) return reached;
-  const { voters, outgoing, learners } = reached.configuration;
-  return { ...reached, fresh: [...voters, ...outgoing, ...learners] };
+  const result = joint
+    ? enterJoint(current, incoming, state.autoLeave)
+    : { ok: true as const, configuration: current, fresh: [] };
+  if (!result.ok) return result;
+  const { voters, outgoing, learners } = result.configuration;
+  return { ...result, fresh: [...voters, ...outgoing, ...learners] };
 }
 
 /** A configuration while it is being changed. */
@@ -148,7 +148,7 @@ class Draft {
     return this.voters.size === 0 ? 'removed all voters' : undefined;
   }
 
-  finish(autoLeave: boolean): Changed {
+  finish(autoLeave: boolean): ConfResult {
     const sorted = (ids: ReadonlySet<MemberId>) => [...ids].sort(byId);
     const configuration = {
       voters: sorted(this.voters),
@@ -157,8 +157,8 @@ class Draft {
       learnersNext: sorted(this.#learnersNext),
       autoLeave,
     };
-    const broken = brokenRule(configuration);
-    if (broken !== undefined) return refuse(broken);
+    const error = validateConfiguration(configuration);
+    if (error !== undefined) return reject(error);
     return { ok: true, configuration, fresh: sorted(this.#fresh).filter((id) => this.#isMember(id)) };
   }
 

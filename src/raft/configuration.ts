@@ -44,7 +44,7 @@ export function allVoters(configuration: Configuration): readonly MemberId[] {
 }
 
 /** Returns the first rule that the configuration breaks, if any. */
-export function brokenRule(configuration: Configuration): string | undefined {
+export function validateConfiguration(configuration: Configuration): string | undefined {
   const { voters, outgoing, learners, learnersNext, autoLeave } = configuration;
   for (const id of learnersNext) {
     if (!outgoing.includes(id)) return `${id} is in LearnersNext, but not Voters[1]`;

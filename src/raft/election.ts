@@ -50,24 +50,24 @@ function hasUnappliedConfChange(raft: Raft): boolean {
 
 /** Requests a vote from every voter. This node's own vote counts like the others, once it is stored. */
 export function campaign(raft: Raft, kind: Campaign): void {
-  const pre = kind === 'preElection';
-  if (pre) raft.becomePreCandidate();
+  const isPreVote = kind === 'preElection';
+  if (isPreVote) raft.becomePreCandidate();
   else raft.becomeCandidate();
   // A pre-vote asks about the next term.
-  const term = pre ? raft.term + 1 : raft.term;
+  const term = isPreVote ? raft.term + 1 : raft.term;
   const lastTerm = raft.log.lastTerm();
   const lastIndex = raft.log.lastIndex();
   for (const id of allVoters(raft.tracker.configuration)) {
     if (id === raft.id) {
-      const own = newMessage(pre ? messageType.preVoteResp : messageType.voteResp, id);
+      const own = newMessage(isPreVote ? messageType.preVoteResp : messageType.voteResp, id);
       own.term = term;
       raft.send(own);
       continue;
     }
-    const what = pre ? 'MsgPreVote' : 'MsgVote';
+    const what = isPreVote ? 'MsgPreVote' : 'MsgVote';
     const own = `${raft.name} [logterm: ${lastTerm}, index: ${lastIndex}]`;
     raft.logger.info(`${own} sent ${what} request to ${idToHex(id)} at term ${raft.term}`);
-    const request = newMessage(pre ? messageType.preVote : messageType.vote, id);
+    const request = newMessage(isPreVote ? messageType.preVote : messageType.vote, id);
     request.term = term;
     request.index = lastIndex;
     request.logTerm = lastTerm;
@@ -85,30 +85,30 @@ export function tickElection(raft: Raft): void {
 }
 
 /** Formats the sender of a vote request and the end of its log. */
-export function describeAsker({ from, logTerm, index }: Message): string {
+export function describeCandidate({ from, logTerm, index }: Message): string {
   return `${idToHex(from)} [logterm: ${logTerm}, index: ${index}]`;
 }
 
 /** Answers a vote request for the current term, or a pre-vote request, which may concern a later term. */
-export function answerVote(raft: Raft, request: Message): void {
+export function handleVoteRequest(raft: Raft, request: Message): void {
   const { log, logger } = raft;
-  const pre = request.type === messageType.preVote;
+  const isPreVote = request.type === messageType.preVote;
   const mayVote =
     raft.vote === request.from || // The same vote again.
     (raft.vote === noMember && raft.lead === noMember) ||
-    (pre && request.term > raft.term); // A pre-vote is a question, not yet a vote.
+    (isPreVote && request.term > raft.term); // A pre-vote is a question, not yet a vote.
   // A learner votes too: it may have been promoted without knowing it yet, and its vote may be needed.
   const granted = mayVote && !raft.abstains && log.isUpToDate(request.index, request.logTerm);
-  const what = pre ? 'MsgPreVote' : 'MsgVote';
-  const theirs = `${describeAsker(request)} at term ${raft.term}`;
-  logger.info(`${raft.electionText} ${granted ? `cast ${what} for` : `rejected ${what} from`} ${theirs}`);
-  const answer = newMessage(pre ? messageType.preVoteResp : messageType.voteResp, request.from);
-  answer.reject = !granted;
+  const what = isPreVote ? 'MsgPreVote' : 'MsgVote';
+  const candidate = `${describeCandidate(request)} at term ${raft.term}`;
+  logger.info(`${raft.electionText} ${granted ? `cast ${what} for` : `rejected ${what} from`} ${candidate}`);
+  const response = newMessage(isPreVote ? messageType.preVoteResp : messageType.voteResp, request.from);
+  response.reject = !granted;
   // A grant repeats the requested term, because the candidate would otherwise discard it as stale. A rejection carries
   // this node's own term.
-  answer.term = granted ? request.term : raft.term;
-  raft.send(answer);
-  if (granted && !pre) {
+  response.term = granted ? request.term : raft.term;
+  raft.send(response);
+  if (granted && !isPreVote) {
     raft.electionElapsed = 0;
     raft.vote = request.from;
   }

@@ -55,11 +55,11 @@ function stepFromMember(raft: Raft, from: Progress, message: Message): void {
         return;
       }
       from.recentActive = true;
-      if (message.reject) appendRefused(raft, from, message);
+      if (message.reject) appendRejected(raft, from, message);
       else appendAccepted(raft, from, message.index);
       break;
     case messageType.heartbeatResp:
-      heartbeatAnswered(raft, from, message);
+      handleHeartbeatResponse(raft, from, message);
       break;
     case messageType.snapStatus:
       snapshotReported(raft, from, message.reject);
@@ -105,22 +105,22 @@ export function proposeAtLeader(raft: Raft, entries: readonly Entry[]): Refusal 
 function admitConfChange(raft: Raft, entry: Entry, at: number): boolean {
   const decoded = decodeConfChange(entry);
   if (decoded === undefined) return false;
-  const asked = asV2(decoded);
+  const request = asV2(decoded);
   const { configuration } = raft.tracker;
-  let fault: string | undefined;
+  let reason: string | undefined;
   if (raft.pendingConfIndex > raft.log.applied) {
-    fault = `possible unapplied conf change at index ${raft.pendingConfIndex} (applied to ${raft.log.applied})`;
-  } else if (isJoint(configuration) && asked.changes.length > 0) {
-    fault = 'must transition out of joint config first';
-  } else if (!isJoint(configuration) && asked.changes.length === 0) {
-    fault = 'not in joint state; refusing empty conf change';
+    reason = `possible unapplied conf change at index ${raft.pendingConfIndex} (applied to ${raft.log.applied})`;
+  } else if (isJoint(configuration) && request.changes.length > 0) {
+    reason = 'must transition out of joint config first';
+  } else if (!isJoint(configuration) && request.changes.length === 0) {
+    reason = 'not in joint state; refusing empty conf change';
   }
-  if (fault === undefined || raft.config.disableConfChangeValidation) {
+  if (reason === undefined || raft.config.disableConfChangeValidation) {
     raft.pendingConfIndex = raft.log.lastIndex() + at + 1;
     return true;
   }
   raft.logger.info(
-    `${raft.name} ignoring conf change ${describeConfChange(asked)} at config ${describeConfiguration(configuration)}: ${fault}`,
+    `${raft.name} ignoring conf change ${describeConfChange(request)} at config ${describeConfiguration(configuration)}: ${reason}`,
   );
   entry.type = entryType.normal;
   entry.data = noBytes;
@@ -154,24 +154,24 @@ function checkQuorum(raft: Raft): void {
 }
 
 /**
- * Handles a rejected append: the follower's log does not match at `refusal.index`. The hint is the follower's guess at
- * the last matching index, with its term there. The leader's entries before it with higher terms cannot match either,
- * so they are skipped. This takes at most one probe per term.
+ * Handles a rejected append: the follower's log does not match at `rejection.index`. The hint is the follower's guess
+ * at the last matching index, with its term there. The leader's entries before it with higher terms cannot match
+ * either, so they are skipped. This takes at most one probe per term.
  *
  *   index     1 2 3 4 5 6 7 8 9
  *   ours      1 3 3 3 5 5 5 5 5     probed after 9; rejected, hint (index 6, term 2)
  *   theirs    1 1 1 1 2 2           so 2 to 6 cannot match: probe after 1
  */
-function appendRefused(raft: Raft, from: Progress, refusal: Message): void {
+function appendRejected(raft: Raft, from: Progress, rejection: Message): void {
   const { log, logger, name } = raft;
-  if (forgetLostEntries(raft, from, refusal)) return;
+  if (forgetLostEntries(raft, from, rejection)) return;
   const fromName = idToHex(from.id);
   logger.debug(
-    `${name} received MsgAppResp(rejected, hint: (index ${refusal.rejectHint}, term ${refusal.logTerm})) from ${fromName} for index ${refusal.index}`,
+    `${name} received MsgAppResp(rejected, hint: (index ${rejection.rejectHint}, term ${rejection.logTerm})) from ${fromName} for index ${rejection.index}`,
   );
-  let probeAfter = refusal.rejectHint;
-  if (refusal.logTerm > 0) probeAfter = log.findConflictByTerm(refusal.rejectHint, refusal.logTerm).index;
-  if (!from.refused(refusal.index, probeAfter)) return;
+  let probeAfter = rejection.rejectHint;
+  if (rejection.logTerm > 0) probeAfter = log.findConflictByTerm(rejection.rejectHint, rejection.logTerm).index;
+  if (!from.refused(rejection.index, probeAfter)) return;
   logger.debug(`${name} decreased progress of ${fromName} to [${from}]`);
   if (from.state === 'replicate') from.becomeProbe();
   sendAppend(raft, from, true);
@@ -181,8 +181,8 @@ function appendRefused(raft: Raft, from: Progress, refusal: Message): void {
 function appendAccepted(raft: Raft, from: Progress, index: number): void {
   const { log, logger, name } = raft;
   // The answer to a probe may confirm an index that was already known. That ends the probing too.
-  const answersProbe = from.state === 'probe' && from.match === index;
-  if (!from.acknowledged(index) && !answersProbe) return;
+  const endsProbe = from.state === 'probe' && from.match === index;
+  if (!from.acknowledged(index) && !endsProbe) return;
   if (from.state === 'probe') {
     from.becomeReplicate();
   } else if (from.state === 'snapshot') {
@@ -214,14 +214,14 @@ function appendAccepted(raft: Raft, from: Progress, index: number): void {
   }
 }
 
-function heartbeatAnswered(raft: Raft, from: Progress, answer: Message): void {
+function handleHeartbeatResponse(raft: Raft, from: Progress, response: Message): void {
   from.recentActive = true;
   if (!from.wasProbed || raft.config.paceProbes !== true) from.flowPaused = false;
   // If everything in flight was lost, the response to this append reveals it. A follower in `probe` gets its next
   // probe.
   if (from.match < raft.log.lastIndex() || from.state === 'probe') sendAppend(raft, from, true);
-  if (raft.config.readOnly !== 'safe' || answer.context === undefined || answer.context.length === 0) return;
-  confirmReads(raft, from.id, answer.context);
+  if (raft.config.readOnly !== 'safe' || response.context === undefined || response.context.length === 0) return;
+  confirmReads(raft, from.id, response.context);
 }
 
 function snapshotReported(raft: Raft, from: Progress, failed: boolean): void {

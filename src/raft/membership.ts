@@ -2,7 +2,7 @@
 import { check } from '../base/check.js';
 import { noMember } from '../base/ids.js';
 import type { ConfChangeV2, ConfState } from '../wire/raftpb/types.js';
-import { type Changed, change, restore } from './conf-change.js';
+import { type ConfResult, change, restore } from './conf-change.js';
 import { allVoters, describeConfiguration, sameConfState, toConfState } from './configuration.js';
 import type { Raft } from './raft.js';
 import { broadcastAppend, maybeCommit, sendAppend } from './replication.js';
@@ -11,30 +11,30 @@ import { broadcastAppend, maybeCommit, sendAppend } from './replication.js';
  * Applies a committed change. A change that cannot be applied throws: only a bug can have let it into the log, and the
  * members would diverge.
  */
-export function applyConfChange(raft: Raft, asked: ConfChangeV2): ConfState {
-  return adopt(raft, change(raft.tracker.configuration, asked));
+export function applyConfChange(raft: Raft, request: ConfChangeV2): ConfState {
+  return adopt(raft, change(raft.tracker.configuration, request));
 }
 
 /** Returns the result of a committed change without activating it. */
-export function confStateAfter(state: ConfState, asked: ConfChangeV2): ConfState {
+export function confStateAfter(state: ConfState, request: ConfChangeV2): ConfState {
   const before = restore(state);
-  const changed = before.ok ? change(before.configuration, asked) : before;
-  check(changed.ok, changed.ok ? '' : changed.error);
-  return toConfState(changed.configuration);
+  const result = before.ok ? change(before.configuration, request) : before;
+  check(result.ok, result.ok ? '' : result.error);
+  return toConfState(result.configuration);
 }
 
 /** Activates the configuration from storage or from a snapshot. All recorded progress is discarded. */
 export function restoreConfState(raft: Raft, state: ConfState): void {
   raft.tracker.resetVotes();
-  const reached = adopt(raft, restore(state));
-  check(sameConfState(state, reached), 'a restored configuration is the one that was stored');
+  const restored = adopt(raft, restore(state));
+  check(sameConfState(state, restored), 'a restored configuration is the one that was stored');
 }
 
-function adopt(raft: Raft, changed: Changed): ConfState {
-  check(changed.ok, changed.ok ? '' : changed.error);
-  raft.tracker.adopt(changed.configuration, changed.fresh, raft.log.lastIndex());
-  raft.logger.info(`${raft.name} switched to configuration ${describeConfiguration(changed.configuration)}`);
-  const state = toConfState(changed.configuration);
+function adopt(raft: Raft, result: ConfResult): ConfState {
+  check(result.ok, result.ok ? '' : result.error);
+  raft.tracker.adopt(result.configuration, result.fresh, raft.log.lastIndex());
+  raft.logger.info(`${raft.name} switched to configuration ${describeConfiguration(result.configuration)}`);
+  const state = toConfState(result.configuration);
   const own = raft.tracker.get(raft.id);
   raft.isLearner = own?.isLearner ?? false;
   if (raft.role !== 'leader') return state;
@@ -50,7 +50,7 @@ function adopt(raft: Raft, changed: Changed): ConfState {
     // New members get entries now, not only after the next heartbeat.
     for (const progress of raft.tracker.progresses) if (progress.id !== raft.id) sendAppend(raft, progress, false);
   }
-  if (raft.leadTransferee !== noMember && !allVoters(changed.configuration).includes(raft.leadTransferee)) {
+  if (raft.leadTransferee !== noMember && !allVoters(result.configuration).includes(raft.leadTransferee)) {
     raft.leadTransferee = noMember;
   }
   return state;

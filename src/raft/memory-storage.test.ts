@@ -99,14 +99,14 @@ test('packing changes no answer, and no entry that was read before', () => {
       equal(packed.compact(compacted), plain.compact(compacted));
       const [low, high, bytesMax] = [anyIndex(), plain.lastIndex() + 1, random.below(200_000)];
       read.push([packed, plain].map((storage) => storage.entries(low, high, bytesMax)));
-      const [ours, wanted] = [packed, plain].map((each) => [
+      const [ours, expected] = [packed, plain].map((each) => [
         each.term(low - 1),
         each.dataBytes,
         each.indexBefore(bytesMax),
       ]);
-      deepEqual(ours, wanted);
+      deepEqual(ours, expected);
     }
-    for (const [ours, wanted] of read) deepEqual(ours, wanted);
+    for (const [ours, expected] of read) deepEqual(ours, expected);
   });
 });
 

@@ -126,9 +126,9 @@ export class MemoryStorage implements Storage {
 
   /** Replaces the log with a snapshot. Returns false if the current snapshot is as new or newer. */
   applySnapshot(snapshot: Snapshot): boolean {
-    const held = this.#snapshot.metadata.index;
+    const current = this.#snapshot.metadata.index;
     // The first start may have stored only the members, as a snapshot at index 0. Any snapshot replaces that one.
-    if (held !== 0 && held >= snapshot.metadata.index) return false;
+    if (current !== 0 && current >= snapshot.metadata.index) return false;
     this.#snapshot = snapshot;
     this.#packed = new PackedEntries();
     this.#entries = [];

@@ -187,8 +187,8 @@ export class Raft {
     this.pendingConfIndex = this.log.lastIndex();
     // Committing an entry of its own term tells the leader which entries are committed, and so which index answers
     // reads. Thesis 3.6.2, 6.4.
-    const taken = this.appendEntries([{ type: 0, term: 0, index: 0, data: noBytes }]);
-    check(taken, 'an empty entry is never too large');
+    const appended = this.appendEntries([{ type: 0, term: 0, index: 0, data: noBytes }]);
+    check(appended, 'an empty entry is never too large');
     this.logger.info(`${this.name} became leader at term ${this.term}`);
   }
 

@@ -43,24 +43,24 @@ export interface Peer {
 export class RawNode {
   /** The internal state, for reading only. It may change between versions. */
   readonly raft: Raft;
-  readonly #byMessages: boolean;
+  readonly #isAsync: boolean;
   #lead: MemberId;
   #role: Role;
   #term: number;
   #vote: MemberId;
   #commit: number;
   /** Messages that `advance` will step: the responses that asynchronous storage would send. */
-  #onAdvance: Message[] = [];
+  #stepsOnAdvance: Message[] = [];
 
   /**
    * Starts a new node, or restarts one from the state in storage. The first members come from `bootstrap`, unless
    * storage already has them.
    */
   constructor(config: Config) {
-    const fault = configFault(config);
-    check(fault === undefined, fault ?? '');
+    const error = configFault(config);
+    check(error === undefined, error ?? '');
     this.raft = start(config);
-    this.#byMessages = config.asyncStorageWrites;
+    this.#isAsync = config.asyncStorageWrites;
     this.#lead = this.raft.lead;
     this.#role = this.raft.role;
     this.#term = this.raft.term;
@@ -192,7 +192,7 @@ export class RawNode {
       raft.messagesAfterAppend.length > 0 ||
       raft.readStates.length > 0 ||
       log.unstable.hasNext() ||
-      log.hasNextCommitted(!this.#byMessages) ||
+      log.hasNextCommitted(!this.#isAsync) ||
       log.unstable.nextSnapshot() !== undefined ||
       raft.lead !== this.#lead ||
       raft.role !== this.#role ||
@@ -204,7 +204,7 @@ export class RawNode {
   ready(): Ready {
     const { raft } = this;
     const { log } = raft;
-    check(this.#onAdvance.length === 0, 'each ready is followed by advance before the next');
+    check(this.#stepsOnAdvance.length === 0, 'each ready is followed by advance before the next');
     const softState: SoftState | undefined =
       raft.lead !== this.#lead || raft.role !== this.#role ? { lead: raft.lead, role: raft.role } : undefined;
     const hardState: HardState | undefined = this.#hardStateChanged() ? raft.hardState() : undefined;
@@ -215,17 +215,17 @@ export class RawNode {
       readStates: raft.readStates,
       entries,
       snapshot: log.unstable.nextSnapshot(),
-      committedEntries: log.nextCommitted(!this.#byMessages),
+      committedEntries: log.nextCommitted(!this.#isAsync),
       messages: raft.messages,
       mustSync: entries.length > 0 || raft.term !== this.#term || raft.vote !== this.#vote,
     };
-    if (this.#byMessages) this.#messageStorage(ready);
+    if (this.#isAsync) this.#addStorageMessages(ready);
     else this.#expectAdvance(ready);
     this.#accept(ready);
     return ready;
   }
 
-  #messageStorage(ready: Ready): void {
+  #addStorageMessages(ready: Ready): void {
     const append = storageAppend(this.raft, ready);
     if (append !== undefined) ready.messages.push(append);
     if (ready.committedEntries.length > 0) ready.messages.push(storageApply(this.raft, ready.committedEntries));
@@ -237,13 +237,14 @@ export class RawNode {
    */
   #expectAdvance(ready: Ready): void {
     const { raft } = this;
-    for (const promise of raft.messagesAfterAppend) {
-      if (promise.to === raft.id) this.#onAdvance.push(promise);
-      else ready.messages.push(promise);
+    for (const message of raft.messagesAfterAppend) {
+      if (message.to === raft.id) this.#stepsOnAdvance.push(message);
+      else ready.messages.push(message);
     }
     const response = storageAppendResponse(raft, ready);
-    if (response !== undefined) this.#onAdvance.push(response);
-    if (ready.committedEntries.length > 0) this.#onAdvance.push(storageApplyResponse(raft, ready.committedEntries));
+    if (response !== undefined) this.#stepsOnAdvance.push(response);
+    if (ready.committedEntries.length > 0)
+      this.#stepsOnAdvance.push(storageApplyResponse(raft, ready.committedEntries));
   }
 
   #accept(ready: Ready): void {
@@ -257,7 +258,7 @@ export class RawNode {
     raft.messages = [];
     raft.messagesAfterAppend = [];
     raft.log.unstable.acceptInProgress();
-    if (ready.committedEntries.length > 0) raft.log.acceptApplying(ready.committedEntries, !this.#byMessages);
+    if (ready.committedEntries.length > 0) raft.log.acceptApplying(ready.committedEntries, !this.#isAsync);
   }
 
   #hardStateChanged(): boolean {
@@ -267,9 +268,9 @@ export class RawNode {
 
   /** Reports that all work of the last `ready` is done. Synchronous storage only. */
   advance(): void {
-    check(!this.#byMessages, 'asynchronous storage answers with messages');
-    const steps = this.#onAdvance;
-    this.#onAdvance = [];
+    check(!this.#isAsync, 'asynchronous storage answers with messages');
+    const steps = this.#stepsOnAdvance;
+    this.#stepsOnAdvance = [];
     for (const message of steps) step(this.raft, message);
   }
 

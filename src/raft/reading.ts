@@ -18,7 +18,7 @@ function serve(raft: Raft, request: Message): void {
   // has to ask the remaining voter. (Go's library answers at once in that case, and also before its first commit, and
   // can miss a write.)
   if (raft.config.readOnly === 'leaseBased' || raft.tracker.isOnlyVoter(raft.id)) {
-    answerRead(raft, request, raft.log.committed);
+    sendReadIndex(raft, request, raft.log.committed);
     return;
   }
   raft.readOnly.add(request, raft.log.committed);
@@ -41,17 +41,17 @@ export function releasePendingReads(raft: Raft): void {
 /** Handles a heartbeat response, which confirms that the member still follows this leader. */
 export function confirmReads(raft: Raft, from: MemberId, context: Uint8Array): void {
   raft.readOnly.acknowledge(from, context);
-  for (const { request, index } of raft.readOnly.takeConfirmed(raft.tracker)) answerRead(raft, request, index);
+  for (const { request, index } of raft.readOnly.takeConfirmed(raft.tracker)) sendReadIndex(raft, request, index);
 }
 
-function answerRead(raft: Raft, request: Message, index: number): void {
+function sendReadIndex(raft: Raft, request: Message, index: number): void {
   if (request.from === noMember || request.from === raft.id) {
     const entry = request.entries[0];
     if (entry !== undefined) raft.readStates.push({ index, context: entry.data });
     return;
   }
-  const answer = newMessage(messageType.readIndexResp, request.from);
-  answer.index = index;
-  answer.entries = request.entries;
-  raft.send(answer);
+  const response = newMessage(messageType.readIndexResp, request.from);
+  response.index = index;
+  response.entries = request.entries;
+  raft.send(response);
 }

@@ -37,8 +37,8 @@ export interface Ready {
  */
 export function storageAppend(raft: Raft, ready: Ready): Message | undefined {
   const { hardState, entries, snapshot } = ready;
-  const promises = raft.messagesAfterAppend;
-  if (entries.length === 0 && hardState === undefined && snapshot === undefined && promises.length === 0) {
+  const responses = raft.messagesAfterAppend;
+  if (entries.length === 0 && hardState === undefined && snapshot === undefined && responses.length === 0) {
     return undefined;
   }
   const message = newMessage(messageType.storageAppend, localAppendThread);
@@ -53,8 +53,8 @@ export function storageAppend(raft: Raft, ready: Ready): Message | undefined {
   // The node's own acknowledgement must come before `storageAppendResp`, because handling it reads the new entries'
   // term from the unstable log.
   const response = storageAppendResponse(raft, ready);
-  if (response !== undefined) promises.push(response);
-  message.responses = promises;
+  if (response !== undefined) responses.push(response);
+  message.responses = responses;
   return message;
 }
 

@@ -15,17 +15,17 @@ export function receiveAppend(raft: Raft, append: Message): void {
     );
     return;
   }
-  const answer = newMessage(messageType.appResp, append.from);
+  const response = newMessage(messageType.appResp, append.from);
   if (append.index < log.committed) {
     // The append is late or a duplicate. All entries committed here match the leader's anyway.
-    answer.index = log.committed;
-    raft.send(answer);
+    response.index = log.committed;
+    raft.send(response);
     return;
   }
   const last = log.maybeAppend(append.index, append.logTerm, append.entries, append.commit);
   if (last !== undefined) {
-    answer.index = last;
-    raft.send(answer);
+    response.index = last;
+    raft.send(response);
     return;
   }
   raft.logger.debug(
@@ -34,12 +34,12 @@ export function receiveAppend(raft: Raft, append: Message): void {
   // The leader's entries up to that index have terms of at most `logTerm`. Entries here with higher terms cannot match,
   // so the hint skips them.
   const hint = log.findConflictByTerm(Math.min(append.index, log.lastIndex()), append.logTerm);
-  answer.index = append.index;
-  answer.reject = true;
-  answer.rejectHint = hint.index;
-  answer.logTerm = hint.term;
-  if (raft.abstains) answer.context = lostEntriesContext;
-  raft.send(answer);
+  response.index = append.index;
+  response.reject = true;
+  response.rejectHint = hint.index;
+  response.logTerm = hint.term;
+  if (raft.abstains) response.context = lostEntriesContext;
+  raft.send(response);
 }
 
 /**
@@ -69,9 +69,9 @@ export function receiveHeartbeat(raft: Raft, heartbeat: Message): void {
     );
     return;
   }
-  const answer = newMessage(messageType.heartbeatResp, heartbeat.from);
-  answer.context = heartbeat.context;
-  raft.send(answer);
+  const response = newMessage(messageType.heartbeatResp, heartbeat.from);
+  response.context = heartbeat.context;
+  raft.send(response);
 }
 
 export function receiveSnapshot(raft: Raft, message: Message): void {
@@ -82,9 +82,9 @@ export function receiveSnapshot(raft: Raft, message: Message): void {
   raft.logger.info(
     `${raft.name} [commit: ${log.committed}] ${restored ? 'restored' : 'ignored'} snapshot [index: ${index}, term: ${term}]`,
   );
-  const answer = newMessage(messageType.appResp, message.from);
-  answer.index = restored ? log.lastIndex() : log.committed;
-  raft.send(answer);
+  const response = newMessage(messageType.appResp, message.from);
+  response.index = restored ? log.lastIndex() : log.committed;
+  raft.send(response);
 }
 
 /** Replaces the log with the snapshot. Returns false if the snapshot has nothing new or is not for this node. */

@@ -9,23 +9,23 @@ import type { Raft } from './raft.js';
 
 /**
  * Sends the next entries to a follower, unless sending to it is paused. An append without entries is sent only if
- * `evenEmpty` is set; it announces the commit index. Returns whether anything was sent.
+ * `sendIfEmpty` is set; it announces the commit index. Returns whether anything was sent.
  */
-export function sendAppend(raft: Raft, to: Progress, evenEmpty: boolean): boolean {
+export function sendAppend(raft: Raft, to: Progress, sendIfEmpty: boolean): boolean {
   if (to.paused) return false;
   const { log } = raft;
-  const before = to.next - 1;
-  const beforeTerm = log.term(before);
-  if (typeof beforeTerm !== 'number') return sendSnapshot(raft, to);
+  const prevIndex = to.next - 1;
+  const prevTerm = log.term(prevIndex);
+  if (typeof prevTerm !== 'number') return sendSnapshot(raft, to);
   // While the window is full or a probe is out, only empty appends are sent. If everything in flight was lost, the response to one of
   // them reveals it.
-  const room = to.state === 'replicate' ? !to.inflights.full : log.lastIndex() >= to.nextFullProbeAt;
-  const entries = room ? log.entriesFrom(to.next, raft.config.maxMessageBytes) : noEntries;
-  if (typeof entries === 'string') return evenEmpty ? sendSnapshot(raft, to) : false;
-  if (entries.length === 0 && !evenEmpty) return false;
+  const maySendEntries = to.state === 'replicate' ? !to.inflights.full : log.lastIndex() >= to.nextFullProbeAt;
+  const entries = maySendEntries ? log.entriesFrom(to.next, raft.config.maxMessageBytes) : noEntries;
+  if (typeof entries === 'string') return sendIfEmpty ? sendSnapshot(raft, to) : false;
+  if (entries.length === 0 && !sendIfEmpty) return false;
   const message = newMessage(messageType.app, to.id);
-  message.index = before;
-  message.logTerm = beforeTerm;
+  message.index = prevIndex;
+  message.logTerm = prevTerm;
   message.entries = entries;
   message.commit = log.committed;
   raft.send(message);
@@ -33,8 +33,8 @@ export function sendAppend(raft: Raft, to: Progress, evenEmpty: boolean): boolea
   if (to.state === 'probe' && entries.length > 0 && raft.config.paceProbes === true) {
     // A probe is repeated with entries only if it would have twice as many. A follower finds by them whether its log
     // belongs to another history, and the first probe of a term may have no more than the empty entry.
-    const isCapped = before + entries.length < log.lastIndex();
-    to.nextFullProbeAt = isCapped ? Number.POSITIVE_INFINITY : before + 2 * entries.length;
+    const isCapped = prevIndex + entries.length < log.lastIndex();
+    to.nextFullProbeAt = isCapped ? Number.POSITIVE_INFINITY : prevIndex + 2 * entries.length;
   }
   to.sentCommit = log.committed;
   return true;

@@ -77,8 +77,8 @@ test('a candidate accepts a snapshot from the leader of its term, and ignores a 
   const snapshot: Snapshot = { data: noBytes, metadata: { confState, index: 9, term: 1 } };
   node.step(from(2, messageType.snap, { term, snapshot }));
   deepEqual(node.basicStatus().softState, { lead: id(2), role: 'follower' });
-  const [answer] = advance(node, storage).filter(({ type }) => type === messageType.appResp);
-  equal(answer?.index, 9);
+  const [response] = advance(node, storage).filter(({ type }) => type === messageType.appResp);
+  equal(response?.index, 9);
   equal(node.basicStatus().hardState.commit, 9);
 });
 
@@ -132,8 +132,8 @@ test('a snapshot is sent to an active follower, once storage has one', () => {
   advance(node, storage);
   node.raft.log.appliedTo(3, 0);
   storage.compact(3);
-  const refusal = from(3, messageType.appResp, { term, index: 2, reject: true, rejectHint: 0 });
-  node.step(refusal);
+  const rejection = from(3, messageType.appResp, { term, index: 2, reject: true, rejectHint: 0 });
+  node.step(rejection);
   equal(log.lines.at(-1), '1 failed to send snapshot to 3 because snapshot is temporarily unavailable');
   snapshot = { data: noBytes, metadata: { confState, index: 3, term } };
   node.step(from(3, messageType.heartbeatResp, { term }));

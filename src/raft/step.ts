@@ -8,7 +8,7 @@ import { stepCandidate } from './candidate.js';
 import { encodeConfChange } from './conf-change-codec.js';
 import { describeConfiguration } from './configuration.js';
 import { describeMessageType } from './describe.js';
-import { answerVote, describeAsker, hup, isTransfer } from './election.js';
+import { describeCandidate, handleVoteRequest, hup, isTransfer } from './election.js';
 import { encodedSizeOf, payloadSizeOf } from './entry-size.js';
 import { stepFollower } from './follower.js';
 import { stepLeader } from './leader.js';
@@ -21,7 +21,7 @@ export function step(raft: Raft, message: Message): Refusal | undefined {
   if (message.term > raft.term) {
     if (!enterTerm(raft, message)) return undefined;
   } else if (message.term < raft.term && message.term !== 0) {
-    answerLate(raft, message);
+    handleStaleTerm(raft, message);
     return undefined;
   }
   switch (message.type) {
@@ -30,7 +30,7 @@ export function step(raft: Raft, message: Message): Refusal | undefined {
       return undefined;
     case messageType.vote:
     case messageType.preVote:
-      answerVote(raft, message);
+      handleVoteRequest(raft, message);
       return undefined;
     case messageType.storageAppendResp:
       if (message.index !== 0) raft.log.unstable.stableTo(message.index, message.logTerm);
@@ -64,13 +64,13 @@ export function step(raft: Raft, message: Message): Refusal | undefined {
 function enterTerm(raft: Raft, message: Message): boolean {
   const { logger, name } = raft;
   const { type } = message;
-  const asksVote = type === messageType.vote || type === messageType.preVote;
-  if (asksVote && !isTransfer(message) && hearsLeader(raft)) {
+  const isVoteRequest = type === messageType.vote || type === messageType.preVote;
+  if (isVoteRequest && !isTransfer(message) && inLeaderLease(raft)) {
     // Thesis 4.2.3: a node that still hears from a leader does not help to depose it. It does not even adopt the
     // candidate's term.
     const remaining = raft.config.electionTicks - raft.electionElapsed;
     logger.info(
-      `${raft.electionText} ignored ${describeMessageType(type)} from ${describeAsker(message)} at term ${raft.term}: lease is not expired (remaining ticks: ${remaining})`,
+      `${raft.electionText} ignored ${describeMessageType(type)} from ${describeCandidate(message)} at term ${raft.term}: lease is not expired (remaining ticks: ${remaining})`,
     );
     return false;
   }
@@ -84,12 +84,12 @@ function enterTerm(raft: Raft, message: Message): boolean {
   return true;
 }
 
-function hearsLeader(raft: Raft): boolean {
+function inLeaderLease(raft: Raft): boolean {
   return raft.config.checkQuorum && raft.lead !== noMember && raft.electionElapsed < raft.config.electionTicks;
 }
 
 /** Handles a message with an earlier term: its sender is behind, or the message was delayed. */
-function answerLate(raft: Raft, message: Message): void {
+function handleStaleTerm(raft: Raft, message: Message): void {
   const { logger, name, config } = raft;
   const { type, from } = message;
   if ((config.checkQuorum || config.preVote) && (type === messageType.heartbeat || type === messageType.app)) {
@@ -100,12 +100,12 @@ function answerLate(raft: Raft, message: Message): void {
   } else if (type === messageType.preVote) {
     // If this request were ignored, nodes with a higher term but a shorter log and nodes without pre-vote could wait
     // for each other forever.
-    const asker = describeAsker(message);
-    logger.info(`${raft.electionText} rejected ${describeMessageType(type)} from ${asker} at term ${raft.term}`);
-    const answer = newMessage(messageType.preVoteResp, from);
-    answer.term = raft.term;
-    answer.reject = true;
-    raft.send(answer);
+    const candidate = describeCandidate(message);
+    logger.info(`${raft.electionText} rejected ${describeMessageType(type)} from ${candidate} at term ${raft.term}`);
+    const response = newMessage(messageType.preVoteResp, from);
+    response.term = raft.term;
+    response.reject = true;
+    raft.send(response);
   } else if (type === messageType.storageAppendResp) {
     if (message.index !== 0) {
       // Other entries may be on their way to the same place on disk: see `storageAppendResponse`.
@@ -140,12 +140,10 @@ function appliedTo(raft: Raft, index: number, bytes: number): void {
   leave.entries = [{ ...encodeConfChange(undefined), term: 0, index: 0 }];
   // If the proposal is refused, this leader or the next one tries again when it has applied another entry.
   const configuration = describeConfiguration(tracker.configuration);
-  const refused = step(raft, leave);
-  if (refused === undefined) {
+  const error = step(raft, leave);
+  if (error === undefined) {
     logger.info(`initiating automatic transition out of joint configuration ${configuration}`);
   } else {
-    logger.debug(
-      `not initiating automatic transition out of joint configuration ${configuration}: ${refusals[refused]}`,
-    );
+    logger.debug(`not initiating automatic transition out of joint configuration ${configuration}: ${refusals[error]}`);
   }
 }

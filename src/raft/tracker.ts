@@ -51,12 +51,12 @@ export class Tracker {
     const known = new Map(this.progresses.map((progress) => [progress.id, progress]));
     for (const id of fresh) known.delete(id);
     const ids = [...new Set([...voters, ...outgoing, ...learners])].sort(byId);
-    const of = new Map<MemberId, Progress>();
-    for (const id of ids) of.set(id, known.get(id) ?? this.#newProgress(id, lastIndex));
-    for (const [id, progress] of of) progress.isLearner = learners.includes(id);
+    const byMember = new Map<MemberId, Progress>();
+    for (const id of ids) byMember.set(id, known.get(id) ?? this.#newProgress(id, lastIndex));
+    for (const [id, progress] of byMember) progress.isLearner = learners.includes(id);
     const list = (members: readonly MemberId[]) =>
       members.map((id) => {
-        const progress = of.get(id);
+        const progress = byMember.get(id);
         check(progress !== undefined, 'each member has a progress');
         return progress;
       });

@@ -86,8 +86,8 @@ export class Unstable {
    * caller guarantees that no write in flight can overwrite them.
    */
   stableTo(index: number, term: number): void {
-    const held = this.term(index);
-    if (held === 0) {
+    const ownTerm = this.term(index);
+    if (ownTerm === 0) {
       this.#logger.info(`entry at index ${index} missing from unstable log; ignoring`);
       return;
     }
@@ -95,9 +95,9 @@ export class Unstable {
       this.#logger.info(`entry at index ${index} matched unstable snapshot; ignoring`);
       return;
     }
-    if (held !== term) {
+    if (ownTerm !== term) {
       this.#logger.info(
-        `entry at (index,term)=(${index},${term}) mismatched with entry at (${index},${held}) in unstable log; ignoring`,
+        `entry at (index,term)=(${index},${term}) mismatched with entry at (${index},${ownTerm}) in unstable log; ignoring`,
       );
       return;
     }

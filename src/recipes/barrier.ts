@@ -9,7 +9,7 @@ import {
   signalOf,
   untilDeleted,
 } from '../client/index.js';
-import { withErrorContext, writing } from './error-context.js';
+import { asWrite, withErrorContext } from './error-context.js';
 import { checkedName } from './names.js';
 import { RestoreListener } from './restore-listener.js';
 
@@ -57,19 +57,19 @@ export function barrier(etcd: Namespace, name: string): Barrier {
       const ref = etcd.at(name);
       const txn = etcd.txn().if(ref.version.equals(0)).then(ref.put('', { lease }));
       const signal = signalOf(options);
-      const each = { ...options, signal, timeoutMs: undefined };
+      const callOptions = { ...options, signal, timeoutMs: undefined };
       // No condition can tell a released barrier from one that was never held, so a late copy of the write would hold it
       // again. A read finds a member that serves, and the write is repeated only if it was certainly not applied.
       // The read is a transaction, so that it goes where the write will.
-      const find = () => etcd.txn().then(ref.get()).commit(each);
+      const probe = () => etcd.txn().then(ref.get()).commit(callOptions);
       const commit = () =>
-        txn.commit(each).catch((cause: unknown) => {
+        txn.commit(callOptions).catch((cause: unknown) => {
           if (cause instanceof EtcdError && cause.is('outcomeUnknown')) return cause;
           throw cause;
         });
       const hold = async () => {
-        await retry(find, signal);
-        const result = await writing(retry(commit, signal));
+        await retry(probe, signal);
+        const result = await asWrite(retry(commit, signal));
         if (result instanceof EtcdError) throw result;
       };
       await withErrorContext(what, hold());

@@ -13,9 +13,9 @@ export async function awaitCleanup(cleanup: Promise<unknown>, signal: AbortSigna
   try {
     await abortable(settled, signal);
   } catch {
-    const late = new AbortController();
-    const timer = setTimeout(() => late.abort(), graceMs);
-    await abortable(settled, late.signal).catch(() => {});
+    const timeout = new AbortController();
+    const timer = setTimeout(() => timeout.abort(), graceMs);
+    await abortable(settled, timeout.signal).catch(() => {});
     clearTimeout(timer);
   }
 }

@@ -44,9 +44,9 @@ test('nobody waits for the dead', async () => {
   const pair = doubleBarrier(etcd, 'mortal', 3);
   const leases = await Promise.all([etcd.lease(60), etcd.lease(60)]);
   const [survivor] = await Promise.all([pair.enter(), ...leases.map((lease) => pair.enter({ lease }))]);
-  const left = survivor?.leave();
+  const controller = survivor?.leave();
   for (const lease of leases) await lease.revoke();
-  await left;
+  await controller;
   equal(await etcd.count({ prefix: 'mortal/' }), 0);
 });
 

@@ -1,6 +1,6 @@
 /** Double barriers: a group starts together and finishes together. */
 import { randomUUID } from 'node:crypto';
-import { anyOf } from '../base/any-of.js';
+import { anySignal } from '../base/any-of.js';
 import { childOf } from '../base/lock-keys.js';
 import {
   type Acquired,
@@ -17,7 +17,7 @@ import {
   WaitQueue,
   type WaitQueueEntry,
 } from '../client/index.js';
-import { withErrorContext, writing } from './error-context.js';
+import { asWrite, withErrorContext } from './error-context.js';
 import { checkedName } from './names.js';
 import { RestoreListener } from './restore-listener.js';
 
@@ -53,7 +53,7 @@ export class BarrierEntry extends LockHandle {
   async leave(limits: Limits = {}): Promise<void> {
     const restored = this.#restore.signal;
     restored.throwIfAborted();
-    await withErrorContext(this.#group.what, writing(this.#leave(anyOf(restored, signalOf(limits)))));
+    await withErrorContext(this.#group.what, asWrite(this.#leave(anySignal(restored, signalOf(limits)))));
   }
 
   /** Leaves without waiting for the others. */
@@ -87,7 +87,7 @@ class Group {
   readonly #name: string;
   readonly #size: number;
   /** The revision at which the barrier opened. Later participants belong to the next group. */
-  #opened = 0;
+  #openedRevision = 0;
 
   constructor(etcd: Namespace, name: string, size: number) {
     this.etcd = etcd;
@@ -96,7 +96,7 @@ class Group {
     this.#size = size;
   }
 
-  get #ready(): string {
+  get #readyKey(): string {
     return `${this.#name}/ready`;
   }
 
@@ -104,33 +104,33 @@ class Group {
   async gather(entry: WaitQueueEntry, signal: AbortSignal): Promise<void> {
     const { keys } = await this.members(signal, entry.revision);
     if (keys.length > this.#size) throw new BarrierFullError(`${this.what} is full: ${this.#size} others have entered`);
-    this.#opened = await (keys.length === this.#size
+    this.#openedRevision = await (keys.length === this.#size
       ? this.#open(entry, signal)
-      : this.#opening(entry.revision, signal));
+      : this.#untilOpened(entry.revision, signal));
   }
 
   /** The conditions keep a late copy of the write from opening the barrier for the next group. */
   async #open(entry: WaitQueueEntry, signal: AbortSignal): Promise<number> {
-    const ready = this.etcd.at(this.#ready);
+    const ready = this.etcd.at(this.#readyKey);
     const isClosed = ready.modRevision.lessThan(entry.revision);
     const txn = this.etcd.txn().if(entry.exists, isClosed).then(ready.put('')).else(ready.get());
-    const done = await writing(retry(() => txn.commit({ signal }), signal));
+    const done = await asWrite(retry(() => txn.commit({ signal }), signal));
     const revision = done.succeeded ? done.revision : (done.results[0]?.modRevision ?? 0);
     if (revision < entry.revision) throw new LockEndedError('lost', `'${entry.key}' was deleted`);
     return revision;
   }
 
-  async #opening(after: number, signal: AbortSignal): Promise<number> {
+  async #untilOpened(after: number, signal: AbortSignal): Promise<number> {
     for (let revision = after; ; ) {
-      const change = await untilChanged(this.etcd, this.#ready, { revision: revision + 1, only: 'put', signal });
+      const change = await untilChanged(this.etcd, this.#readyKey, { revision: revision + 1, only: 'put', signal });
       if (change !== undefined) return change.revision;
-      const { pairs, ...now } = await retry(() => this.etcd.list(this.#ready, { signal }), signal);
+      const { pairs, ...now } = await retry(() => this.etcd.list(this.#readyKey, { signal }), signal);
       if (pairs[0] !== undefined && pairs[0].modRevision > after) return pairs[0].modRevision;
       revision = now.revision;
     }
   }
 
-  async members(signal: AbortSignal | undefined, maxCreateRevision = this.#opened) {
+  async members(signal: AbortSignal | undefined, maxCreateRevision = this.#openedRevision) {
     const options = { sortBy: 'createRevision', keysOnly: true, maxCreateRevision, signal } as const;
     const prefix = `${this.#name}/waiters/`;
     const { pairs, revision } = await retry(() => this.etcd.list({ prefix }, options), signal);
@@ -142,10 +142,10 @@ class Group {
 
   /** Deletes the `ready` key, unless it already belongs to the next group. */
   async end(signal: AbortSignal | undefined): Promise<void> {
-    const ready = this.etcd.at(this.#ready);
+    const ready = this.etcd.at(this.#readyKey);
     const txn = this.etcd
       .txn()
-      .if(ready.modRevision.lessThan(this.#opened + 1))
+      .if(ready.modRevision.lessThan(this.#openedRevision + 1))
       .then(ready.delete());
     await retry(() => txn.commit({ signal }), signal);
   }
@@ -167,8 +167,8 @@ export function doubleBarrier(etcd: Namespace, name: string, size: number): Doub
   return {
     async enter(options = {}) {
       const group = new Group(etcd, name, size);
-      const line = new WaitQueue(etcd, name, { key: `${name}/waiters/${randomUUID()}` });
-      const gathered = line.wait('', options, (entry, signal) => group.gather(entry, signal));
+      const waitQueue = new WaitQueue(etcd, name, { key: `${name}/waiters/${randomUUID()}` });
+      const gathered = waitQueue.wait('', options, (entry, signal) => group.gather(entry, signal));
       return new BarrierEntry(await withErrorContext(group.what, gathered), group);
     },
   };

@@ -15,11 +15,11 @@ export async function withErrorContext<Result>(what: string, call: Promise<Resul
  * Marks a timeout of `write` as an `outcomeUnknown`. A recipe times out through a signal, whose error cannot know whether a
  * request is in flight.
  */
-export async function writing<Result>(write: Promise<Result>): Promise<Result> {
+export async function asWrite<Result>(write: Promise<Result>): Promise<Result> {
   try {
     return await write;
   } catch (cause) {
-    const isLate = cause instanceof EtcdError && cause.is('contextDeadlineExceeded');
-    throw isLate ? cause.here({ isOutcomeUnknown: true }) : cause;
+    const isTimeout = cause instanceof EtcdError && cause.is('contextDeadlineExceeded');
+    throw isTimeout ? cause.here({ isOutcomeUnknown: true }) : cause;
   }
 }

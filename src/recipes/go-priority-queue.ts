@@ -14,9 +14,9 @@ import {
   signalOf,
   untilChanged,
 } from '../client/index.js';
-import { withErrorContext, writing } from './error-context.js';
+import { asWrite, withErrorContext } from './error-context.js';
 import { takeFirst } from './go-queue.js';
-import { checkedName, numbered } from './names.js';
+import { checkedName, numericRange } from './names.js';
 
 /** A priority queue that you can share with Go clients, as returned by `goPriorityQueue`. */
 export interface GoPriorityQueue {
@@ -40,8 +40,8 @@ export function goPriorityQueue(etcd: Namespace, name: string): GoPriorityQueue 
     async add(value, priority, limits = {}) {
       if (!Number.isInteger(priority) || priority < 0 || priority > priorityMax)
         throw new RangeError(`${what}: the priority must be a whole number from 0 to ${priorityMax}, not ${priority}`);
-      const items = `${name}/${String(priority).padStart(5, '0')}`;
-      await withErrorContext(what, addLast(etcd, items, value, signalOf(limits)));
+      const prefix = `${name}/${String(priority).padStart(5, '0')}`;
+      await withErrorContext(what, addLast(etcd, prefix, value, signalOf(limits)));
     },
     take: (options = {}) => withErrorContext(what, takeFirst(etcd, name, options)),
   };
@@ -49,33 +49,33 @@ export function goPriorityQueue(etcd: Namespace, name: string): GoPriorityQueue 
 
 async function addLast(
   etcd: Namespace,
-  items: string,
+  prefix: string,
   value: string | Uint8Array,
   signal: AbortSignal | undefined,
 ): Promise<void> {
-  const counter = etcd.at(`__${items}`);
+  const counter = etcd.at(`__${prefix}`);
   const id = randomUUID();
-  const listing = await retry(() => etcd.list(`__${items}`, { signal }), signal);
+  const listing = await retry(() => etcd.list(`__${prefix}`, { signal }), signal);
   let [seen, seenRevision] = [listing.pairs[0], listing.revision];
   for (;;) {
-    const number = 1 + (numberIn(seen) ?? (await lastNumber(etcd, items, signal)));
+    const number = 1 + (numberIn(seen) ?? (await lastNumber(etcd, prefix, signal)));
     const txn = etcd
       .txn()
       .if(counter.modRevision.equals(seen?.modRevision ?? 0))
-      .then(counter.put(`${number} ${id}`), etcd.at(`${items}/${String(number).padStart(16, '0')}`).put(value))
+      .then(counter.put(`${number} ${id}`), etcd.at(`${prefix}/${String(number).padStart(16, '0')}`).put(value))
       .else(counter.get());
-    let unanswered: EtcdError | undefined;
+    let unknownOutcome: EtcdError | undefined;
     const commit = () =>
       txn.commit({ signal }).catch((cause: unknown) => {
-        if (cause instanceof EtcdError && cause.is('outcomeUnknown')) unanswered = cause;
+        if (cause instanceof EtcdError && cause.is('outcomeUnknown')) unknownOutcome = cause;
         throw cause;
       });
-    const done = await writing(retry(commit, signal));
+    const done = await asWrite(retry(commit, signal));
     if (done.succeeded || done.results[0]?.text().endsWith(id)) return;
-    if (unanswered !== undefined) {
+    if (unknownOutcome !== undefined) {
       // If that attempt was applied, it made the first change to the counter, and other producers have followed.
-      const first = await writing(untilChanged(etcd, `__${items}`, { revision: seenRevision + 1, signal }));
-      if (first === undefined) throw unanswered;
+      const first = await asWrite(untilChanged(etcd, `__${prefix}`, { revision: seenRevision + 1, signal }));
+      if (first === undefined) throw unknownOutcome;
       if (first.pair?.text().endsWith(id)) return;
     }
     [seen, seenRevision] = [done.results[0], done.revision];
@@ -87,11 +87,11 @@ function numberIn(counter: Pair | undefined): number | undefined {
   return counter?.text() ? Number.parseInt(counter.text(), 10) : undefined;
 }
 
-async function lastNumber(etcd: Namespace, items: string, signal: AbortSignal | undefined): Promise<number> {
+async function lastNumber(etcd: Namespace, prefix: string, signal: AbortSignal | undefined): Promise<number> {
   const last = async (limit: number) => {
     const options = { sortBy: 'key', order: 'descending', limit, keysOnly: true, signal } as const;
-    const { pairs } = await retry(() => etcd.list(numbered(`${items}/`), options), signal);
-    return pairs.map(({ key }) => key.slice(items.length + 1));
+    const { pairs } = await retry(() => etcd.list(numericRange(`${prefix}/`), options), signal);
+    return pairs.map(({ key }) => key.slice(prefix.length + 1));
   };
   const isNumber = (rest: string) => /^\d{16}$/.test(rest);
   const found = await last(1);

@@ -3,7 +3,7 @@
  * in `queue/` redelivers such items instead.
  */
 import { randomInt, randomUUID } from 'node:crypto';
-import { anyOf } from '../base/any-of.js';
+import { anySignal } from '../base/any-of.js';
 import { childOf } from '../base/lock-keys.js';
 import {
   abortable,
@@ -19,9 +19,9 @@ import {
   untilChanged,
   WaitQueue,
 } from '../client/index.js';
-import { withErrorContext, writing } from './error-context.js';
-import { checkedName, firstOwn } from './names.js';
-import { retryUntilRoom } from './retry-until-room.js';
+import { asWrite, withErrorContext } from './error-context.js';
+import { checkedName, firstOwnKeys } from './names.js';
+import { retryOverQuota } from './retry-until-room.js';
 
 /** A queue that you can share with Go clients, as returned by `goQueue`. */
 export interface GoQueue {
@@ -40,7 +40,7 @@ export interface GoQueue {
 }
 
 /** Under contention, a worker picks from up to this many items. */
-const choiceMax = 32;
+const candidatesMax = 32;
 /** How long an aborted caller waits to learn whether it has removed an item, so that an outage does not hold it. */
 const removalMsMax = 1000;
 
@@ -58,19 +58,19 @@ export function goQueue(etcd: Namespace, name: string): GoQueue {
       const signal = signalOf(limits);
       const ref = etcd.at(`${name}/${nanoseconds()}-${randomUUID()}`);
       const txn = etcd.txn().if(ref.version.equals(0)).then(ref.put(value));
-      await withErrorContext(what, writing(retry(() => txn.commit({ signal }), signal)));
+      await withErrorContext(what, asWrite(retry(() => txn.commit({ signal }), signal)));
     },
     take: (options = {}) => withErrorContext(what, takeFirst(etcd, name, options)),
   };
 }
 
-let last = 0n;
+let lastNs = 0n;
 
 /** Returns a strictly increasing Unix time in nanoseconds, the unit that Go uses in item keys. */
 function nanoseconds(): bigint {
   const now = BigInt(Math.trunc((performance.timeOrigin + performance.now()) * 1000)) * 1000n;
-  last = now > last ? now : last + 1n;
-  return last;
+  lastNs = now > lastNs ? now : lastNs + 1n;
+  return lastNs;
 }
 
 export async function takeFirst(etcd: Namespace, name: string, options: LockOptions): Promise<Pair> {
@@ -79,7 +79,7 @@ export async function takeFirst(etcd: Namespace, name: string, options: LockOpti
     const first = await takeNow(etcd, name, signal);
     if (typeof first === 'object') return first;
     try {
-      return await takeInTurn(etcd, name, { ...options, signal });
+      return await waitAndTake(etcd, name, { ...options, signal });
     } catch (cause) {
       // Nothing is held yet, so the wait can begin again with another lease.
       if (options.lease !== undefined || !(cause instanceof LeaseEndedError && cause.reason === 'lost')) throw cause;
@@ -88,16 +88,16 @@ export async function takeFirst(etcd: Namespace, name: string, options: LockOpti
 }
 
 /** Waits behind the other idle workers, so that only the first of them watches the queue. */
-async function takeInTurn(etcd: Namespace, name: string, options: LockOptions): Promise<Pair> {
+async function waitAndTake(etcd: Namespace, name: string, options: LockOptions): Promise<Pair> {
   // Keep this key outside the queue's prefix, because Go clients treat every key there as an item.
   const idle = `__${name}/idle`;
   const waiters = new WaitQueue(etcd, idle, { key: `${idle}/${randomUUID()}`, filter: childOf(`${idle}/`) });
-  const turn = await waiters.wait('', options).catch((cause: unknown) => {
+  const acquired = await waiters.wait('', options).catch((cause: unknown) => {
     // Without room for a place in the line, the worker watches the queue by itself.
     if (!(cause instanceof QuotaExceededError)) throw cause;
   });
-  const lease = turn?.entry.lease ?? options.lease;
-  const signal = lease === undefined ? options.signal : anyOf(lease.signal, options.signal);
+  const lease = acquired?.entry.lease ?? options.lease;
+  const signal = lease === undefined ? options.signal : anySignal(lease.signal, options.signal);
   try {
     for (;;) {
       // The end of the lease must not interrupt a removal, because nobody would learn of a lost item.
@@ -107,7 +107,7 @@ async function takeInTurn(etcd: Namespace, name: string, options: LockOptions): 
       await untilChanged(etcd, { prefix: `${name}/` }, { revision: found + 1, only: 'put', signal });
     }
   } finally {
-    turn?.leave().catch(() => {});
+    acquired?.leave().catch(() => {});
   }
 }
 
@@ -115,7 +115,7 @@ async function takeInTurn(etcd: Namespace, name: string, options: LockOptions): 
  * Matches an item's key after the queue name: one segment, or a priority and a number. Other keys belong to nested
  * queues.
  */
-const itemShape = /^(?:[^/]*|\d{5}\/\d{16})$/;
+const itemPattern = /^(?:[^/]*|\d{5}\/\d{16})$/;
 
 /** Returns the part of a key that all items of one priority share. */
 const priorityOf = (key: string) => key.slice(0, key.lastIndexOf('/'));
@@ -124,13 +124,13 @@ const priorityOf = (key: string) => key.slice(0, key.lastIndexOf('/'));
 async function takeNow(etcd: Namespace, name: string, signal: AbortSignal | undefined): Promise<Pair | number> {
   // `0` follows `/` in ASCII, so this range covers the prefix.
   const all = { from: `${name}/`, to: `${name}0` };
-  const isOwn = (key: string) => itemShape.test(key.slice(all.from.length));
-  for (let limit = 1; ; limit = Math.min(limit * 2, choiceMax)) {
-    const { pairs, revision } = await firstOwn(etcd, all, { isOwn, limit, signal });
-    const urgent = pairs.filter(({ key }) => priorityOf(key) === priorityOf(pairs[0]?.key ?? ''));
-    const pair = urgent[randomInt(Math.max(urgent.length, 1))];
+  const isOwn = (key: string) => itemPattern.test(key.slice(all.from.length));
+  for (let limit = 1; ; limit = Math.min(limit * 2, candidatesMax)) {
+    const { pairs, revision } = await firstOwnKeys(etcd, all, { isOwn, limit, signal });
+    const candidates = pairs.filter(({ key }) => priorityOf(key) === priorityOf(pairs[0]?.key ?? ''));
+    const pair = candidates[randomInt(Math.max(candidates.length, 1))];
     if (pair === undefined) return revision;
-    if (await writing(remove(etcd, pair, signal))) return pair;
+    if (await asWrite(remove(etcd, pair, signal))) return pair;
   }
 }
 
@@ -144,22 +144,22 @@ async function remove(etcd: Namespace, pair: Pair, signal: AbortSignal | undefin
   // Do not retry, because after a lost response we cannot tell which worker deleted the item.
   const removal = etcd.txn().if(item.modRevision.equals(pair.modRevision)).then(item.delete()).commit();
   const putBack = () => etcd.txn().if(item.version.equals(0)).then(item.put(pair.valueBytes)).commit();
-  let lateReturn: Promise<unknown> | undefined;
+  let latePutBack: Promise<unknown> | undefined;
   const taking = abortable(removal, signal).then(
     ({ succeeded }) => succeeded,
     async (cause: unknown) => {
-      const late = await abortable(removal, signalOf({ timeoutMs: removalMsMax })).catch(() => {
-        lateReturn = removal
-          .then(async ({ succeeded }) => succeeded && retryUntilRoom(putBack, undefined))
+      const result = await abortable(removal, signalOf({ timeoutMs: removalMsMax })).catch(() => {
+        latePutBack = removal
+          .then(async ({ succeeded }) => succeeded && retryOverQuota(putBack, undefined))
           .catch(() => {});
       });
-      if (late?.succeeded && (await putBack().then(({ succeeded }) => !succeeded, lacksRoom))) return true;
+      if (result?.succeeded && (await putBack().then(({ succeeded }) => !succeeded, lacksCapacity))) return true;
       throw cause;
     },
   );
-  etcd.finishBeforeClose(taking.catch(() => lateReturn));
+  etcd.finishBeforeClose(taking.catch(() => latePutBack));
   return taking;
 }
 
-const lacksRoom = (cause: unknown) =>
+const lacksCapacity = (cause: unknown) =>
   cause instanceof EtcdError && cause.is('quotaExceeded', 'rateExceeded', 'noSpace');

@@ -4,7 +4,7 @@
  * Names go into keys unchanged, as Go programs and earlier versions expect. So the keys of `jobs/42` lie among those of
  * `jobs`, and a recipe that reads a range must recognize its own keys by their shape.
  */
-import type { KeyTest } from '../base/lock-keys.js';
+import type { KeyFilter } from '../base/lock-keys.js';
 import { type Namespace, type Pair, retry } from '../client/index.js';
 
 /** A lone surrogate cannot be encoded in UTF-8, so different names could map to the same key. */
@@ -28,10 +28,10 @@ export interface Range {
 }
 
 /** The keys that begin with `prefix` and then a digit. A colon follows the digits in ASCII. */
-export const numbered = (prefix: string): Range => ({ from: `${prefix}0`, to: `${prefix}:` });
+export const numericRange = (prefix: string): Range => ({ from: `${prefix}0`, to: `${prefix}:` });
 
 export interface OwnKeysOptions {
-  readonly isOwn: KeyTest;
+  readonly isOwn: KeyFilter;
   readonly limit: number;
   readonly keysOnly?: boolean;
   readonly signal: AbortSignal | undefined;
@@ -44,7 +44,7 @@ const pageSizeMax = { keys: 1_024, values: 64 };
  * Returns the first keys in a range that belong to the recipe, skipping all others. This takes one call if nothing is
  * skipped. A watch that starts after `revision` misses nothing.
  */
-export async function firstOwn(
+export async function firstOwnKeys(
   keys: Namespace,
   { from: first, to }: Range,
   { isOwn, limit, keysOnly = false, signal }: OwnKeysOptions,

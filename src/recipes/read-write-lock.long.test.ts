@@ -16,7 +16,7 @@ test('readers come in together, and a writer waits for them but not for later on
     return lock;
   });
   await untilThere(etcd, 'catalogue/', 3);
-  const late = catalogue.read().then((lock) => {
+  const timeout = catalogue.read().then((lock) => {
     order.push('reader');
     return lock;
   });
@@ -24,7 +24,7 @@ test('readers come in together, and a writer waits for them but not for later on
   equal(order.length, 0);
   for (const reader of readers) await reader.release();
   await (await writer).release();
-  await (await late).release();
+  await (await timeout).release();
   deepEqual(order, ['writer', 'reader']);
   equal(await etcd.count({ prefix: 'catalogue/' }), 0);
 });

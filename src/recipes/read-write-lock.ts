@@ -1,6 +1,6 @@
 /** Read-write locks: many readers, or one writer. */
 import { randomUUID } from 'node:crypto';
-import { rivalsOfReader, rivalsOfWriter } from '../base/lock-keys.js';
+import { blockersOfReader, blockersOfWriter } from '../base/lock-keys.js';
 import { LockHandle, type LockOptions, type Namespace, WaitQueue } from '../client/index.js';
 import { withErrorContext } from './error-context.js';
 import { checkedName } from './names.js';
@@ -23,9 +23,9 @@ export interface ReadWriteLock {
 export function readWriteLock(etcd: Namespace, name: string): ReadWriteLock {
   checkedName(name, 'the name of a read-write lock');
   const take = async (kind: 'read' | 'write', prefix: string, options: LockOptions = {}) => {
-    const filter = kind === 'read' ? rivalsOfReader(name) : rivalsOfWriter(name);
-    const line = new WaitQueue(etcd, name, { key: `${name}/${kind}/${randomUUID()}`, prefix, filter });
-    return new LockHandle(await withErrorContext(`read-write lock '${name}'`, line.wait('', options)));
+    const filter = kind === 'read' ? blockersOfReader(name) : blockersOfWriter(name);
+    const waitQueue = new WaitQueue(etcd, name, { key: `${name}/${kind}/${randomUUID()}`, prefix, filter });
+    return new LockHandle(await withErrorContext(`read-write lock '${name}'`, waitQueue.wait('', options)));
   };
   return {
     read: (options) => take('read', `${name}/write/`, options),

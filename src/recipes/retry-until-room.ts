@@ -4,7 +4,7 @@
  */
 import { EtcdError, QuotaExceededError, retry } from '../client/index.js';
 
-export function retryUntilRoom<Result>(call: () => Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
+export function retryOverQuota<Result>(call: () => Promise<Result>, signal: AbortSignal | undefined): Promise<Result> {
   const asTransient = (cause: unknown): never => {
     throw cause instanceof QuotaExceededError ? new EtcdError(cause.code, `no room: ${cause.text}`, { cause }) : cause;
   };

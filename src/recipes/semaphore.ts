@@ -6,7 +6,7 @@
  * wakes only two waiters, however long the queue is.
  */
 import { randomUUID } from 'node:crypto';
-import { permitValue, rivalsOfLock } from '../base/lock-keys.js';
+import { blockersOfLock, permitValue } from '../base/lock-keys.js';
 import {
   LockEndedError,
   LockHandle,
@@ -41,10 +41,10 @@ export function semaphore(etcd: Namespace, name: string, size: number): Semaphor
     throw new RangeError(`semaphore '${name}': the size must be a whole number of at least 1, not ${size}`);
   return {
     async acquire(options = {}) {
-      const line = new WaitQueue(etcd, name, { key: `${name}/${randomUUID()}` });
-      const comeIn = (entry: WaitQueueEntry, signal: AbortSignal) => untilIn(etcd, { name, size, entry }, signal);
+      const waitQueue = new WaitQueue(etcd, name, { key: `${name}/${randomUUID()}` });
+      const admit = (entry: WaitQueueEntry, signal: AbortSignal) => untilAdmitted(etcd, { name, size, entry }, signal);
       return new LockHandle(
-        await withErrorContext(`semaphore '${name}'`, line.wait(permitValue.ofSize(size), options, comeIn)),
+        await withErrorContext(`semaphore '${name}'`, waitQueue.wait(permitValue.ofSize(size), options, admit)),
       );
     },
   };
@@ -52,7 +52,7 @@ export function semaphore(etcd: Namespace, name: string, size: number): Semaphor
 
 const endsWithUuid = /\/[0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}$/;
 
-interface Waiting {
+interface Waiter {
   readonly name: string;
   readonly size: number;
   readonly entry: WaitQueueEntry;
@@ -67,12 +67,12 @@ interface Position {
   readonly revision: number;
 }
 
-async function untilIn(etcd: Namespace, waiting: Waiting, signal: AbortSignal): Promise<void> {
-  const { name, size, entry } = waiting;
+async function untilAdmitted(etcd: Namespace, waiter: Waiter, signal: AbortSignal): Promise<void> {
+  const { name, size, entry } = waiter;
   const all = { prefix: `${name}/` };
   for (;;) {
-    const { ahead, predecessor, isLast, revision } = await positionOf(etcd, waiting, signal);
-    if (ahead < size) return isLast ? undefined : tellNext(etcd, entry, signal);
+    const { ahead, predecessor, isLast, revision } = await positionOf(etcd, waiter, signal);
+    if (ahead < size) return isLast ? undefined : notifyNext(etcd, entry, signal);
     const next = { revision: revision + 1, signal };
     // Nobody rewrites a key that is not a semaphore's.
     if (ahead > size && predecessor !== undefined && endsWithUuid.test(predecessor.key))
@@ -81,12 +81,12 @@ async function untilIn(etcd: Namespace, waiting: Waiting, signal: AbortSignal): 
   }
 }
 
-async function positionOf(etcd: Namespace, { name, size, entry }: Waiting, signal: AbortSignal): Promise<Position> {
+async function positionOf(etcd: Namespace, { name, size, entry }: Waiter, signal: AbortSignal): Promise<Position> {
   const all = etcd.at({ prefix: `${name}/` });
-  const isOwn = rivalsOfLock(name);
+  const isOwn = blockersOfLock(name);
   const order = { sortBy: 'createRevision', keysOnly: true } as const;
   const older = { ...order, maxCreateRevision: entry.revision - 1 };
-  const look = async (limits: { readonly first: number; readonly last: number }) => {
+  const read = async (limits: { readonly first: number; readonly last: number }) => {
     const first = all.list({ ...order, limit: limits.first });
     const last = all.list({ ...older, order: 'descending', limit: limits.last });
     const txn = etcd.txn().if(entry.exists).then(first, last);
@@ -94,17 +94,17 @@ async function positionOf(etcd: Namespace, { name, size, entry }: Waiting, signa
     if (!done.succeeded) throw new LockEndedError('lost', `'${entry.key}' was deleted`);
     return done;
   };
-  let found = await look({ first: size + 1, last: 1 });
+  let found = await read({ first: size + 1, last: 1 });
   // If keys of a nested name are mixed in, read all keys to find ours.
   if (!found.results.every(({ pairs }) => pairs.every(({ key }) => isOwn(key))))
-    found = await look({ first: 0, last: 0 });
+    found = await read({ first: 0, last: 0 });
   const [first, last] = found.results;
   const ahead = first.pairs.filter(({ key, createRevision }) => isOwn(key) && createRevision < entry.revision).length;
   const predecessor = last.pairs.find(({ key }) => isOwn(key));
   return { ahead, predecessor, isLast: first.count === ahead + 1, revision: found.revision };
 }
 
-async function tellNext(etcd: Namespace, entry: WaitQueueEntry, signal: AbortSignal): Promise<void> {
+async function notifyNext(etcd: Namespace, entry: WaitQueueEntry, signal: AbortSignal): Promise<void> {
   const put = etcd.at(entry.key).put(permitValue.holds, { lease: entry.lease });
   await retry(() => etcd.txn().if(entry.exists).then(put).commit({ signal }), signal);
 }

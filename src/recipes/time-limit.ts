@@ -1,4 +1,4 @@
-import { anyOf } from '../base/any-of.js';
+import { anySignal } from '../base/any-of.js';
 import { type EtcdError, type Limits, type Namespace, signalOf } from '../client/index.js';
 
 /**
@@ -6,12 +6,12 @@ import { type EtcdError, type Limits, type Namespace, signalOf } from '../client
  * client's last error, such as an untrusted certificate.
  */
 export function limitOf(etcd: Namespace, { signal, timeoutMs }: Limits): AbortSignal | undefined {
-  const late = signalOf({ timeoutMs });
-  if (late === undefined) return signal;
+  const timeout = signalOf({ timeoutMs });
+  if (timeout === undefined) return signal;
   const explained = new AbortController();
-  late.addEventListener('abort', () => {
-    const [error, cause]: [EtcdError, unknown] = [late.reason, etcd.lastError];
+  timeout.addEventListener('abort', () => {
+    const [error, cause]: [EtcdError, unknown] = [timeout.reason, etcd.lastError];
     explained.abort(cause === undefined ? error : error.here({ cause }));
   });
-  return anyOf(explained.signal, signal);
+  return anySignal(explained.signal, signal);
 }

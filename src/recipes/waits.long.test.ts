@@ -46,7 +46,7 @@ test('the table of waits has all that the declarations have', async () => {
 
 /** The client itself never gives up, so only the limits can end a call. */
 const longTimeouts = { ...access, requestTimeoutMs: 0, dialTimeoutMs: 600_000, keepaliveTimeoutMs: 600_000 };
-const isLate = (cause: unknown) => cause instanceof EtcdError && /deadline exceeded/.test(cause.message);
+const isTimeout = (cause: unknown) => cause instanceof EtcdError && /deadline exceeded/.test(cause.message);
 const enough = new Error('enough');
 
 function abortedSoon(): Limits {
@@ -56,7 +56,7 @@ function abortedSoon(): Limits {
 }
 
 const ways = {
-  timeoutMs: [() => ({ timeoutMs: 100 }), isLate],
+  timeoutMs: [() => ({ timeoutMs: 100 }), isTimeout],
   signal: [abortedSoon, (cause: unknown) => cause === enough],
   'a signal that is aborted already': [
     () => ({ signal: AbortSignal.abort(enough) }),
@@ -65,7 +65,7 @@ const ways = {
 } as const;
 
 /** Resolves to what has gone wrong with a call that should have ended by its limits. */
-function faultOf(call: Promise<unknown>, isExpected: (cause: unknown) => boolean): Promise<string | undefined> {
+function errorOf(call: Promise<unknown>, isExpected: (cause: unknown) => boolean): Promise<string | undefined> {
   const ended = call.then(
     () => 'resolves',
     (cause: unknown) => (isExpected(cause) ? undefined : String(cause)),
@@ -80,13 +80,13 @@ const prepareAll = (client: Etcd, prefix: string) =>
     ),
   );
 
-async function faultsOf(
+async function errorsOf(
   prepared: readonly (readonly [name: string, wait: Wait])[],
   limits: () => Limits,
   isExpected: (cause: unknown) => boolean,
 ): Promise<string[]> {
-  const faults = await Promise.all(prepared.map(([, wait]) => faultOf(wait(limits()), isExpected)));
-  return prepared.flatMap(([name], i) => (faults[i] === undefined ? [] : `${name}: ${faults[i]}`));
+  const errors = await Promise.all(prepared.map(([, wait]) => errorOf(wait(limits()), isExpected)));
+  return prepared.flatMap(([name], i) => (errors[i] === undefined ? [] : `${name}: ${errors[i]}`));
 }
 
 for (const [way, [limits, isExpected]] of Object.entries(ways))
@@ -95,7 +95,7 @@ for (const [way, [limits, isExpected]] of Object.entries(ways))
     await using client = connect(relay.url, longTimeouts);
     const prepared = await prepareAll(client, way);
     relay.stick();
-    deepEqual(await faultsOf(prepared, limits, isExpected), []);
+    deepEqual(await errorsOf(prepared, limits, isExpected), []);
   });
 
 test('while no connection can be made, every wait whose time is over says so', async () => {
@@ -105,7 +105,7 @@ test('while no connection can be made, every wait whose time is over says so', a
   relay.shut();
   while (client.lastError === undefined) await client.get('x', { timeoutMs: 100 }).catch(() => {});
   const namesCause = (cause: unknown) => cause instanceof EtcdError && /no endpoint can be reached/.test(cause.message);
-  deepEqual(await faultsOf(prepared, () => ({ timeoutMs: 300 }), namesCause), []);
+  deepEqual(await errorsOf(prepared, () => ({ timeoutMs: 300 }), namesCause), []);
 });
 
 test('waits for others end too, whether the member works or hangs meanwhile', async () => {
@@ -128,7 +128,7 @@ test('waits for others end too, whether the member works or hangs meanwhile', as
       recipes.doubleBarrier(client, `group-${hangs}`, 2).enter(limits),
       recipes.barrier(client, 'barrier').wait(limits),
       recipes.tasks(client, 'tasks').task(id).result(limits),
-    ].map((call) => faultOf(call, isLate));
+    ].map((call) => errorOf(call, isTimeout));
     if (hangs) await sleep(500).then(() => relay.stick());
     deepEqual(
       await Promise.all(calls),
@@ -146,8 +146,8 @@ test('done and release can be repeated after their time was over', async () => {
   await rejects(first.done(Promise.resolve() as never), /done takes operations/);
   relay.stick();
   const result = client.at('result').put('a');
-  await rejects(first.done(result, { timeoutMs: 50 }), isLate);
-  await rejects(second.release({ timeoutMs: 50 }), isLate);
+  await rejects(first.done(result, { timeoutMs: 50 }), isTimeout);
+  await rejects(second.release({ timeoutMs: 50 }), isTimeout);
   relay.resume();
   await first.done(result);
   await second.release();
@@ -160,7 +160,7 @@ test("an item of Go's queues is put back if its taker has given up", async () =>
   await jobs.add('a');
   using relay = await Relay.to(member.clientUrl);
   await using client = connect(relay.url, longTimeouts);
-  relay.delayAnswers(300);
+  relay.delayResponses(300);
   const controller = new AbortController();
   const taking = recipes.goQueue(client, 'put-back').take({ signal: controller.signal });
   await untilThere(etcd, 'put-back/', 0);

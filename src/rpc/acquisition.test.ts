@@ -29,15 +29,22 @@ import { electionMethods } from './election.js';
 import { lockMethods } from './lock.js';
 
 class Server {
-  readonly guard = Object.assign(new RecordingGuard(), { isOpen: true });
+  readonly guard = Object.assign(new RecordingGuard(), { allowsAll: true });
   readonly member = new SoloMember(undefined, this.guard);
   readonly taskQueue = new TaskQueue();
-  readonly #methods = new Map([...lockMethods(this.#parts()), ...electionMethods(this.#parts())]);
+  readonly #methods = new Map([...lockMethods(this.#deps()), ...electionMethods(this.#deps())]);
 
-  #parts() {
+  #deps() {
     const { answers, store, hub } = this.member;
     const admission = testAdmission(store);
-    return { answers, store, hub, admission, taskQueue: this.taskQueue, nextLeaseId: () => this.member.nextLeaseId() };
+    return {
+      responder: answers,
+      store,
+      hub,
+      admission,
+      taskQueue: this.taskQueue,
+      nextLeaseId: () => this.member.nextLeaseId(),
+    };
   }
 
   lease(id: bigint): bigint {
@@ -217,22 +224,22 @@ test('a client that stops campaigning leaves no key behind', () => {
   deepEqual(server.keys(), ['e/1']);
 });
 
-for (const [method, refusal] of [
+for (const [method, error] of [
   ['lock', 'mutex: session is expired'],
   ['campaign', 'election: not leader'],
 ] as const)
   for (const fate of ['deleted', 'deleted and created again'])
     test(`a repeated ${method} does not win beside the next caller after its key was ${fate}`, () => {
       const server = new Server();
-      const ask = (lease: bigint) => server[method](lease, 'e');
-      ask(server.lease(1n));
-      const [timedOut, repeated, next] = [ask(server.lease(2n)), ask(2n), ask(server.lease(3n))];
+      const acquire = (lease: bigint) => server[method](lease, 'e');
+      acquire(server.lease(1n));
+      const [timedOut, repeated, next] = [acquire(server.lease(2n)), acquire(2n), acquire(server.lease(3n))];
       timedOut.cancel();
       server.member.settle();
-      if (fate !== 'deleted') ask(2n);
+      if (fate !== 'deleted') acquire(2n);
       server.unlock('e/1');
       equal(next.status?.code, 0);
-      deepEqual(repeated.status, { code: 2, text: refusal });
+      deepEqual(repeated.status, { code: 2, text: error });
     });
 
 test('observe sends the current leader, each new value and each new leader', () => {
@@ -273,12 +280,12 @@ test('observe tells a client to resume after a lost login or leader, and sends n
     equal(server.member.hub.streams, 0);
     return call.status?.code;
   };
-  const refusing = (error: 'invalidAuthToken' | 'permissionDenied') => (server: Server) => {
-    server.guard.isOpen = false;
-    server.guard.refusals.set('read', error);
+  const rejecting = (error: 'invalidAuthToken' | 'permissionDenied') => (server: Server) => {
+    server.guard.allowsAll = false;
+    server.guard.rejections.set('read', error);
   };
-  equal(ends(refusing('invalidAuthToken')), grpcCode.unavailable);
-  equal(ends(refusing('permissionDenied')), grpcCode.ok);
+  equal(ends(rejecting('invalidAuthToken')), grpcCode.unavailable);
+  equal(ends(rejecting('permissionDenied')), grpcCode.ok);
   const losingLeader = ({ member }: Server) => {
     member.readIndex = (waiter) => waiter.failed('noLeader');
   };

@@ -44,18 +44,18 @@ import type { WatchHub } from '../mvcc/watch/hub.js';
 import { variantBit, type WatchSink, type WatchStream } from '../mvcc/watch/watcher.js';
 import { bareError, type ErrorName, errors } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
-import type { Answers } from './answers.js';
+import type { Responder } from './answers.js';
 import { CallContext } from './call-context.js';
 import { type UserLimits, WatchCount } from './clients/user-limits.js';
-import { wholeBody } from './deferred-ranges.js';
+import { readFullBody } from './deferred-ranges.js';
 
 /**
  * TTL of a lease that the server grants itself: the default of `concurrency.NewSession`. Nothing renews such a lease.
  */
 const sessionTtlSeconds = 60n;
 
-export interface AcquisitionParts {
-  readonly answers: Answers;
+export interface AcquisitionDeps {
+  readonly responder: Responder;
   readonly store: Store;
   readonly hub: WatchHub;
   readonly admission: Admission;
@@ -65,14 +65,14 @@ export interface AcquisitionParts {
 }
 
 /** Callbacks of a step. Exactly one is called, in this turn or a later one. */
-export interface Step<T> {
+export interface Callbacks<T> {
   done(result: T): void;
   failed(error: ErrorName): void;
 }
 
-export type Txn = { readonly response: TxnResponse; readonly revision: number };
+export type TxnResult = { readonly response: TxnResponse; readonly revision: number };
 /** The key that a search has found, with its encoded `KeyValue`, and the revision that it has read. */
-export type Search = {
+export type SearchResult = {
   readonly revision: number;
   readonly found: { readonly key: Bytes; readonly kv: Bytes } | undefined;
 };
@@ -90,7 +90,7 @@ export function keyUnder(prefix: Bytes, lease: LeaseId): Bytes {
   return concatBytes([prefix, utf8(lease.toString(16))]);
 }
 
-export function refuseBare(call: Call, error: ErrorName): void {
+export function rejectBare(call: Call, error: ErrorName): void {
   const { code, text } = bareError(error);
   call.fail(code, text);
 }
@@ -101,48 +101,48 @@ export function createdAt(key: Bytes, revision: number | bigint): MessageInitSha
   return { key, target: CompareTarget.CREATE, result: CompareResult.EQUAL, targetUnion };
 }
 
-/** The first key found by the range at index `place` of a transaction. */
-export function foundBy(response: TxnResponse, place: number): { create: number; value: Bytes } | undefined {
-  const answer = response.responses[place]?.response;
-  check(answer?.case === 'responseRange', 'a range in a transaction has a range as its response');
-  const kv = answer.value.kvs[0];
+/** The first key found by the range at index `index` of a transaction. */
+export function firstKvAt(response: TxnResponse, index: number): { create: number; value: Bytes } | undefined {
+  const result = response.responses[index]?.response;
+  check(result?.case === 'responseRange', 'a range in a transaction has a range as its response');
+  const kv = result.value.kvs[0];
   return kv === undefined ? undefined : { create: Number(kv.createRevision), value: kv.value };
 }
 
 /** The steps of one call. The guard checks them as if the caller had sent the requests itself. */
 export class Acquisition {
-  readonly parts: AcquisitionParts;
+  readonly deps: AcquisitionDeps;
   /** The caller when the call began. A step may come hours later, when users and permissions have changed. */
   readonly #caller: Caller;
   readonly #call: Call;
   readonly #count = new WatchCount();
   #outlivesCall = false;
 
-  constructor(parts: AcquisitionParts, caller: Caller, call: Call) {
-    this.parts = parts;
+  constructor(deps: AcquisitionDeps, caller: Caller, call: Call) {
+    this.deps = deps;
     this.#caller = caller;
     this.#call = call;
   }
 
   /** The caller's permission to read these keys, for as long as the call lasts. */
   permission(key: Bytes, end: Bytes): CallPermission {
-    const { guard } = this.parts.answers;
+    const { guard } = this.deps.responder;
     return new CallPermission(guard, this.#caller, (caller) => guard.read(caller, key, end));
   }
 
   /**
-   * Counts the call as a watch until `uncount`, or refuses it and returns false. A lock asks before it puts its key, since
-   * a later refusal could neither leave the key nor safely delete it.
+   * Counts the call as a watch until `releaseWatch`, or refuses it and returns false. A lock asks before it puts its
+   * key, since a later refusal could neither leave the key nor safely delete it.
    */
   countAsWatch(): boolean {
-    const refusal = this.parts.userLimits?.watchRefusal(this.#call, this.#caller, this.#count);
-    if (refusal === undefined) return true;
-    this.uncount();
-    this.#call.fail(errors.quotaExceeded.code, refusal);
+    const error = this.deps.userLimits?.checkWatchLimit(this.#call, this.#caller, this.#count);
+    if (error === undefined) return true;
+    this.releaseWatch();
+    this.#call.fail(errors.quotaExceeded.code, error);
     return false;
   }
 
-  uncount(): void {
+  releaseWatch(): void {
     this.#count.moveTo(undefined);
   }
 
@@ -154,56 +154,56 @@ export class Acquisition {
 
   /** Identifies the caller; undefined if the call was refused. */
   static of(
-    parts: AcquisitionParts,
+    deps: AcquisitionDeps,
     call: Call,
-    refused = (error: ErrorName) => refuseBare(call, error),
+    onError = (error: ErrorName) => rejectBare(call, error),
   ): Acquisition | undefined {
-    const { guard } = parts.answers;
+    const { guard } = deps.responder;
     const caller = guard.identify(call);
-    if (typeof caller === 'string') refused(caller);
+    if (typeof caller === 'string') onError(caller);
     // Later steps are taken for the caller as it is then, so the first one must not be taken with an old token.
-    else if (caller.username !== '' && caller.authRevision < guard.revision) refused('authOldRevision');
-    else return new Acquisition(parts, caller, call);
+    else if (caller.username !== '' && caller.authRevision < guard.revision) onError('authOldRevision');
+    else return new Acquisition(deps, caller, call);
     return undefined;
   }
 
   /** Gives the lease to use: the caller's, or a new one if the caller named none. */
-  lease(given: LeaseId, step: Step<LeaseId>): void {
-    if (this.parts.answers.internalLeases.has(given)) return step.failed('leaseNotFound');
-    if (given !== noLease) {
-      step.done(given);
+  lease(requested: LeaseId, callbacks: Callbacks<LeaseId>): void {
+    if (this.deps.responder.internalLeases.has(requested)) return callbacks.failed('leaseNotFound');
+    if (requested !== noLease) {
+      callbacks.done(requested);
       return;
     }
-    const refusal = this.parts.answers.guard.user(this.#caller);
-    if (refusal !== undefined) return step.failed(refusal);
-    const ID = this.parts.nextLeaseId();
+    const error = this.deps.responder.guard.user(this.#caller);
+    if (error !== undefined) return callbacks.failed(error);
+    const ID = this.deps.nextLeaseId();
     const request = create(LeaseGrantRequestSchema, { ID, TTL: sessionTtlSeconds });
-    const granted: Step<Outcome> = { done: () => step.done(ID), failed: (error) => step.failed(error) };
+    const granted: Callbacks<Outcome> = { done: () => callbacks.done(ID), failed: (error) => callbacks.failed(error) };
     this.#propose(requestField.leaseGrant, toBinary(LeaseGrantRequestSchema, request), granted, ID);
   }
 
   /** `putBytes` is the length of the key and the value that the transaction puts. */
-  txn(request: TxnInit, putBytes: number, step: Step<Txn>): void {
-    const reason = this.parts.admission.admit('new', putBytes > 0 ? keyOverheadBytes + putBytes : 0, this.#call.usage);
-    if (reason !== undefined) return step.failed(reasons[reason]);
+  txn(request: TxnInit, putBytes: number, callbacks: Callbacks<TxnResult>): void {
+    const reason = this.deps.admission.admit('new', putBytes > 0 ? keyOverheadBytes + putBytes : 0, this.#call.usage);
+    if (reason !== undefined) return callbacks.failed(reasons[reason]);
     this.#propose(requestField.txn, toBinary(TxnRequestSchema, create(TxnRequestSchema, request)), {
       done: (outcome) => {
         if (outcome.kind !== 'txn' && outcome.kind !== 'largeRead') return;
-        step.done({
-          response: fromBinary(TxnResponseSchema, wholeBody(this.parts.store, outcome.body)),
+        callbacks.done({
+          response: fromBinary(TxnResponseSchema, readFullBody(this.deps.store, outcome.body)),
           revision: outcome.revision,
         });
       },
-      failed: (error) => step.failed(error),
+      failed: (error) => callbacks.failed(error),
     });
   }
 
   /** Gives the revision for the response's header. */
-  deleteKey(key: Bytes, step: Step<number>): void {
+  deleteKey(key: Bytes, callbacks: Callbacks<number>): void {
     const request = toBinary(DeleteRangeRequestSchema, create(DeleteRangeRequestSchema, { key }));
     this.#propose(requestField.deleteRange, request, {
-      done: (outcome) => step.done(outcome.revision),
-      failed: (error) => step.failed(error),
+      done: (outcome) => callbacks.done(outcome.revision),
+      failed: (error) => callbacks.failed(error),
     });
   }
 
@@ -211,49 +211,49 @@ export class Acquisition {
    * Waits until the store is at least as new as every response sent before, and checks that the caller may read these
    * keys. Gives the store's revision.
    */
-  read({ key, end }: KeyRange, step: Step<number>, permission = this.permission(key, end)): void {
-    const { answers, store } = this.parts;
+  read({ key, end }: KeyRange, callbacks: Callbacks<number>, permission = this.permission(key, end)): void {
+    const { responder, store } = this.deps;
     // The transport ends a canceled call, and only then does its method delete the key.
-    const context = { ...backgroundContext, authorize: () => permission.refusal };
-    const confirmed = () => step.done(store.revision);
-    answers.member.readIndex({ context, confirmed, failed: (error) => step.failed(error) });
+    const context = { ...backgroundContext, authorize: () => permission.error };
+    const confirmed = () => callbacks.done(store.revision);
+    responder.member.readIndex({ context, confirmed, failed: (error) => callbacks.failed(error) });
   }
 
   /** Whether a key still has its place in the queue. Its lease may have ended, or another call may have deleted it. */
   isQueued(key: Bytes, created: number): boolean {
-    const { store } = this.parts;
+    const { store } = this.deps;
     const state = new KeyState();
     return store.index.findAt(key, store.revision, state) && state.create === created;
   }
 
   /** Finds the living key under `prefix` that was created first. */
-  firstCreated(prefix: Bytes, step: Step<Search>): void {
-    this.#search(prefix, (created) => created, step);
+  firstCreated(prefix: Bytes, callbacks: Callbacks<SearchResult>): void {
+    this.#search(prefix, (created) => created, callbacks);
   }
 
   /** Finds the living key under `prefix` that was created last, but not after `createMax`. */
-  lastCreated(prefix: Bytes, createMax: number, step: Step<Search>): void {
-    this.#search(prefix, (created) => (created > createMax ? Number.POSITIVE_INFINITY : -created), step);
+  lastCreated(prefix: Bytes, createMax: number, callbacks: Callbacks<SearchResult>): void {
+    this.#search(prefix, (created) => (created > createMax ? Number.POSITIVE_INFINITY : -created), callbacks);
   }
 
   /** A linearizable search. There may be a million keys, deleted ones included, so it runs in slices. */
-  #search(prefix: Bytes, rankOf: Rank, step: Step<Search>): void {
-    const { store, taskQueue } = this.parts;
+  #search(prefix: Bytes, rankOf: Rank, callbacks: Callbacks<SearchResult>): void {
+    const { store, taskQueue } = this.deps;
     const range = { key: prefix, end: rangeEndOfPrefix(prefix) };
     const search = (budget: Budget) =>
       atOneRevision(store, (revision) => this.#lowest(range, rankOf, revision, budget));
     const permission = this.permission(range.key, range.end);
-    const searched = (result: Search) => {
-      const { refusal } = permission;
-      if (refusal === undefined) step.done(result);
-      else step.failed(refusal);
+    const onResult = (result: SearchResult) => {
+      const { error } = permission;
+      if (error === undefined) callbacks.done(result);
+      else callbacks.failed(error);
     };
-    const begin = () => this.#call.ended || taskQueue.compute(search, searched);
-    this.read(range, { done: begin, failed: (error) => step.failed(error) }, permission);
+    const start = () => this.#call.ended || taskQueue.compute(search, onResult);
+    this.read(range, { done: start, failed: (error) => callbacks.failed(error) }, permission);
   }
 
-  *#lowest({ key: prefix, end }: KeyRange, rankOf: Rank, revision: number, budget: Budget): Work<Search> {
-    const { store } = this.parts;
+  *#lowest({ key: prefix, end }: KeyRange, rankOf: Rank, revision: number, budget: Budget): Work<SearchResult> {
+    const { store } = this.deps;
     let lowest = Number.POSITIVE_INFINITY;
     let best: { readonly key: Bytes; readonly main: number; readonly sub: number } | undefined;
     const visit: KeyVisitor = (key, { create, main, sub }) => {
@@ -266,58 +266,58 @@ export class Acquisition {
       next = store.visitSome(next, end, revision, visit, budget);
       if (next !== undefined && budget.left <= 0) yield;
     }
-    return { revision, found: best && { key: best.key, kv: store.stored(best.main, best.sub).slice() } };
+    return { revision, found: best && { key: best.key, kv: store.getStored(best.main, best.sub).slice() } };
   }
 
-  #propose(field: RequestField, bytes: Bytes, step: Step<Outcome>, newLease?: LeaseId): void {
-    const { member, guard } = this.parts.answers;
-    const caller = guard.present(this.#caller);
-    if (typeof caller === 'string') return step.failed(caller);
+  #propose(field: RequestField, bytes: Bytes, callbacks: Callbacks<Outcome>, newLease?: LeaseId): void {
+    const { member, guard } = this.deps.responder;
+    const caller = guard.refresh(this.#caller);
+    if (typeof caller === 'string') return callbacks.failed(caller);
     const call = this.#call;
     const waiter: ProposalWaiter = {
       context: this.#outlivesCall ? { ...backgroundContext, caller, span: call.span } : new CallContext(call, caller),
-      applied: (outcome) => (outcome.kind === 'refused' ? step.failed(outcome.error) : step.done(outcome)),
-      failed: (error) => step.failed(error),
+      applied: (outcome) => (outcome.kind === 'rejected' ? callbacks.failed(outcome.error) : callbacks.done(outcome)),
+      failed: (error) => callbacks.failed(error),
     };
-    const { userLimits } = this.parts;
+    const { userLimits } = this.deps;
     const admitted = userLimits && newLease ? userLimits.admitGrant(call, newLease, waiter) : waiter;
-    if (admitted === undefined) step.failed('quotaExceeded');
+    if (admitted === undefined) callbacks.failed('quotaExceeded');
     else member.propose(field, bytes, 0, bytes.length, admitted);
   }
 }
 
 /** Waits until every key under a prefix that was created at or before a given revision is deleted. */
-export class DeletionsWait implements WatchSink {
+export class DeletionWaiter implements WatchSink {
   readonly writable = true;
   readonly #acquisition: Acquisition;
   readonly #prefix: Bytes;
   readonly #createMax: number;
-  readonly #step: Step<void>;
+  readonly #callbacks: Callbacks<void>;
   readonly #stream: WatchStream;
-  #isOver = false;
+  #isDone = false;
 
-  constructor(acquisition: Acquisition, prefix: Bytes, createMax: number, step: Step<void>) {
+  constructor(acquisition: Acquisition, prefix: Bytes, createMax: number, callbacks: Callbacks<void>) {
     this.#acquisition = acquisition;
     this.#prefix = prefix;
     this.#createMax = createMax;
-    this.#step = step;
-    this.#stream = acquisition.parts.hub.open(this);
-    this.#look();
+    this.#callbacks = callbacks;
+    this.#stream = acquisition.deps.hub.open(this);
+    this.#findPredecessor();
   }
 
   cancel(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
-    this.#acquisition.parts.hub.close(this.#stream);
+    if (this.#isDone) return;
+    this.#isDone = true;
+    this.#acquisition.deps.hub.close(this.#stream);
   }
 
-  #look(): void {
+  #findPredecessor(): void {
     this.#acquisition.lastCreated(this.#prefix, this.#createMax, {
       done: ({ found, revision }) => {
-        if (this.#isOver) return;
+        if (this.#isDone) return;
         if (found !== undefined) return this.#watch(found.key, revision + 1);
         this.cancel();
-        this.#step.done();
+        this.#callbacks.done();
       },
       failed: (error) => this.#fail(error),
     });
@@ -326,7 +326,7 @@ export class DeletionsWait implements WatchSink {
   #watch(key: Bytes, startRevision: number): void {
     const { noPut } = variantBit;
     const range = { key, end: endOfKey(key), startRevision };
-    this.#acquisition.parts.hub.watch(this.#stream, {
+    this.#acquisition.deps.hub.watch(this.#stream, {
       ...range,
       id: 0,
       variant: noPut,
@@ -337,9 +337,9 @@ export class DeletionsWait implements WatchSink {
 
   /** The watch filters out puts, so this event is the deletion. */
   events(): void {
-    const { hub } = this.#acquisition.parts;
+    const { hub } = this.#acquisition.deps;
     for (const id of [...this.#stream.watchers.keys()]) hub.cancel(this.#stream, id);
-    this.#look();
+    this.#findPredecessor();
   }
 
   /** The deletion may have been among the compacted events. */
@@ -348,8 +348,8 @@ export class DeletionsWait implements WatchSink {
   }
 
   #fail(error: ErrorName): void {
-    if (this.#isOver) return;
+    if (this.#isDone) return;
     this.cancel();
-    this.#step.failed(error);
+    this.#callbacks.failed(error);
   }
 }

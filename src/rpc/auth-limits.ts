@@ -3,7 +3,7 @@
  * because all members must apply an entry alike, whatever their version.
  */
 
-import type { Refusal } from '../auth/guard.js';
+import type { AuthError } from '../auth/guard.js';
 import type { AuthStore } from '../auth/store.js';
 import { utf8 } from '../base/bytes.js';
 import type { AuthRoleGrantPermissionRequest, AuthUserGrantRoleRequest } from '../gen/etcdserverpb/rpc_pb.js';
@@ -13,31 +13,31 @@ import { keyBytesMax } from '../wire/bolt/format.js';
 export const grantedBytesMax = 16 << 20;
 
 /** The name of a user or a role is a key in a bbolt file. */
-export function nameRefusal({ name }: { readonly name: string }): Refusal {
+export function validateName({ name }: { readonly name: string }): AuthError {
   return utf8(name).length > keyBytesMax ? 'nameTooLong' : undefined;
 }
 
-export function roleGrantRefusal(
+export function validateRoleGrant(
   store: AuthStore,
   { user, role }: AuthUserGrantRoleRequest,
   budgetBytes?: number,
-): Refusal {
+): AuthError {
   let bytes = utf8(role).length;
-  for (const held of store.user(user)?.roles ?? []) bytes += utf8(held).length;
-  return sizeRefusal(bytes, budgetBytes);
+  for (const granted of store.user(user)?.roles ?? []) bytes += utf8(granted).length;
+  return validateSize(bytes, budgetBytes);
 }
 
-export function permissionGrantRefusal(
+export function validatePermissionGrant(
   store: AuthStore,
   { name, perm }: AuthRoleGrantPermissionRequest,
   budgetBytes?: number,
-): Refusal {
+): AuthError {
   let bytes = perm === undefined ? 0 : perm.key.length + perm.rangeEnd.length;
   for (const { key, rangeEnd } of store.permissionsOf(name) ?? []) bytes += key.length + rangeEnd.length;
-  return sizeRefusal(bytes, budgetBytes);
+  return validateSize(bytes, budgetBytes);
 }
 
-function sizeRefusal(bytes: number, budgetBytes = grantedBytesMax): Refusal {
+function validateSize(bytes: number, budgetBytes = grantedBytesMax): AuthError {
   if (bytes > grantedBytesMax) return 'tooManyGrants';
   return bytes > budgetBytes ? 'grantsExceedMemory' : undefined;
 }

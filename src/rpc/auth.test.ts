@@ -48,21 +48,21 @@ function serversWith(...users: readonly string[]): { servers: MemoryServers; tok
 test('users see themselves and their own roles', () => {
   const { servers, tokens } = serversWith('ada', 'bob');
   const { ada = '', root = '' } = tokens;
-  deepEqual(servers.request(1, userGet, { name: 'ada' }, ada).answers[0]?.roles, ['ada']);
-  const [perm] = servers.request(1, roleGet, { role: 'ada' }, ada).answers[0]?.perm ?? [];
+  deepEqual(servers.request(1, userGet, { name: 'ada' }, ada).responses[0]?.roles, ['ada']);
+  const [perm] = servers.request(1, roleGet, { role: 'ada' }, ada).responses[0]?.perm ?? [];
   deepEqual([perm?.key, perm?.rangeEnd, perm?.permType], [range.key, range.rangeEnd, Type.READWRITE]);
-  equal(servers.request(1, userGet, { name: 'bob' }, ada).refusal, denied);
-  equal(servers.request(1, userGet, { name: 'nobody' }, ada).refusal, denied);
-  equal(servers.request(1, roleGet, { role: 'bob' }, ada).refusal, denied);
-  equal(servers.request(1, userList, {}, ada).refusal, denied);
-  equal(servers.request(1, roleList, {}, ada).refusal, denied);
-  deepEqual(servers.request(1, userList, {}, root).answers[0]?.users, ['ada', 'bob', 'root']);
-  deepEqual(servers.request(1, roleList, {}, root).answers[0]?.roles, ['ada', 'bob']);
-  equal(servers.request(1, userGet, { name: 'nobody' }, root).refusal, 'etcdserver: user name not found');
-  equal(servers.request(1, userChangePassword, { name: 'ada', password: 'x' }, ada).refusal, denied);
+  equal(servers.request(1, userGet, { name: 'bob' }, ada).error, denied);
+  equal(servers.request(1, userGet, { name: 'nobody' }, ada).error, denied);
+  equal(servers.request(1, roleGet, { role: 'bob' }, ada).error, denied);
+  equal(servers.request(1, userList, {}, ada).error, denied);
+  equal(servers.request(1, roleList, {}, ada).error, denied);
+  deepEqual(servers.request(1, userList, {}, root).responses[0]?.users, ['ada', 'bob', 'root']);
+  deepEqual(servers.request(1, roleList, {}, root).responses[0]?.roles, ['ada', 'bob']);
+  equal(servers.request(1, userGet, { name: 'nobody' }, root).error, 'etcdserver: user name not found');
+  equal(servers.request(1, userChangePassword, { name: 'ada', password: 'x' }, ada).error, denied);
   for (const token of [undefined, 'made up'])
     equal(
-      servers.request(1, userGet, { name: 'ada' }, token).refusal,
+      servers.request(1, userGet, { name: 'ada' }, token).error,
       token === undefined ? 'etcdserver: user name is empty' : 'etcdserver: invalid auth token',
     );
 });
@@ -71,14 +71,14 @@ test('passwords that bcrypt cannot hash are refused', () => {
   const { servers, tokens } = serversWith('ada');
   const { root = '' } = tokens;
   const tooLong = 'bcrypt: password length exceeds 72 bytes';
-  equal(servers.request(1, userAdd, { name: 'bob', password: 'é'.repeat(36) }, root).refusal, '');
-  equal(servers.request(1, userAdd, { name: 'eve', password: `${'é'.repeat(36)}x` }, root).refusal, tooLong);
-  equal(servers.request(1, userChangePassword, { name: 'ada', password: 'x'.repeat(73) }, root).refusal, tooLong);
+  equal(servers.request(1, userAdd, { name: 'bob', password: 'é'.repeat(36) }, root).error, '');
+  equal(servers.request(1, userAdd, { name: 'eve', password: `${'é'.repeat(36)}x` }, root).error, tooLong);
+  equal(servers.request(1, userChangePassword, { name: 'ada', password: 'x'.repeat(73) }, root).error, tooLong);
   equal(
-    servers.request(1, userAdd, { name: 'ada', password: 'x' }, root).refusal,
+    servers.request(1, userAdd, { name: 'ada', password: 'x' }, root).error,
     'etcdserver: user name already exists',
   );
-  equal(servers.request(1, userAdd, { name: '', password: 'x' }, root).refusal, 'etcdserver: user name is empty');
+  equal(servers.request(1, userAdd, { name: '', password: 'x' }, root).error, 'etcdserver: user name is empty');
 });
 
 test('a log with a password in plain text, as etcd before 3.5 wrote it, is not served, and the password not shown', () => {
@@ -87,8 +87,8 @@ test('a log with a password in plain text, as etcd before 3.5 wrote it, is not s
   const { input } = userAdd;
   member.propose(requestField.userAdd, toBinary(input, create(input, { name: 'ada', password: 'hunter2' })));
   servers.until(() => member.hasLeft, 'a refusal');
-  match(member.refusal, /the log contains a password in plain text/);
-  equal(member.refusal.includes('hunter2'), false);
+  match(member.stopReason, /the log contains a password in plain text/);
+  equal(member.stopReason.includes('hunter2'), false);
 });
 
 /** A cluster in which `chief` has the role root, and new passwords are hashed only when the test says so. */
@@ -106,7 +106,7 @@ function withSlowHashes() {
   return { servers, hashing, root, chief: servers.login(2, 'chief') };
 }
 
-for (const [loss, refusal] of [
+for (const [loss, error] of [
   ['role', denied],
   ['token', 'etcdserver: invalid auth token'],
 ])
@@ -122,10 +122,10 @@ for (const [loss, refusal] of [
     for (const hash of hashing) hash();
     servers.until(() => calls.every(({ ended }) => ended), 'refusals');
     deepEqual(
-      calls.map((call) => call.refusal),
-      [refusal, refusal],
+      calls.map((call) => call.error),
+      [error, error],
     );
-    deepEqual(servers.request(1, userList, {}, root).answers[0]?.users, ['chief', 'root']);
+    deepEqual(servers.request(1, userList, {}, root).responses[0]?.users, ['chief', 'root']);
   });
 
 test('a change is checked again when it is applied', () => {
@@ -134,7 +134,7 @@ test('a change is checked again when it is applied', () => {
   const revoking = servers.call(number, userRevokeRole, { name: 'chief', role: 'root' }, root);
   const adding = servers.call(number, roleAdd, { name: 'late' }, chief);
   servers.until(() => adding.ended, 'a refusal');
-  deepEqual([revoking.refusal, adding.refusal], ['', denied]);
+  deepEqual([revoking.error, adding.error], ['', denied]);
 });
 
 test('a membership change is checked again after it has waited', () => {
@@ -147,7 +147,7 @@ test('a membership change is checked again after it has waited', () => {
   servers.request(3, userRevokeRole, { name: 'chief', role: 'root' }, root);
   servers.heal();
   servers.until(() => adding.ended, 'a refusal');
-  equal(adding.refusal, denied);
+  equal(adding.error, denied);
 });
 
 /** Puts enough data under `a/` that no call can send it in one turn. */
@@ -193,7 +193,7 @@ test('a range or snapshot that is being sent stops when its user loses the permi
     [Maintenance.method.snapshot, {}],
   ] as const) {
     const [ada, bob] = interrupted<DescMethod>(method, fields);
-    deepEqual([ada.refusal, bob.refusal], [denied, ''], method.name);
+    deepEqual([ada.error, bob.error], [denied, ''], method.name);
   }
 });
 
@@ -214,7 +214,7 @@ test('a range or snapshot that began without users stops when auth is enabled', 
     servers.request(1, Auth.method.authEnable, {});
     call.drain();
     servers.until(() => call.ended, 'the end of the call');
-    equal(call.refusal, 'etcdserver: user name is empty', method.name);
+    equal(call.error, 'etcdserver: user name is empty', method.name);
   }
 });
 
@@ -224,7 +224,7 @@ const putKey = (servers: MemoryServers, token: string) =>
 test('a watch of a key, a prefix or another range ends when its user loses the permission', () => {
   for (const watched of [{ key: utf8('a/new') }, range, { key: utf8('a'), rangeEnd: utf8('az') }]) {
     const request = { requestUnion: { case: 'createRequest' as const, value: watched } };
-    const ends = interrupted(Watch.method.watch, request, putKey).map(({ answers }) => answers.at(-1));
+    const ends = interrupted(Watch.method.watch, request, putKey).map(({ responses }) => responses.at(-1));
     deepEqual(
       ends.map((end) => [end?.cancelReason, end?.events.length]),
       [
@@ -242,7 +242,7 @@ test('a watch that began without users loses its stream when auth is enabled, so
   putKey(servers, servers.login(1, 'root'));
   servers.pass(1000);
   // The only response confirms the watch.
-  const events = watch.answers.map((answer) => answer.events.length);
+  const events = watch.responses.map((response) => response.events.length);
   deepEqual([watch.status?.code, events, watch.state], [grpcCode.unavailable, [0], undefined]);
 });
 
@@ -251,14 +251,14 @@ test('an observer of an election gets nothing more when its user loses the permi
     void servers.request(1, Election.method.campaign, { name: utf8('a/election') }, token);
   const [ada, bob] = interrupted(Election.method.observe, { name: utf8('a/election') }, campaign);
   // As in etcd, the stream of an observer ends without an error.
-  deepEqual([ada.refusal, ada.answers.length], ['', 0]);
-  deepEqual([bob.refusal, bob.answers.length], [undefined, 1]);
+  deepEqual([ada.error, ada.responses.length], ['', 0]);
+  deepEqual([bob.error, bob.responses.length], [undefined, 1]);
 });
 
 test('the keys of a lease are not told if permissions change while the leader is asked', () => {
   const servers = new MemoryServers(3);
   servers.enableAuth('ada');
-  const leader = Number(servers.untilLed().id);
+  const leader = Number(servers.untilLeader().id);
   const follower = leader === 1 ? 2 : 1;
   const [root, ada] = ['root', 'ada'].map((name) => servers.login(leader, name));
   const ID = 5n;
@@ -267,14 +267,14 @@ test('the keys of a lease are not told if permissions change while the leader is
   const LeaseTimeToLiveResponse = { ID, TTL: 50n, grantedTTL: 60n, keys: [utf8('secret')] };
   const body = toBinary(LeaseInternalResponseSchema, create(LeaseInternalResponseSchema, { LeaseTimeToLiveResponse }));
   const held: (() => void)[] = [];
-  servers.answer = (_member, _request, answered) => held.push(() => answered({ status: 200, body }));
-  const asked = servers.call(follower, Lease.method.leaseTimeToLive, { ID, keys: true }, ada);
+  servers.handlePeer = (_member, _request, respond) => held.push(() => respond({ status: 200, body }));
+  const call = servers.call(follower, Lease.method.leaseTimeToLive, { ID, keys: true }, ada);
   servers.until(() => held.length > 0, 'a question to the leader');
   servers.request(leader, roleAdd, { name: 'new' }, root);
   servers.settle();
-  for (const answer of held) answer();
-  servers.until(() => asked.ended, 'a refusal');
-  equal(asked.refusal, 'etcdserver: revision of auth store is old');
+  for (const respond of held) respond();
+  servers.until(() => call.ended, 'a refusal');
+  equal(call.error, 'etcdserver: revision of auth store is old');
 });
 
 test('the calls of a user with a certificate go on when auth is enabled, and others are asked to log in', () => {
@@ -286,7 +286,7 @@ test('the calls of a user with a certificate go on when auth is enabled, and oth
     servers.request(1, userGrantRole, { user: name, role: 'root' });
   }
   for (const ID of [1n, 2n]) servers.request(1, Lease.method.leaseGrant, { ID, TTL: 100n });
-  const [held] = servers.request(1, Lock.method.lock, { name: range.key, lease: 1n }).answers;
+  const [held] = servers.request(1, Lock.method.lock, { name: range.key, lease: 1n }).responses;
   const waiter = callAs('app', Lock.method.lock).say({ name: range.key, lease: 2n });
   const watches = ['app', 'stranger'].map((name) =>
     callAs(name, Watch.method.watch).say({ requestUnion: { case: 'createRequest', value: { key: range.key } } }),
@@ -297,7 +297,7 @@ test('the calls of a user with a certificate go on when auth is enabled, and oth
   servers.settle();
   const unlock = callAs('app', Lock.method.unlock).say({ key: held?.key ?? range.key });
   servers.settle();
-  deepEqual([put.refusal, waiter.refusal], ['', '']);
+  deepEqual([put.error, waiter.error], ['', '']);
   deepEqual(
     watches.map(({ status }) => status?.code),
     [undefined, grpcCode.unavailable],
@@ -311,9 +311,9 @@ test('the calls of a user with a certificate go on when auth is enabled, and oth
 test('a hash is accepted as by etcd, and logged in a form on which all members agree', () => {
   const servers = new MemoryServers(1);
   servers.request(1, userAdd, { name: 'ada', password: 'old' });
-  const { auth } = servers.member(1).parts;
+  const { auth } = servers.member(1).assembled;
   const change = (hashedPassword: string) =>
-    servers.request(1, userChangePassword, { name: 'ada', hashedPassword }).refusal;
+    servers.request(1, userChangePassword, { name: 'ada', hashedPassword }).error;
   for (const wrapped of ['aGFz\naA==', 'aGFz\r\naA==\r\n', 'aGFzaA=\n=']) {
     change('b2xk');
     deepEqual([change(wrapped), auth.user('ada')?.password], ['', utf8('hash')]);

@@ -9,7 +9,7 @@ import { type DescMessage, type MessageShape, toBinary } from '@bufbuild/protobu
 import { base64Encode } from '@bufbuild/protobuf/wire';
 import { type RequestField, requestField } from '../apply/request-field.js';
 import type { Caller } from '../auth/caller.js';
-import type { Refusal } from '../auth/guard.js';
+import type { AuthError } from '../auth/guard.js';
 import { proposableHash } from '../auth/logged-hash.js';
 import type { Passwords } from '../auth/passwords.js';
 import type { AuthStore } from '../auth/store.js';
@@ -17,15 +17,15 @@ import { noBytes, text, utf8 } from '../base/bytes.js';
 import * as pb from '../gen/etcdserverpb/rpc_pb.js';
 import { type Admission, reasons } from '../member/proposals/admission.js';
 import type { Method } from '../wire/grpc/service.js';
-import type { Answers } from './answers.js';
-import { nameRefusal, permissionGrantRefusal, roleGrantRefusal } from './auth-limits.js';
+import type { Responder } from './answers.js';
+import { validateName, validatePermissionGrant, validateRoleGrant } from './auth-limits.js';
 import { generatedHeader, type Reply, unguardedMethod } from './generated-method.js';
 
 /** Longer passwords cannot be hashed. Source: bcrypt. */
 const passwordBytesMax = 72;
 
-export interface AuthParts {
-  readonly answers: Answers;
+export interface AuthDeps {
+  readonly responder: Responder;
   readonly store: AuthStore;
   readonly passwords: Passwords;
   readonly admission: Admission;
@@ -38,10 +38,10 @@ export interface AuthParts {
 const { userAdd, userGrantRole, roleAdd, roleGrantPermission } = requestField;
 const growingFields: ReadonlySet<RequestField> = new Set([userAdd, userGrantRole, roleAdd, roleGrantPermission]);
 
-export function authMethods(parts: AuthParts): [string, Method][] {
-  const service = new AuthService(parts);
+export function authMethods(deps: AuthDeps): [string, Method][] {
+  const service = new AuthService(deps);
   const change = service.changeMethod.bind(service);
-  const { grantedBytes } = parts;
+  const { grantedBytes } = deps;
   const methods = {
     AuthEnable: change(requestField.authEnable, pb.AuthEnableRequestSchema),
     AuthDisable: change(requestField.authDisable, pb.AuthDisableRequestSchema),
@@ -52,15 +52,15 @@ export function authMethods(parts: AuthParts): [string, Method][] {
     UserDelete: change(requestField.userDelete, pb.AuthUserDeleteRequestSchema),
     UserChangePassword: service.userChangePassword(),
     UserGrantRole: change(requestField.userGrantRole, pb.AuthUserGrantRoleRequestSchema, (request) =>
-      roleGrantRefusal(parts.store, request, grantedBytes),
+      validateRoleGrant(deps.store, request, grantedBytes),
     ),
     UserRevokeRole: change(requestField.userRevokeRole, pb.AuthUserRevokeRoleRequestSchema),
-    RoleAdd: change(requestField.roleAdd, pb.AuthRoleAddRequestSchema, nameRefusal),
+    RoleAdd: change(requestField.roleAdd, pb.AuthRoleAddRequestSchema, validateName),
     RoleGet: service.roleGet(),
     RoleList: service.roleList(),
     RoleDelete: change(requestField.roleDelete, pb.AuthRoleDeleteRequestSchema),
     RoleGrantPermission: change(requestField.roleGrantPermission, pb.AuthRoleGrantPermissionRequestSchema, (request) =>
-      permissionGrantRefusal(parts.store, request, grantedBytes),
+      validatePermissionGrant(deps.store, request, grantedBytes),
     ),
     RoleRevokePermission: change(requestField.roleRevokePermission, pb.AuthRoleRevokePermissionRequestSchema),
   };
@@ -68,27 +68,27 @@ export function authMethods(parts: AuthParts): [string, Method][] {
 }
 
 class AuthService {
-  readonly #answers: Answers;
+  readonly #responder: Responder;
   readonly #store: AuthStore;
-  readonly #parts: AuthParts;
+  readonly #deps: AuthDeps;
 
-  constructor(parts: AuthParts) {
-    this.#parts = parts;
-    this.#answers = parts.answers;
-    this.#store = parts.store;
+  constructor(deps: AuthDeps) {
+    this.#deps = deps;
+    this.#responder = deps.responder;
+    this.#store = deps.store;
   }
 
   /** The response to any change is only a header, so one schema serves for all. */
   changeMethod<Request extends DescMessage>(
     field: RequestField,
     request: Request,
-    limitRefusal?: (message: MessageShape<Request>) => Refusal,
+    validate?: (message: MessageShape<Request>) => AuthError,
   ): Method {
-    return unguardedMethod(this.#answers, request, pb.AuthEnableResponseSchema, (message, reply) =>
+    return unguardedMethod(this.#responder, request, pb.AuthEnableResponseSchema, (message, reply) =>
       this.#whenRoot(reply, () => {
-        const refusal = limitRefusal?.(message);
-        if (refusal === undefined) this.#propose(field, [request, message], reply);
-        else reply.refuse(refusal);
+        const error = validate?.(message);
+        if (error === undefined) this.#propose(field, [request, message], reply);
+        else reply.reject(error);
       }),
     );
   }
@@ -100,7 +100,7 @@ class AuthService {
       () => undefined,
       (_, reply) => {
         const { isEnabled: enabled, revision } = this.#store;
-        reply.answer({ header: this.#header(), enabled, authRevision: BigInt(revision) });
+        reply.send({ header: this.#header(), enabled, authRevision: BigInt(revision) });
       },
     );
   }
@@ -109,11 +109,11 @@ class AuthService {
     return this.#readMethod(
       pb.AuthUserGetRequestSchema,
       pb.AuthUserGetResponseSchema,
-      ({ name }, caller) => (caller.username === name ? undefined : this.#answers.guard.root(caller)),
+      ({ name }, caller) => (caller.username === name ? undefined : this.#responder.guard.root(caller)),
       ({ name }, reply) => {
         const user = this.#store.user(name);
-        if (user === undefined) reply.refuse('userNotFound');
-        else reply.answer({ header: this.#header(), roles: user.roles });
+        if (user === undefined) reply.reject('userNotFound');
+        else reply.send({ header: this.#header(), roles: user.roles });
       },
     );
   }
@@ -122,8 +122,8 @@ class AuthService {
     return this.#readMethod(
       pb.AuthUserListRequestSchema,
       pb.AuthUserListResponseSchema,
-      (_, caller) => this.#answers.guard.root(caller),
-      (_, reply) => reply.answer({ header: this.#header(), users: [...this.#store.users] }),
+      (_, caller) => this.#responder.guard.root(caller),
+      (_, reply) => reply.send({ header: this.#header(), users: [...this.#store.users] }),
     );
   }
 
@@ -133,12 +133,12 @@ class AuthService {
       pb.AuthRoleGetResponseSchema,
       ({ role }, caller) => {
         const isOwn = this.#store.user(caller.username)?.roles.includes(role) === true;
-        return isOwn ? undefined : this.#answers.guard.root(caller);
+        return isOwn ? undefined : this.#responder.guard.root(caller);
       },
       ({ role }, reply) => {
         const perm = this.#store.permissionsOf(role);
-        if (perm === undefined) reply.refuse('roleNotFound');
-        else reply.answer({ header: this.#header(), perm: [...perm] });
+        if (perm === undefined) reply.reject('roleNotFound');
+        else reply.send({ header: this.#header(), perm: [...perm] });
       },
     );
   }
@@ -147,14 +147,14 @@ class AuthService {
     return this.#readMethod(
       pb.AuthRoleListRequestSchema,
       pb.AuthRoleListResponseSchema,
-      (_, caller) => this.#answers.guard.root(caller),
-      (_, reply) => reply.answer({ header: this.#header(), roles: [...this.#store.roles] }),
+      (_, caller) => this.#responder.guard.root(caller),
+      (_, reply) => reply.send({ header: this.#header(), roles: [...this.#store.roles] }),
     );
   }
 
   userAdd(): Method {
     return unguardedMethod(
-      this.#answers,
+      this.#responder,
       pb.AuthUserAddRequestSchema,
       pb.AuthUserAddResponseSchema,
       (request, reply) => {
@@ -162,8 +162,8 @@ class AuthService {
           const added = { ...request, hashedPassword, password: '' };
           this.#propose(userAdd, [pb.AuthUserAddRequestSchema, added], reply);
         };
-        const refusal = nameRefusal(request);
-        if (refusal !== undefined) reply.refuse(refusal);
+        const error = validateName(request);
+        if (error !== undefined) reply.reject(error);
         else if (request.options?.noPassword === true) this.#whenRoot(reply, () => proposeWith(''));
         else this.#whenHashed(reply, request, proposeWith);
       },
@@ -173,7 +173,7 @@ class AuthService {
   userChangePassword(): Method {
     const { userChangePassword } = requestField;
     return unguardedMethod(
-      this.#answers,
+      this.#responder,
       pb.AuthUserChangePasswordRequestSchema,
       pb.AuthUserChangePasswordResponseSchema,
       (request, reply) => {
@@ -197,14 +197,14 @@ class AuthService {
     { name, password }: { readonly name: string; readonly password: string },
     then: (hash: string) => void,
   ): void {
-    if (utf8(password).length > passwordBytesMax) return reply.refuse('passwordTooLong');
+    if (utf8(password).length > passwordBytesMax) return reply.reject('passwordTooLong');
     // The call may wait for seconds, and applying it checks only the role, not the token.
     const hashed = (hash: string | undefined) =>
       hash === undefined
-        ? reply.refuse('tooManyRequests')
+        ? reply.reject('tooManyRequests')
         : this.#whenRoot(reply, () => then(base64Encode(utf8(hash))));
-    const present = () => text(this.#store.user(name)?.password ?? noBytes);
-    this.#whenRoot(reply, () => this.#parts.passwords.hash(reply.call, password, hashed, present()));
+    const oldHash = () => text(this.#store.user(name)?.password ?? noBytes);
+    this.#whenRoot(reply, () => this.#deps.passwords.hash(reply.call, password, hashed, oldHash()));
   }
 
   /**
@@ -213,27 +213,27 @@ class AuthService {
    */
   #whenRoot<Response extends DescMessage>(reply: Reply<Response>, then: (caller: Caller) => void): void {
     const authorize = () => {
-      const caller = reply.admitted('root');
+      const caller = reply.requireCaller('root');
       if (caller !== undefined) then(caller);
     };
     // The role may have been granted by an entry that this member has yet to apply.
-    if (this.#answers.guard.isOpen) authorize();
-    else reply.whenCurrent(authorize);
+    if (this.#responder.guard.allowsAll) authorize();
+    else reply.afterReadIndex(authorize);
   }
 
   #readMethod<Request extends DescMessage, Response extends DescMessage>(
     request: Request,
     response: Response,
-    refusal: (message: MessageShape<Request>, caller: Caller) => Refusal,
-    answer: (message: MessageShape<Request>, reply: Reply<Response>) => void,
+    authorize: (message: MessageShape<Request>, caller: Caller) => AuthError,
+    respond: (message: MessageShape<Request>, reply: Reply<Response>) => void,
   ): Method {
-    return unguardedMethod(this.#answers, request, response, (message, reply) => {
-      reply.whenCurrent(() => {
-        const caller = reply.admitted('token');
+    return unguardedMethod(this.#responder, request, response, (message, reply) => {
+      reply.afterReadIndex(() => {
+        const caller = reply.requireCaller('token');
         if (caller === undefined) return;
-        const refused = this.#answers.guard.isOpen ? undefined : refusal(message, caller);
-        if (refused === undefined) answer(message, reply);
-        else reply.refuse(refused);
+        const error = this.#responder.guard.allowsAll ? undefined : authorize(message, caller);
+        if (error === undefined) respond(message, reply);
+        else reply.reject(error);
       });
     });
   }
@@ -247,17 +247,17 @@ class AuthService {
     const names = Object.entries(request).filter(
       ([, name]) => typeof name === 'string' && this.#store.isLookalike(name),
     );
-    if (names.length > 0 && this.#parts.mayHaveEtcd())
-      return reply.refuse(field >= roleAdd || names[0]?.[0] === 'role' ? 'roleNotFound' : 'userNotFound');
+    if (names.length > 0 && this.#deps.mayHaveEtcd())
+      return reply.reject(field >= roleAdd || names[0]?.[0] === 'role' ? 'roleNotFound' : 'userNotFound');
     const bytes = toBinary(schema, request);
     // A client may send a hash of any length.
     const grows = growingFields.has(field) || (field === requestField.userChangePassword && bytes.length > 1024);
-    const reason = this.#parts.admission.admit('auth', grows ? bytes.length : 0, reply.call.usage);
-    if (reason !== undefined) return reply.refuse(reasons[reason]);
-    reply.propose(field, bytes, ({ revision }) => this.#answers.headerOnly(reply.call, revision));
+    const reason = this.#deps.admission.admit('auth', grows ? bytes.length : 0, reply.call.usage);
+    if (reason !== undefined) return reply.reject(reasons[reason]);
+    reply.propose(field, bytes, ({ revision }) => this.#responder.replyHeader(reply.call, revision));
   }
 
   #header() {
-    return generatedHeader(this.#answers);
+    return generatedHeader(this.#responder);
   }
 }

@@ -6,7 +6,7 @@ import type { DescMessage, MessageShape } from '@bufbuild/protobuf';
 import type { Bytes } from '../base/bytes.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { decodeGenerated } from '../wire/messages/generated.js';
-import { type Answers, refuseMalformed } from './answers.js';
+import { type Responder, rejectMalformed } from './answers.js';
 
 /** One such call in progress. */
 export abstract class BlockingCall {
@@ -21,17 +21,17 @@ export class BlockingMethod<Request extends DescMessage> implements Method {
 
   constructor(
     readonly kind: 'unary' | 'serverStream',
-    readonly answers: Answers,
+    readonly responder: Responder,
     readonly schema: Request,
     /** Returns undefined if the call was refused. */
-    readonly begin: (call: Call, request: MessageShape<Request>) => BlockingCall | undefined,
+    readonly startCall: (call: Call, request: MessageShape<Request>) => BlockingCall | undefined,
   ) {}
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {
-    if (this.answers.refusedWithoutLeader(call)) return;
+    if (this.responder.rejectIfNoLeader(call)) return;
     const decoded = decodeGenerated(this.schema, bytes, start, end);
-    if (decoded.ok) call.state = this.begin(call, decoded.message);
-    else refuseMalformed(call, decoded.failure);
+    if (decoded.ok) call.state = this.startCall(call, decoded.message);
+    else rejectMalformed(call, decoded.failure);
   }
 
   canceled(call: Call, byServer = false): void {

@@ -15,53 +15,53 @@ import type { TransferWaiter } from '../member/leadership/leader-transfer.js';
 import type { Downgrades } from '../member/membership/downgrades.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import type { Method } from '../wire/grpc/service.js';
-import type { Answers } from './answers.js';
+import type { Responder } from './answers.js';
 import { generatedHeader, generatedMethod } from './generated-method.js';
 
-export interface ClusterMaintenanceParts {
-  readonly answers: Answers;
+export interface ClusterMaintenanceDeps {
+  readonly responder: Responder;
   readonly log: Logger;
   readonly transfer: { move(to: MemberId, untilMs: number, waiter: TransferWaiter): void };
   readonly downgrades: Pick<Downgrades, 'validate' | 'enable' | 'cancel' | 'finalize'>;
   clusterVersion(): string | undefined;
 }
 
-export function clusterMaintenanceMethods(parts: ClusterMaintenanceParts): [string, Method][] {
+export function clusterMaintenanceMethods(deps: ClusterMaintenanceDeps): [string, Method][] {
   return [
-    ['/etcdserverpb.Maintenance/MoveLeader', moveLeader(parts)],
-    ['/etcdserverpb.Maintenance/Downgrade', downgrade(parts)],
+    ['/etcdserverpb.Maintenance/MoveLeader', moveLeader(deps)],
+    ['/etcdserverpb.Maintenance/Downgrade', downgrade(deps)],
   ];
 }
 
-function moveLeader({ answers, transfer }: ClusterMaintenanceParts): Method {
-  return generatedMethod(answers, MoveLeaderRequestSchema, MoveLeaderResponseSchema, (request, reply) => {
+function moveLeader({ responder, transfer }: ClusterMaintenanceDeps): Method {
+  return generatedMethod(responder, MoveLeaderRequestSchema, MoveLeaderResponseSchema, (request, reply) => {
     transfer.move(request.targetID as MemberId, reply.deadlineMs, {
       isOperator: true,
       context: reply,
-      moved: () => reply.answer({}),
-      failed: (error) => reply.refuse(error),
+      moved: () => reply.send({}),
+      failed: (error) => reply.reject(error),
     });
   });
 }
 
-function downgrade({ answers, log, downgrades, clusterVersion }: ClusterMaintenanceParts): Method {
-  return generatedMethod(answers, DowngradeRequestSchema, DowngradeResponseSchema, ({ action, version }, reply) => {
+function downgrade({ responder, log, downgrades, clusterVersion }: ClusterMaintenanceDeps): Method {
+  return generatedMethod(responder, DowngradeRequestSchema, DowngradeResponseSchema, ({ action, version }, reply) => {
     // As in etcd, the response to VALIDATE has the cluster version from before the check, and the others have the
     // version after the action.
     const before = clusterVersion();
-    const answer = (cluster = clusterVersion()) =>
-      reply.answer({ header: generatedHeader(answers), version: shortVersion(cluster ?? '') });
-    const ended = (error?: ErrorName) => (error === undefined ? answer() : reply.refuse(error));
+    const respond = (cluster = clusterVersion()) =>
+      reply.send({ header: generatedHeader(responder), version: shortVersion(cluster ?? '') });
+    const onDone = (error?: ErrorName) => (error === undefined ? respond() : reply.reject(error));
     // The member proposes these changes in its own name.
     reply.caller = thisMember;
-    if (action === finalizeAction) return downgrades.finalize(ended, reply);
+    if (action === finalizeAction) return downgrades.finalize(onDone, reply);
     switch (action) {
       case DowngradeAction.VALIDATE:
-        return downgrades.validate(version, (error) => (error === undefined ? answer(before) : ended(error)), reply);
+        return downgrades.validate(version, (error) => (error === undefined ? respond(before) : onDone(error)), reply);
       case DowngradeAction.ENABLE: {
         const enabled = (error?: ErrorName) => {
           if (error !== undefined) log.warn('reject downgrade request', { error: errors[error].text });
-          ended(error);
+          onDone(error);
         };
         return downgrades.enable(version, enabled, reply);
       }
@@ -69,10 +69,10 @@ function downgrade({ answers, log, downgrades, clusterVersion }: ClusterMaintena
         // As in etcd, a permitted caller gets OK even if the cancellation failed.
         return downgrades.cancel((error) => {
           if (error !== undefined) log.warn('failed to cancel downgrade', { error: errors[error].text });
-          ended(error && reply.authorize());
+          onDone(error && reply.authorize());
         }, reply);
       default:
-        reply.refuse('unknownMethod');
+        reply.reject('unknownMethod');
     }
   });
 }

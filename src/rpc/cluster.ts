@@ -17,43 +17,43 @@ import {
 } from '../gen/etcdserverpb/rpc_pb.js';
 import type { ChangeWaiter, Reconfiguration } from '../member/membership/reconfiguration.js';
 import type { Call, Method } from '../wire/grpc/service.js';
-import type { Answers } from './answers.js';
+import type { Responder } from './answers.js';
 import { generatedHeader, generatedMethod, type Reply, unguardedMethod } from './generated-method.js';
 
-export interface ClusterParts {
-  readonly answers: Answers;
+export interface ClusterDeps {
+  readonly responder: Responder;
   readonly members: { list(): readonly Member[] };
   readonly changes: Pick<Reconfiguration, 'newMember' | 'add' | 'remove' | 'update' | 'promote'>;
 }
 
-export function clusterMethods({ answers, members, changes }: ClusterParts): [string, Method][] {
-  const header = () => ({ ...generatedHeader(answers), revision: 0n });
+export function clusterMethods({ responder, members, changes }: ClusterDeps): [string, Method][] {
+  const header = () => ({ ...generatedHeader(responder), revision: 0n });
   const path = (name: string) => `/etcdserverpb.Cluster/${name}`;
   const whenChanged = (reply: Reply<DescMessage>, added?: Member): ChangeWaiter => ({
     context: reply,
-    changed: (now) => reply.answer({ header: header(), member: added && listed(added), members: now.map(listed) }),
-    failed: (error) => reply.refuse(error),
+    changed: (now) => reply.send({ header: header(), member: added && toProto(added), members: now.map(toProto) }),
+    failed: (error) => reply.reject(error),
   });
-  const list = generatedMethod(answers, MemberListRequestSchema, MemberListResponseSchema, (request, reply) => {
-    const answer = () => reply.answer({ header: header(), members: members.list().map(listed) });
-    if (request.linearizable) reply.whenCurrent(answer);
-    else answer();
+  const list = generatedMethod(responder, MemberListRequestSchema, MemberListResponseSchema, (request, reply) => {
+    const respond = () => reply.send({ header: header(), members: members.list().map(toProto) });
+    if (request.linearizable) reply.afterReadIndex(respond);
+    else respond();
   });
-  const add = unguardedMethod(answers, MemberAddRequestSchema, MemberAddResponseSchema, (request, reply) => {
+  const add = unguardedMethod(responder, MemberAddRequestSchema, MemberAddResponseSchema, (request, reply) => {
     const urls = parseMemberUrls(request.peerURLs);
-    if (!urls.ok) return reply.refuse('memberBadUrls');
-    if (reply.admitted() === undefined) return;
+    if (!urls.ok) return reply.reject('memberBadUrls');
+    if (reply.requireCaller() === undefined) return;
     const added = changes.newMember(urls.value, request.isLearner);
     changes.add(added, whenChanged(reply, added));
   });
-  const remove = generatedMethod(answers, MemberRemoveRequestSchema, MemberRemoveResponseSchema, ({ ID }, reply) =>
+  const remove = generatedMethod(responder, MemberRemoveRequestSchema, MemberRemoveResponseSchema, ({ ID }, reply) =>
     changes.remove(ID as MemberId, whenChanged(reply)),
   );
   // As in etcd, an update accepts any text as a URL.
-  const update = generatedMethod(answers, MemberUpdateRequestSchema, MemberUpdateResponseSchema, (request, reply) =>
+  const update = generatedMethod(responder, MemberUpdateRequestSchema, MemberUpdateResponseSchema, (request, reply) =>
     changes.update(request.ID as MemberId, request.peerURLs, whenChanged(reply)),
   );
-  const promote = generatedMethod(answers, MemberPromoteRequestSchema, MemberPromoteResponseSchema, ({ ID }, reply) =>
+  const promote = generatedMethod(responder, MemberPromoteRequestSchema, MemberPromoteResponseSchema, ({ ID }, reply) =>
     changes.promote(ID as MemberId, tokenOf(reply.call), whenChanged(reply)),
   );
   return [
@@ -67,7 +67,7 @@ export function clusterMethods({ answers, members, changes }: ClusterParts): [st
 
 const tokenOf = (call: Call) => call.metadata('token') ?? call.metadata('authorization');
 
-const listed = ({ id, name, peerUrls, clientUrls, isLearner }: Member) => ({
+const toProto = ({ id, name, peerUrls, clientUrls, isLearner }: Member) => ({
   ID: id,
   name,
   peerURLs: [...peerUrls],

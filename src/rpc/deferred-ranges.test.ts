@@ -31,8 +31,8 @@ function start() {
   const kv = new KvApplier(store, Number.POSITIVE_INFINITY);
   const taskQueue = new TaskQueue();
   const limits = { maxTxnOps: 128, maxRequestBytes: 1_572_864, alarms: { corrupt: false } };
-  const parts = {
-    answers,
+  const deps = {
+    responder: answers,
     store,
     leases,
     kv,
@@ -41,13 +41,13 @@ function start() {
     admission: testAdmission(store),
     ...limits,
   };
-  const method = new Map(kvMethods(parts)).get('/etcdserverpb.KV/Txn') as Method;
-  for (let i = 0; i < 10; i++) member.put(utf8(`k${i}`), new Uint8Array(workSizes.heldTxnBytes / 8).fill(i));
+  const method = new Map(kvMethods(deps)).get('/etcdserverpb.KV/Txn') as Method;
+  for (let i = 0; i < 10; i++) member.put(utf8(`k${i}`), new Uint8Array(workSizes.bufferedTxnBytes / 8).fill(i));
   const run = () => {
     while (runTasks(taskQueue, 0) === 0);
   };
   /** Begins a call whose client does not read yet. */
-  const ask = (success: Op[]) => {
+  const send = (success: Op[]) => {
     const bytes = toBinary(TxnRequestSchema, create(TxnRequestSchema, { success }));
     const call = new RecordingCall(method);
     call.writable = false;
@@ -56,7 +56,7 @@ function start() {
     run();
     return { call, bytes };
   };
-  return { member, store, kv, ask, run };
+  return { member, store, kv, send, run };
 }
 
 function someOp(random: Random, depth: number): Op {
@@ -78,21 +78,21 @@ function someOp(random: Random, depth: number): Op {
 
 test('the response is that of the revision at which the transaction began', () => {
   forSeeds(10, (random) => {
-    const { member, store, kv, ask, run } = start();
+    const { member, store, kv, send, run } = start();
     const ops = Array.from({ length: 6 }, () => someOp(random, 2));
-    const { call, bytes } = ask(ops.toSpliced(random.below(6), 0, readAll));
+    const { call, bytes } = send(ops.toSpliced(random.below(6), 0, readAll));
     equal(store.pins.size, 1, 'values are still to be read');
     const request = new TxnRequest();
     request.decode(bytes, 0, bytes.length);
     // As a write, the transaction is built in one go.
-    const whole = finish(kv.txn(request));
-    ok(whole.kind === 'txn');
+    const expected = finish(kv.txn(request));
+    ok(expected.kind === 'txn');
     for (const key of ['k1', 'k5', 'k55']) member.put(utf8(key), utf8('new'));
     store.compactor.schedule(store.revision);
     while (!store.compactor.idle) store.compactor.step(0);
     call.drain();
     run();
-    const body = concatBytes(whole.body);
+    const body = concatBytes(expected.body);
     equal(call.status?.code, 0);
     ok(equalBytes((call.sent[0] ?? noBytes).subarray(-body.length), body));
     equal(store.pins.size, 0);
@@ -100,11 +100,11 @@ test('the response is that of the revision at which the transaction began', () =
 });
 
 test('a client that leaves releases the revision, and one that loses it is told', () => {
-  const { store, ask, run } = start();
-  ask([readAll]).call.cancel();
+  const { store, send, run } = start();
+  send([readAll]).call.cancel();
   equal(store.pins.size, 0);
-  const { call } = ask([readAll]);
-  store.pins.loseAll();
+  const { call } = send([readAll]);
+  store.pins.invalidateAll();
   call.drain();
   run();
   equal(call.status?.text, 'etcdserver: mvcc: required revision has been compacted');

@@ -8,19 +8,19 @@ import { isDeferred } from '../apply/answer-body.js';
 import { type Bytes, concatBytes, noBytes } from '../base/bytes.js';
 import { check } from '../base/check.js';
 import { workSizes } from '../base/work-sizes.js';
-import type { Detachment, Pinned } from '../mvcc/pins.js';
+import type { DetachStatus, PinnedReader } from '../mvcc/pins.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { Store } from '../mvcc/store.js';
 
 const partBytes = 1 << 16;
 
-export class DeferredRanges implements Pinned {
+export class DeferredRanges implements PinnedReader {
   readonly pinnedRevision: number;
   readonly #store: Store;
   /** The ranges that have not been read to their end, and the cursors of those that have been opened. */
-  readonly #left: Map<DeferredRange, RangeCursor | undefined>;
+  readonly #remaining: Map<DeferredRange, RangeCursor | undefined>;
   #current: DeferredRange | undefined;
-  #leftBytes = 0;
+  #remainingBytes = 0;
   /** The owner raises this whenever the client has room for more. */
   progress = 0;
   /** The revision is gone. Nothing more can be read. */
@@ -28,7 +28,7 @@ export class DeferredRanges implements Pinned {
 
   constructor(store: Store, ranges: readonly DeferredRange[]) {
     this.#store = store;
-    this.#left = new Map(ranges.map((range) => [range, undefined]));
+    this.#remaining = new Map(ranges.map((range) => [range, undefined]));
     this.pinnedRevision = ranges.reduce(
       (oldest, { request, revision }) => Math.min(oldest, request.revision > 0 ? request.revision : revision),
       Number.POSITIVE_INFINITY,
@@ -37,35 +37,35 @@ export class DeferredRanges implements Pinned {
   }
 
   get heldBytes(): number {
-    return [...this.#left.values()].reduce((bytes, cursor) => bytes + (cursor?.heldBytes ?? 0), 0);
+    return [...this.#remaining.values()].reduce((bytes, cursor) => bytes + (cursor?.heldBytes ?? 0), 0);
   }
 
-  lose(): void {
+  invalidate(): void {
     this.isLost = true;
-    this.#left.clear();
+    this.#remaining.clear();
   }
 
-  detach(): Detachment {
-    for (const [range, opened] of this.#left) {
+  detach(): DetachStatus {
+    for (const [range, opened] of this.#remaining) {
       const cursor = opened ?? this.#cursorOf(range);
-      if (opened === undefined && cursor.heldBytes > 0 && this.#store.memoryRefusal(1) !== undefined) cursor.lose();
+      if (opened === undefined && cursor.heldBytes > 0 && this.#store.checkMemory(1) !== undefined) cursor.invalidate();
       else if (cursor.detach() === 'working') return 'working';
-      if (!cursor.lost) continue;
+      if (!cursor.isInvalid) continue;
       this.close();
-      this.lose();
+      this.invalidate();
     }
     return 'done';
   }
 
   #cursorOf(range: DeferredRange): RangeCursor {
-    const opened = this.#left.get(range);
+    const opened = this.#remaining.get(range);
     if (opened !== undefined) return opened;
     const cursor = new RangeCursor(this.#store);
     cursor.owner = this;
     cursor.kvTag = range.prevKvTag;
     cursor.kvsOnly = range.prevKvTag !== undefined;
     cursor.openAt(range.request, range.revision);
-    this.#left.set(range, cursor);
+    this.#remaining.set(range, cursor);
     return cursor;
   }
 
@@ -74,17 +74,17 @@ export class DeferredRanges implements Pinned {
     const cursor = this.#cursorOf(range);
     if (range !== this.#current) {
       this.#current = range;
-      this.#leftBytes = range.length;
+      this.#remainingBytes = range.length;
     }
     if (cursor.done) {
-      this.#left.delete(range);
+      this.#remaining.delete(range);
       return undefined;
     }
     if (!cursor.plan(workSizes.readCost / 2)) return noBytes;
     check(cursor.bodyBytes === range.length, 'a range has the same length whenever it is read at one revision');
-    const part = new Uint8Array(Math.min(partBytes, this.#leftBytes));
+    const part = new Uint8Array(Math.min(partBytes, this.#remainingBytes));
     const length = cursor.fill(part, 0, part.length);
-    this.#leftBytes -= length;
+    this.#remainingBytes -= length;
     return length === part.length ? part : part.slice(0, length);
   }
 
@@ -94,7 +94,7 @@ export class DeferredRanges implements Pinned {
 }
 
 /** Reads a whole body at once, for a caller that knows it to be short. */
-export function wholeBody(store: Store, pieces: readonly Piece[]): Bytes {
+export function readFullBody(store: Store, pieces: readonly Piece[]): Bytes {
   const ranges = new DeferredRanges(store, pieces.filter(isDeferred));
   const parts: Bytes[] = [];
   for (const piece of pieces) {

@@ -16,15 +16,15 @@ import { type ErrorName, errors } from '../wire/errors.js';
 import { type Call, grpcCode } from '../wire/grpc/service.js';
 import { keyOfKeyValue } from '../wire/messages/key-value.js';
 import type { Acquisition } from './acquisition.js';
-import type { Answers } from './answers.js';
+import type { Responder } from './answers.js';
 import { BlockingCall } from './blocking-method.js';
 
 const kvTag = 0x12;
 
 /** Encodes a `LeaderResponse`: a header, and the leader's `KeyValue` as the store holds it. */
-export function leaderResponse(answers: Answers, revision: number, kv: Bytes): Bytes {
-  const writer = answers.begin(revision);
-  answers.header.write(writer);
+export function leaderResponse(responder: Responder, revision: number, kv: Bytes): Bytes {
+  const writer = responder.startResponse(revision);
+  responder.header.write(writer);
   writer.bytesField(kvTag, kv, 0, kv.length);
   return writer.copy();
 }
@@ -44,8 +44,8 @@ export class Observer extends BlockingCall implements WatchSink {
     this.#call = call;
     this.#prefix = prefix;
     this.#permission = acquisition.permission(prefix, rangeEndOfPrefix(prefix));
-    this.#stream = acquisition.parts.hub.open(this);
-    this.#look();
+    this.#stream = acquisition.deps.hub.open(this);
+    this.#findLeader();
   }
 
   get writable(): boolean {
@@ -53,15 +53,15 @@ export class Observer extends BlockingCall implements WatchSink {
   }
 
   cancel(): void {
-    this.#acquisition.uncount();
-    this.#acquisition.parts.hub.close(this.#stream);
+    this.#acquisition.releaseWatch();
+    this.#acquisition.deps.hub.close(this.#stream);
   }
 
   override drained(): void {
-    this.#acquisition.parts.hub.drained(this.#stream);
+    this.#acquisition.deps.hub.drained(this.#stream);
   }
 
-  #look(): void {
+  #findLeader(): void {
     this.#acquisition.firstCreated(this.#prefix, {
       done: ({ found, revision }) => {
         if (this.#call.ended) return;
@@ -81,39 +81,39 @@ export class Observer extends BlockingCall implements WatchSink {
   }
 
   #send(kv: Bytes, revision: number): void {
-    const response = leaderResponse(this.#acquisition.parts.answers, revision, kv);
+    const response = leaderResponse(this.#acquisition.deps.responder, revision, kv);
     this.#call.send(response, 0, response.length, true);
   }
 
-  #watch(what: 'anyPut' | 'leader', key: Bytes, startRevision: number): void {
-    this.#watching = what;
+  #watch(target: 'anyPut' | 'leader', key: Bytes, startRevision: number): void {
+    this.#watching = target;
     const range =
-      what === 'leader'
+      target === 'leader'
         ? { key, end: endOfKey(key), variant: 0 }
         : { key, end: rangeEndOfPrefix(key), variant: variantBit.noDelete };
-    const wanted = { ...range, startRevision, id: 0, progressNotify: false, fragment: false };
-    this.#acquisition.parts.hub.watch(this.#stream, wanted);
+    const request = { ...range, startRevision, id: 0, progressNotify: false, fragment: false };
+    this.#acquisition.deps.hub.watch(this.#stream, request);
   }
 
   events(watcher: Watcher, batch: EventBatch): void {
-    const { hub } = this.#acquisition.parts;
-    const { refusal } = this.#permission;
-    if (refusal !== undefined) return this.#end(refusal);
+    const { hub } = this.#acquisition.deps;
+    const { error } = this.#permission;
+    if (error !== undefined) return this.#end(error);
     if (this.#watching === 'anyPut') {
-      const first = batch.sentAt(0);
+      const first = batch.indexAt(0);
       hub.cancel(this.#stream, watcher.id);
       this.#sendLeader(batch.keyValueOf(first), batch.mainOf(first));
       return;
     }
     for (let i = 0; i < batch.encoded; i++) {
-      const place = batch.sentAt(i);
-      if (batch.isTombstone(place)) {
+      const index = batch.indexAt(i);
+      if (batch.isTombstone(index)) {
         this.#watching = 'nothing';
         hub.cancel(this.#stream, watcher.id);
-        this.#look();
+        this.#findLeader();
         return;
       }
-      this.#send(batch.keyValueOf(place), batch.revision);
+      this.#send(batch.keyValueOf(index), batch.revision);
     }
   }
 

@@ -10,7 +10,7 @@ import { MemoryServers, TypedCall } from '../server/fixtures/memory-servers.js';
 function cutOff(servers: MemoryServers): number {
   const number = servers.leader?.id === 1n ? 2 : 1;
   servers.isolate(number);
-  servers.until(() => servers.member(number).replica.leader === 0n, 'the loss of the leader');
+  servers.until(() => servers.member(number).localMember.leader === 0n, 'the loss of the leader');
   return number;
 }
 
@@ -32,11 +32,11 @@ for (const how of ['canceled', 'past its deadline', 'still waiting'])
   test(`a write that is ${how} when the leader returns is ${how === 'still waiting' ? '' : 'not '}proposed`, () => {
     for (const [method, request] of writes) {
       const servers = new MemoryServers(3);
-      servers.answer = (_member, { path }, answered) =>
-        answered(path === '/version' ? { status: 200, body: utf8('{"etcdserver":"3.7.0"}') } : undefined);
+      servers.handlePeer = (_member, { path }, respond) =>
+        respond(path === '/version' ? { status: 200, body: utf8('{"etcdserver":"3.7.0"}') } : undefined);
       servers.pass(5000);
       const number = cutOff(servers);
-      const before = servers.leader?.replica.committed ?? 0;
+      const before = servers.leader?.localMember.committed ?? 0;
       const call = new TypedCall(servers.methods(number), method, undefined);
       if (how === 'past its deadline') call.deadlineMs = servers.nowMs + 100;
       call.say(request as never);
@@ -44,7 +44,7 @@ for (const how of ['canceled', 'past its deadline', 'still waiting'])
       if (how === 'canceled') call.cancel();
       servers.heal();
       servers.pass(2000);
-      equal(servers.leader?.replica.committed !== before, how === 'still waiting', method.name);
+      equal(servers.leader?.localMember.committed !== before, how === 'still waiting', method.name);
       equal(call.ended, true, method.name);
     }
   });
@@ -59,6 +59,6 @@ test('a waiter that gives up without a leader still leaves the queue', () => {
   servers.pass(100);
   servers.heal();
   servers.pass(2000);
-  const { answers } = servers.request(3, KV.method.range, { key, rangeEnd: utf8('l') });
-  deepEqual(answers[0]?.count, 1n);
+  const { responses } = servers.request(3, KV.method.range, { key, rangeEnd: utf8('l') });
+  deepEqual(responses[0]?.count, 1n);
 });

@@ -7,12 +7,12 @@
 import { create, type DescMessage, type MessageInitShape, type MessageShape, toBinary } from '@bufbuild/protobuf';
 import type { Outcome } from '../apply/outcome.js';
 import type { Caller } from '../auth/caller.js';
-import { type Demand, methodDemands } from '../auth/demands.js';
+import { methodDemands, type Requirement } from '../auth/demands.js';
 import type { ProposalWaiter, RequestField } from '../member/ports/member-api.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { decodeGenerated } from '../wire/messages/generated.js';
-import { type Answers, refuse, refuseMalformed, refuseUnproposed } from './answers.js';
+import { type Responder, reject, rejectMalformed, rejectUnproposed } from './answers.js';
 import { CallContext } from './call-context.js';
 
 /** Answers or refuses one call. */
@@ -21,58 +21,59 @@ export class Reply<Response extends DescMessage> extends CallContext {
 
   constructor(
     call: Call,
-    private readonly answers: Answers,
+    private readonly responder: Responder,
     private readonly schema: Response,
   ) {
     super(call);
   }
 
   /** Returns the caller if it meets the demand, which defaults to the method's own. Otherwise refuses the call. */
-  admitted(demand: Demand = methodDemands[this.call.path] ?? 'root'): Caller | undefined {
-    const caller = this.answers.admitted(this.call, demand);
+  requireCaller(required: Requirement = methodDemands[this.call.path] ?? 'root'): Caller | undefined {
+    const caller = this.responder.requireCaller(this.call, required);
     if (caller !== undefined) this.caller = caller;
-    this.#needsRoot = demand === 'root';
+    this.#needsRoot = required === 'root';
     return caller;
   }
 
   /** Applying checks no token, and for a change of members or of the version not even the role. */
   override authorize(): ErrorName | undefined {
-    return this.#needsRoot ? this.answers.rootError(this.call) : undefined;
+    return this.#needsRoot ? this.responder.checkRoot(this.call) : undefined;
   }
 
   /** Runs `then` once this member's state is current, or refuses the call. */
-  whenCurrent(then: () => void): void {
-    const failed = (error: ErrorName) => refuseUnproposed(this.call, error);
-    this.answers.member.readIndex({ context: this, confirmed: then, failed });
+  afterReadIndex(then: () => void): void {
+    const failed = (error: ErrorName) => rejectUnproposed(this.call, error);
+    this.responder.member.readIndex({ context: this, confirmed: then, failed });
   }
 
   /** A waiter that passes the outcome to `answer`, or refuses the call if there is none. */
-  whenApplied(answer: (outcome: Outcome) => void): ProposalWaiter {
-    const applied = (outcome: Outcome) => (outcome.kind === 'refused' ? this.refuse(outcome.error) : answer(outcome));
-    return { context: this, applied, failed: (error) => this.refuse(error) };
+  whenApplied(onApplied: (outcome: Outcome) => void): ProposalWaiter {
+    const applied = (outcome: Outcome) =>
+      outcome.kind === 'rejected' ? this.reject(outcome.error) : onApplied(outcome);
+    return { context: this, applied, failed: (error) => this.reject(error) };
   }
 
-  propose(field: RequestField, bytes: Uint8Array, answer: (outcome: Outcome) => void): void {
-    this.answers.member.propose(field, bytes, 0, bytes.length, this.whenApplied(answer));
+  propose(field: RequestField, bytes: Uint8Array, onApplied: (outcome: Outcome) => void): void {
+    this.responder.member.propose(field, bytes, 0, bytes.length, this.whenApplied(onApplied));
   }
 
-  answer(response: MessageInitShape<Response>): void {
+  send(response: MessageInitShape<Response>): void {
     this.call.reply(toBinary(this.schema, create(this.schema, response)));
   }
 
-  refuse(error: ErrorName): void {
-    refuse(this.call, error);
+  reject(error: ErrorName): void {
+    reject(this.call, error);
   }
 }
 
 export function generatedMethod<Request extends DescMessage, Response extends DescMessage>(
-  answers: Answers,
+  responder: Responder,
   request: Request,
   response: Response,
   handle: (request: MessageShape<Request>, reply: Reply<Response>, caller: Caller) => void,
 ): Method {
-  return unguardedMethod(answers, request, response, (message, reply) => {
-    const caller = reply.admitted();
+  return unguardedMethod(responder, request, response, (message, reply) => {
+    const caller = reply.requireCaller();
     if (caller !== undefined) handle(message, reply, caller);
   });
 }
@@ -82,7 +83,7 @@ export function generatedMethod<Request extends DescMessage, Response extends De
  * the request.
  */
 export function unguardedMethod<Request extends DescMessage, Response extends DescMessage>(
-  answers: Answers,
+  responder: Responder,
   request: Request,
   response: Response,
   handle: (request: MessageShape<Request>, reply: Reply<Response>) => void,
@@ -90,16 +91,16 @@ export function unguardedMethod<Request extends DescMessage, Response extends De
   return {
     kind: 'unary',
     message(call, bytes, start, end) {
-      if (answers.refusedWithoutLeader(call)) return;
+      if (responder.rejectIfNoLeader(call)) return;
       const decoded = decodeGenerated(request, bytes, start, end);
-      if (!decoded.ok) return refuseMalformed(call, decoded.failure);
-      handle(decoded.message, new Reply(call, answers, response));
+      if (!decoded.ok) return rejectMalformed(call, decoded.failure);
+      handle(decoded.message, new Reply(call, responder, response));
     },
   };
 }
 
 /** A header for the generated codecs. `revision` 0 leaves the field out, as in responses of the cluster service. */
-export function generatedHeader({ member }: Answers, revision = member.revision) {
+export function generatedHeader({ member }: Responder, revision = member.revision) {
   return {
     clusterId: member.clusterId,
     memberId: member.memberId,

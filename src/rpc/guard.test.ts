@@ -3,7 +3,7 @@
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { create, type DescMessage, fromBinary, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
-import { type Demand, methodDemands } from '../auth/demands.js';
+import { methodDemands, type Requirement } from '../auth/demands.js';
 import { noBytes, utf8 } from '../base/bytes.js';
 import type { LeaseId } from '../base/ids.js';
 import { PermissionSchema } from '../gen/authpb/auth_pb.js';
@@ -22,32 +22,32 @@ const range = { key: utf8('a'), rangeEnd: utf8('c') };
 const leader = { name: utf8('e'), key: utf8('e/5'), rev: 1n, lease };
 const ofLease = ['root', 'write held'];
 
-function asked<Schema extends DescMessage>(
+function requestOf<Schema extends DescMessage>(
   schema: Schema,
   fields: MessageInitShape<Schema>,
   questions: readonly string[],
 ) {
   return { message: toBinary(schema, create(schema, fields)), questions };
 }
-const nobodyIsAsked = { message: noBytes, questions: [] };
-const rootIsAsked = { message: noBytes, questions: ['root'] };
+const noChecks = { message: noBytes, questions: [] };
+const rootCheck = { message: noBytes, questions: ['root'] };
 /** Root is checked at admission, after each wait, when the request is proposed, and for users and roles when it is applied. */
-const rootIsAskedTimes = (count: number) => new Array<string>(count).fill('root');
+const rootChecks = (count: number) => new Array<string>(count).fill('root');
 
 /** One request for each method, and the questions that the guard gets about it for a user without the role root. */
 const requests: Readonly<Record<string, { readonly message: Uint8Array; readonly questions: readonly string[] }>> = {
-  'etcdserverpb.KV/Range': asked(pb.RangeRequestSchema, range, ['read a..c']),
-  'etcdserverpb.KV/RangeStream': asked(pb.RangeRequestSchema, range, ['read a..c']),
-  'etcdserverpb.KV/Put': asked(pb.PutRequestSchema, { key: utf8('a'), lease, prevKv: true }, [
+  'etcdserverpb.KV/Range': requestOf(pb.RangeRequestSchema, range, ['read a..c']),
+  'etcdserverpb.KV/RangeStream': requestOf(pb.RangeRequestSchema, range, ['read a..c']),
+  'etcdserverpb.KV/Put': requestOf(pb.PutRequestSchema, { key: utf8('a'), lease, prevKv: true }, [
     'write a',
     ...ofLease,
     'read a',
   ]),
-  'etcdserverpb.KV/DeleteRange': asked(pb.DeleteRangeRequestSchema, { ...range, prevKv: true }, [
+  'etcdserverpb.KV/DeleteRange': requestOf(pb.DeleteRangeRequestSchema, { ...range, prevKv: true }, [
     'write a..c',
     'read a..c',
   ]),
-  'etcdserverpb.KV/Txn': asked(
+  'etcdserverpb.KV/Txn': requestOf(
     pb.TxnRequestSchema,
     {
       compare: [{ key: utf8('x'), rangeEnd: utf8('y') }],
@@ -67,77 +67,77 @@ const requests: Readonly<Record<string, { readonly message: Uint8Array; readonly
     },
     ['read x..y', 'read a..c', 'read z', 'write p', ...ofLease, 'write d'],
   ),
-  'etcdserverpb.KV/Compact': asked(pb.CompactionRequestSchema, { revision: 1n }, ['root']),
-  'etcdserverpb.Watch/Watch': asked(
+  'etcdserverpb.KV/Compact': requestOf(pb.CompactionRequestSchema, { revision: 1n }, ['root']),
+  'etcdserverpb.Watch/Watch': requestOf(
     pb.WatchRequestSchema,
     { requestUnion: { case: 'createRequest', value: { key: utf8('a'), rangeEnd: Uint8Array.of(0) } } },
     ['read a..\0'],
   ),
-  'etcdserverpb.Lease/LeaseGrant': asked(pb.LeaseGrantRequestSchema, { TTL: 60n }, ['user']),
-  'etcdserverpb.Lease/LeaseRevoke': asked(pb.LeaseRevokeRequestSchema, { ID: lease }, ['user', ...ofLease]),
-  'etcdserverpb.Lease/LeaseKeepAlive': asked(pb.LeaseKeepAliveRequestSchema, { ID: lease }, ['user', ...ofLease]),
-  'etcdserverpb.Lease/LeaseTimeToLive': asked(pb.LeaseTimeToLiveRequestSchema, { ID: lease, keys: true }, [
+  'etcdserverpb.Lease/LeaseGrant': requestOf(pb.LeaseGrantRequestSchema, { TTL: 60n }, ['user']),
+  'etcdserverpb.Lease/LeaseRevoke': requestOf(pb.LeaseRevokeRequestSchema, { ID: lease }, ['user', ...ofLease]),
+  'etcdserverpb.Lease/LeaseKeepAlive': requestOf(pb.LeaseKeepAliveRequestSchema, { ID: lease }, ['user', ...ofLease]),
+  'etcdserverpb.Lease/LeaseTimeToLive': requestOf(pb.LeaseTimeToLiveRequestSchema, { ID: lease, keys: true }, [
     'user',
     'root',
     'read held',
   ]),
-  'etcdserverpb.Lease/LeaseLeases': asked(pb.LeaseLeasesRequestSchema, {}, ['user', 'root', 'read held']),
-  'etcdserverpb.Cluster/MemberList': asked(pb.MemberListRequestSchema, {}, ['user']),
-  'etcdserverpb.Cluster/MemberAdd': asked(
+  'etcdserverpb.Lease/LeaseLeases': requestOf(pb.LeaseLeasesRequestSchema, {}, ['user', 'root', 'read held']),
+  'etcdserverpb.Cluster/MemberList': requestOf(pb.MemberListRequestSchema, {}, ['user']),
+  'etcdserverpb.Cluster/MemberAdd': requestOf(
     pb.MemberAddRequestSchema,
     { peerURLs: ['http://1:1'], isLearner: true },
-    rootIsAskedTimes(5),
+    rootChecks(5),
   ),
-  'etcdserverpb.Cluster/MemberRemove': asked(pb.MemberRemoveRequestSchema, { ID: 99n }, rootIsAskedTimes(5)),
-  'etcdserverpb.Cluster/MemberUpdate': asked(pb.MemberUpdateRequestSchema, { ID: 99n }, rootIsAskedTimes(3)),
-  'etcdserverpb.Cluster/MemberPromote': asked(pb.MemberPromoteRequestSchema, { ID: 99n }, rootIsAskedTimes(2)),
+  'etcdserverpb.Cluster/MemberRemove': requestOf(pb.MemberRemoveRequestSchema, { ID: 99n }, rootChecks(5)),
+  'etcdserverpb.Cluster/MemberUpdate': requestOf(pb.MemberUpdateRequestSchema, { ID: 99n }, rootChecks(3)),
+  'etcdserverpb.Cluster/MemberPromote': requestOf(pb.MemberPromoteRequestSchema, { ID: 99n }, rootChecks(2)),
   'etcdserverpb.Maintenance/Status': { message: noBytes, questions: ['user'] },
-  'etcdserverpb.Maintenance/Alarm': asked(pb.AlarmRequestSchema, { action: 2, alarm: 1 }, rootIsAskedTimes(2)),
-  'etcdserverpb.Maintenance/Defragment': rootIsAsked,
-  'etcdserverpb.Maintenance/Hash': rootIsAsked,
-  'etcdserverpb.Maintenance/HashKV': rootIsAsked,
-  'etcdserverpb.Maintenance/Snapshot': rootIsAsked,
-  'etcdserverpb.Maintenance/MoveLeader': rootIsAsked,
-  'etcdserverpb.Maintenance/Downgrade': rootIsAsked,
-  'etcdserverpb.Auth/AuthEnable': asked(pb.AuthEnableRequestSchema, {}, rootIsAskedTimes(3)),
-  'etcdserverpb.Auth/AuthDisable': asked(pb.AuthDisableRequestSchema, {}, rootIsAskedTimes(3)),
-  'etcdserverpb.Auth/AuthStatus': asked(pb.AuthStatusRequestSchema, {}, []),
-  'quorate.Auth/AuthenticateLocally': asked(pb.AuthenticateRequestSchema, { name: 'ada', password: 'p' }, []),
-  'etcdserverpb.Auth/Authenticate': asked(pb.AuthenticateRequestSchema, { name: 'ada', password: 'p' }, []),
-  'etcdserverpb.Auth/UserAdd': asked(pb.AuthUserAddRequestSchema, { name: 'ada', password: 'p' }, rootIsAskedTimes(5)),
-  'etcdserverpb.Auth/UserGet': asked(pb.AuthUserGetRequestSchema, { name: 'ada' }, ['root']),
-  'etcdserverpb.Auth/UserList': rootIsAsked,
-  'etcdserverpb.Auth/UserDelete': asked(pb.AuthUserDeleteRequestSchema, { name: 'bob' }, rootIsAskedTimes(3)),
-  'etcdserverpb.Auth/UserChangePassword': asked(
+  'etcdserverpb.Maintenance/Alarm': requestOf(pb.AlarmRequestSchema, { action: 2, alarm: 1 }, rootChecks(2)),
+  'etcdserverpb.Maintenance/Defragment': rootCheck,
+  'etcdserverpb.Maintenance/Hash': rootCheck,
+  'etcdserverpb.Maintenance/HashKV': rootCheck,
+  'etcdserverpb.Maintenance/Snapshot': rootCheck,
+  'etcdserverpb.Maintenance/MoveLeader': rootCheck,
+  'etcdserverpb.Maintenance/Downgrade': rootCheck,
+  'etcdserverpb.Auth/AuthEnable': requestOf(pb.AuthEnableRequestSchema, {}, rootChecks(3)),
+  'etcdserverpb.Auth/AuthDisable': requestOf(pb.AuthDisableRequestSchema, {}, rootChecks(3)),
+  'etcdserverpb.Auth/AuthStatus': requestOf(pb.AuthStatusRequestSchema, {}, []),
+  'quorate.Auth/AuthenticateLocally': requestOf(pb.AuthenticateRequestSchema, { name: 'ada', password: 'p' }, []),
+  'etcdserverpb.Auth/Authenticate': requestOf(pb.AuthenticateRequestSchema, { name: 'ada', password: 'p' }, []),
+  'etcdserverpb.Auth/UserAdd': requestOf(pb.AuthUserAddRequestSchema, { name: 'ada', password: 'p' }, rootChecks(5)),
+  'etcdserverpb.Auth/UserGet': requestOf(pb.AuthUserGetRequestSchema, { name: 'ada' }, ['root']),
+  'etcdserverpb.Auth/UserList': rootCheck,
+  'etcdserverpb.Auth/UserDelete': requestOf(pb.AuthUserDeleteRequestSchema, { name: 'bob' }, rootChecks(3)),
+  'etcdserverpb.Auth/UserChangePassword': requestOf(
     pb.AuthUserChangePasswordRequestSchema,
     { name: 'bob', password: 'q' },
-    rootIsAskedTimes(5),
+    rootChecks(5),
   ),
-  'etcdserverpb.Auth/UserGrantRole': asked(
+  'etcdserverpb.Auth/UserGrantRole': requestOf(
     pb.AuthUserGrantRoleRequestSchema,
     { user: 'bob', role: 'root' },
-    rootIsAskedTimes(3),
+    rootChecks(3),
   ),
-  'etcdserverpb.Auth/UserRevokeRole': asked(
+  'etcdserverpb.Auth/UserRevokeRole': requestOf(
     pb.AuthUserRevokeRoleRequestSchema,
     { name: 'bob', role: 'reader' },
-    rootIsAskedTimes(3),
+    rootChecks(3),
   ),
-  'etcdserverpb.Auth/RoleAdd': asked(pb.AuthRoleAddRequestSchema, { name: 'writer' }, rootIsAskedTimes(3)),
-  'etcdserverpb.Auth/RoleGet': asked(pb.AuthRoleGetRequestSchema, { role: 'reader' }, ['root']),
-  'etcdserverpb.Auth/RoleList': rootIsAsked,
-  'etcdserverpb.Auth/RoleDelete': asked(pb.AuthRoleDeleteRequestSchema, { role: 'reader' }, rootIsAskedTimes(3)),
-  'etcdserverpb.Auth/RoleGrantPermission': asked(
+  'etcdserverpb.Auth/RoleAdd': requestOf(pb.AuthRoleAddRequestSchema, { name: 'writer' }, rootChecks(3)),
+  'etcdserverpb.Auth/RoleGet': requestOf(pb.AuthRoleGetRequestSchema, { role: 'reader' }, ['root']),
+  'etcdserverpb.Auth/RoleList': rootCheck,
+  'etcdserverpb.Auth/RoleDelete': requestOf(pb.AuthRoleDeleteRequestSchema, { role: 'reader' }, rootChecks(3)),
+  'etcdserverpb.Auth/RoleGrantPermission': requestOf(
     pb.AuthRoleGrantPermissionRequestSchema,
     { name: 'reader', perm: { key: utf8('z') } },
-    rootIsAskedTimes(3),
+    rootChecks(3),
   ),
-  'etcdserverpb.Auth/RoleRevokePermission': asked(
+  'etcdserverpb.Auth/RoleRevokePermission': requestOf(
     pb.AuthRoleRevokePermissionRequestSchema,
     { role: 'reader', key: utf8('a') },
-    rootIsAskedTimes(3),
+    rootChecks(3),
   ),
-  'v3lockpb.Lock/Lock': asked(LockRequestSchema, { name: utf8('n'), lease }, [
+  'v3lockpb.Lock/Lock': requestOf(LockRequestSchema, { name: utf8('n'), lease }, [
     'read n/5',
     'write n/5',
     ...ofLease,
@@ -145,69 +145,73 @@ const requests: Readonly<Record<string, { readonly message: Uint8Array; readonly
     'read n/5',
     'read n/..n0',
   ]),
-  'v3lockpb.Lock/Unlock': asked(UnlockRequestSchema, { key: utf8('a') }, ['write a']),
-  'v3electionpb.Election/Campaign': asked(
+  'v3lockpb.Lock/Unlock': requestOf(UnlockRequestSchema, { key: utf8('a') }, ['write a']),
+  'v3electionpb.Election/Campaign': requestOf(
     election.CampaignRequestSchema,
     { name: utf8('e'), lease, value: utf8('v') },
     ['read e/5', 'write e/5', ...ofLease, 'read e/5', 'read e/..e0'],
   ),
-  'v3electionpb.Election/Proclaim': asked(election.ProclaimRequestSchema, { leader }, [
+  'v3electionpb.Election/Proclaim': requestOf(election.ProclaimRequestSchema, { leader }, [
     'read e/5',
     'write e/5',
     ...ofLease,
   ]),
-  'v3electionpb.Election/Leader': asked(election.LeaderRequestSchema, { name: utf8('e') }, ['read e/..e0']),
-  'v3electionpb.Election/Observe': asked(election.LeaderRequestSchema, { name: utf8('e') }, ['read e/..e0']),
-  'v3electionpb.Election/Resign': asked(election.ResignRequestSchema, { leader }, ['read e/5', 'write e/5']),
-  'grpc.health.v1.Health/Check': asked(HealthCheckRequestSchema, {}, []),
-  'grpc.health.v1.Health/List': asked(HealthListRequestSchema, {}, []),
-  'grpc.health.v1.Health/Watch': nobodyIsAsked,
+  'v3electionpb.Election/Leader': requestOf(election.LeaderRequestSchema, { name: utf8('e') }, ['read e/..e0']),
+  'v3electionpb.Election/Observe': requestOf(election.LeaderRequestSchema, { name: utf8('e') }, ['read e/..e0']),
+  'v3electionpb.Election/Resign': requestOf(election.ResignRequestSchema, { leader }, ['read e/5', 'write e/5']),
+  'grpc.health.v1.Health/Check': requestOf(HealthCheckRequestSchema, {}, []),
+  'grpc.health.v1.Health/List': requestOf(HealthListRequestSchema, {}, []),
+  'grpc.health.v1.Health/Watch': noChecks,
 };
 
 class Server {
   readonly guard = new RecordingGuard();
-  readonly few = new MemoryCluster(1, {}, undefined, { guard: this.guard });
+  readonly cluster = new MemoryCluster(1, {}, undefined, { guard: this.guard });
   readonly services;
 
   constructor() {
-    const { parts, replica, server } = this.few.untilLed();
+    const { assembled, localMember, server } = this.cluster.untilLeader();
     this.services = server.services.methods;
-    this.guard.isOpen = true;
+    this.guard.allowsAll = true;
     const grant = toBinary(pb.LeaseGrantRequestSchema, create(pb.LeaseGrantRequestSchema, { ID: lease, TTL: 60n }));
-    replica.propose(requestField.leaseGrant, grant, 0, grant.length, {
+    localMember.propose(requestField.leaseGrant, grant, 0, grant.length, {
       context: backgroundContext,
       applied() {},
       failed() {},
     });
     const put = toBinary(pb.PutRequestSchema, create(pb.PutRequestSchema, { key: utf8('held'), lease }));
-    replica.propose(requestField.put, put, 0, put.length, { context: backgroundContext, applied() {}, failed() {} });
-    const { auth } = parts;
+    localMember.propose(requestField.put, put, 0, put.length, {
+      context: backgroundContext,
+      applied() {},
+      failed() {},
+    });
+    const { auth } = assembled;
     auth.addUser('bob', utf8('hash'));
     auth.addRole('reader');
     auth.grantPermission('reader', create(PermissionSchema, { key: utf8('a') }));
     auth.grantRole('bob', 'reader');
-    this.few.settle();
-    this.guard.isOpen = false;
+    this.cluster.settle();
+    this.guard.allowsAll = false;
   }
 
-  /** `refused` lists the questions that the guard answers with a refusal. */
-  call(path: string, token: string, refused: readonly string[] = []): RecordingCall {
-    this.guard.asked = [];
-    this.guard.refusals.clear();
-    for (const question of refused) this.guard.refusals.set(question, 'permissionDenied');
+  /** `denied` lists the questions that the guard answers with a refusal. */
+  call(path: string, token: string, denied: readonly string[] = []): RecordingCall {
+    this.guard.checks = [];
+    this.guard.rejections.clear();
+    for (const question of denied) this.guard.rejections.set(question, 'permissionDenied');
     const method = this.services.get(`/${path}`);
     const request = requests[path];
     if (method === undefined || request === undefined) throw new Error(`there is no ${path}`);
     const call = new RecordingCall(method, `/${path}`, { token });
     call.write(request.message);
-    for (let turns = 0; turns < 30; turns++) this.few.turn();
+    for (let turns = 0; turns < 30; turns++) this.cluster.turn();
     if (!call.ended) call.cancel();
     return call;
   }
 
   /** All state that a request could change. */
   get state() {
-    const { store, leases, alarms, members, auth } = (this.few.leader ?? this.few.member(1)).parts;
+    const { store, leases, alarms, members, auth } = (this.cluster.leader ?? this.cluster.member(1)).assembled;
     return [
       store.revision,
       store.compactedRevision,
@@ -222,7 +226,7 @@ class Server {
 }
 
 /** The demand that these questions amount to. */
-function demandOf(questions: readonly string[], needsToken: boolean): Demand {
+function requirementOf(questions: readonly string[], needsToken: boolean): Requirement {
   const reads = questions.some((question) => question.startsWith('read'));
   const writes = questions.some((question) => question.startsWith('write'));
   if (reads && writes) return 'readWrite';
@@ -240,7 +244,7 @@ function endOf(path: string, { status, sent }: RecordingCall): string {
   return fromBinary(pb.WatchResponseSchema, sent[0] as Uint8Array).cancelReason;
 }
 
-function refusalOf(path: string, name: 'permissionDenied' | 'invalidAuthToken'): string {
+function errorOf(path: string, name: 'permissionDenied' | 'invalidAuthToken'): string {
   const { code, text } = errors[name];
   // In etcd, an observer's stream just ends when the caller may not read.
   if (path.endsWith('Observe')) return '0 ';
@@ -271,7 +275,7 @@ for (const [path, { questions }] of Object.entries(requests)) {
     permitted.call(path, 'alice', common);
     deepEqual(
       // One key of a lease may be checked twice.
-      permitted.guard.asked.filter((question, i, all) => !question.endsWith(' held') || question !== all[i - 1]),
+      permitted.guard.checks.filter((question, i, all) => !question.endsWith(' held') || question !== all[i - 1]),
       questions.map((question) => `alice@7 ${question}`),
     );
     const server = new Server();
@@ -280,16 +284,16 @@ for (const [path, { questions }] of Object.entries(requests)) {
       if ((question === 'root' && !isForRoot) || isLate(path, question)) continue;
       equal(
         endOf(path, server.call(path, 'alice', [...common, question])),
-        refusalOf(path, 'permissionDenied'),
+        errorOf(path, 'permissionDenied'),
         question,
       );
       deepEqual(server.state, before);
     }
     const needsToken = methodDemands[`/${path}`] !== 'nothing';
     const call = server.call(path, 'bad');
-    if (needsToken) equal(endOf(path, call), refusalOf(path, 'invalidAuthToken'));
-    deepEqual([server.guard.asked, server.state], [[], before]);
-    equal(demandOf(questions, needsToken), methodDemands[`/${path}`]);
+    if (needsToken) equal(endOf(path, call), errorOf(path, 'invalidAuthToken'));
+    deepEqual([server.guard.checks, server.state], [[], before]);
+    equal(requirementOf(questions, needsToken), methodDemands[`/${path}`]);
   });
 }
 

@@ -8,7 +8,7 @@ import { RecordingCall } from '../server/fixtures/recording-call.js';
 import type { Method } from '../wire/grpc/service.js';
 import { Health } from './health.js';
 
-function ask(method: Method | undefined, service: string): RecordingCall {
+function send(method: Method | undefined, service: string): RecordingCall {
   const call = new RecordingCall(method ?? { kind: 'unary', message: () => {} });
   call.write(toBinary(HealthCheckRequestSchema, create(HealthCheckRequestSchema, { service })));
   return call;
@@ -20,16 +20,16 @@ test('check and watch', () => {
   const check = methods.get('/grpc.health.v1.Health/Check');
   const watch = methods.get('/grpc.health.v1.Health/Watch');
   const bytes = (call: RecordingCall) => call.sent.map((each) => [...each]);
-  deepEqual(bytes(ask(check, '')), [[8, 1]]);
-  deepEqual(ask(check, 'etcdserverpb.KV').status, { code: 5, text: 'unknown service' });
+  deepEqual(bytes(send(check, '')), [[8, 1]]);
+  deepEqual(send(check, 'etcdserverpb.KV').status, { code: 5, text: 'unknown service' });
   const list = methods.get('/grpc.health.v1.Health/List');
   // As grpc-go encodes it: one entry with an empty name and its status.
-  deepEqual(bytes(ask(list, '')), [[10, 6, 10, 0, 18, 2, 8, 1]]);
-  const watching = ask(watch, '');
-  const unknown = ask(watch, 'etcdserverpb.KV');
-  health.defragBegan();
-  health.defragBegan();
-  deepEqual(bytes(ask(check, '')), [[8, 2]]);
+  deepEqual(bytes(send(list, '')), [[10, 6, 10, 0, 18, 2, 8, 1]]);
+  const watching = send(watch, '');
+  const unknown = send(watch, 'etcdserverpb.KV');
+  health.defragStarted();
+  health.defragStarted();
+  deepEqual(bytes(send(check, '')), [[8, 2]]);
   health.defragEnded();
   deepEqual(bytes(watching), [
     [8, 1],
@@ -39,12 +39,12 @@ test('check and watch', () => {
   deepEqual(bytes(unknown), [[8, 3]]);
   equal(unknown.ended, false);
   watching.cancel();
-  health.defragBegan();
+  health.defragStarted();
   equal(watching.sent.length, 3);
 });
 
 test('without its feature gate, defragmentation does not change the status', () => {
   const health = new Health(silentLogger, false);
-  health.defragBegan();
+  health.defragStarted();
   equal(health.isServing, true);
 });

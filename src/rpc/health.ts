@@ -14,7 +14,7 @@ import { errors } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { decodeGenerated } from '../wire/messages/generated.js';
 import { decodeFailure } from '../wire/proto/failure.js';
-import { refuseMalformed } from './answers.js';
+import { rejectMalformed } from './answers.js';
 import type { DefragListener } from './maintenance.js';
 
 /**
@@ -52,7 +52,7 @@ export class Health implements DefragListener {
     return this.#isServing;
   }
 
-  defragBegan(): void {
+  defragStarted(): void {
     if (this.#stopsOnDefrag) this.#setServing(false, 'defrag is active');
   }
 
@@ -97,7 +97,7 @@ export class Health implements DefragListener {
       kind: 'unary',
       message: (call, bytes, start, end) => {
         if (!decodeGenerated(HealthListRequestSchema, bytes, start, end).ok)
-          return refuseMalformed(call, decodeFailure.malformed);
+          return rejectMalformed(call, decodeFailure.malformed);
         const statuses = { '': { status: this.#status } };
         call.reply(toBinary(HealthListResponseSchema, create(HealthListResponseSchema, { statuses })));
       },
@@ -110,7 +110,7 @@ export class Health implements DefragListener {
       message: (call, bytes, start, end) => {
         const service = serviceOf(bytes, start, end);
         if (service === '') call.reply(this.#encodedStatus());
-        else if (service === undefined) refuseMalformed(call, decodeFailure.malformed);
+        else if (service === undefined) rejectMalformed(call, decodeFailure.malformed);
         else if (service === quorumService && this.checkQuorum !== undefined)
           this.checkQuorum((error) => {
             if (!call.ended) call.reply(encode(error === undefined ? Status.SERVING : Status.NOT_SERVING));
@@ -128,7 +128,7 @@ export class Health implements DefragListener {
       message: (call, bytes, start, end) => {
         const service = serviceOf(bytes, start, end);
         if (service === undefined) {
-          refuseMalformed(call, decodeFailure.malformed);
+          rejectMalformed(call, decodeFailure.malformed);
         } else if (service === '') {
           this.#watchers.add(call);
           call.send(this.#encodedStatus());

@@ -24,7 +24,7 @@ function start(maxTxnOps = 128, bytesMax?: number, alarms = { corrupt: false }) 
   const counters = new ServerCounters();
   const methods = new Map(
     kvMethods({
-      answers,
+      responder: answers,
       store,
       leases,
       kv,
@@ -63,8 +63,8 @@ const statusOf = ({ status }: RecordingCall) => [status?.code, status?.text];
 test('a transaction that is nested deeper than the stack allows is refused', () => {
   let txn: Uint8Array = new Uint8Array(0);
   for (let depth = 0; depth < 4990; depth++) txn = field(success, field(nested, txn));
-  const refused = [3, 'etcdserver: too many operations in txn request'];
-  for (const maxTxnOps of [128, 100_000]) deepEqual(statusOf(start(maxTxnOps).call('Txn', txn)), refused);
+  const tooManyOps = [3, 'etcdserver: too many operations in txn request'];
+  for (const maxTxnOps of [128, 100_000]) deepEqual(statusOf(start(maxTxnOps).call('Txn', txn)), tooManyOps);
 });
 
 test('many puts that keep the old value or lease cost at most two lookups each', () => {
@@ -87,8 +87,8 @@ test('many puts that keep the old value or lease cost at most two lookups each',
     lookUps++;
     return find(key, into);
   };
-  const answered = call('Txn', concatBytes(parents));
-  deepEqual(statusOf(answered), [0, '']);
+  const completed = call('Txn', concatBytes(parents));
+  deepEqual(statusOf(completed), [0, '']);
   // One lookup checks that the key exists, the other reads what is kept.
   equal(lookUps, 2 * 64 * 64);
   equal(member.store.revision, 1 + 64 * 64 + 1);
@@ -144,7 +144,7 @@ test('a stream that ends at its limit counts the remaining keys at its revision'
   for (let i = 100; i < 200; i++) member.put(utf8(`a${i}`), utf8('v'));
   const all = [field(0x0a, utf8('a')), field(0x12, utf8('b'))];
   const revision = Uint8Array.of(0x20, 51);
-  const answers = (...options: Uint8Array[]) => {
+  const responsesTo = (...options: Uint8Array[]) => {
     const { sent, status } = call('RangeStream', concatBytes([...all, ...options]));
     equal(status?.code, 0);
     return sent.map((message) => fromBinary(RangeStreamResponseSchema, message).rangeResponse);
@@ -155,9 +155,9 @@ test('a stream that ends at its limit counts the remaining keys at its revision'
     [[Uint8Array.of(0x18, 50), revision], 50, false, 50n],
     [[Uint8Array.of(0x48, 1), revision], 0, false, 50n],
   ] as const) {
-    const parts = answers(...options);
-    const last = parts.at(-1);
-    deepEqual([parts.flatMap((part) => part?.kvs).length, last?.more, last?.count], [kvs, more, count]);
+    const responses = responsesTo(...options);
+    const last = responses.at(-1);
+    deepEqual([responses.flatMap((part) => part?.kvs).length, last?.more, last?.count], [kvs, more, count]);
   }
 });
 
@@ -173,12 +173,12 @@ test('a nested read-only transaction is not proposed, unless its entry would be 
       proposed++;
       propose(...request);
     };
-    const answered = call('Txn', message);
+    const completed = call('Txn', message);
     equal(proposed, corrupt ? 1 : 0);
-    const answer = fromBinary(TxnResponseSchema, answered.sent[0] as Uint8Array);
-    const [inner] = answer.responses;
+    const response = fromBinary(TxnResponseSchema, completed.sent[0] as Uint8Array);
+    const [inner] = response.responses;
     const [range] = inner?.response.case === 'responseTxn' ? inner.response.value.responses : [];
     equal(range?.response.case === 'responseRange' && range.response.value.count, 1n);
-    equal(answer.header?.revision, 2n);
+    equal(response.header?.revision, 2n);
   }
 });

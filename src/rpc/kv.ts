@@ -6,13 +6,13 @@
  */
 
 import type { Outcome } from '../apply/outcome.js';
-import { plainPutRefusal, txnRefusal } from '../apply/permissions.js';
+import { authorizePlainPut, authorizeTxn } from '../apply/permissions.js';
 import { putCost, txnCost } from '../apply/quota.js';
 import { requestField } from '../apply/request-field.js';
-import { beginRequest } from '../apply/request-span.js';
+import { startSpanFor } from '../apply/request-span.js';
 import type { CallPermission } from '../auth/call-permission.js';
 import type { Caller } from '../auth/caller.js';
-import type { Refusal } from '../auth/guard.js';
+import type { AuthError } from '../auth/guard.js';
 import type { Bytes } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import type { Histogram } from '../base/histogram.js';
@@ -20,25 +20,25 @@ import { Budget, finish } from '../base/work.js';
 import type { LeaseStore } from '../lease/store.js';
 import { RangeCursor } from '../mvcc/range-cursor.js';
 import type { InternalLeases } from '../v2/internal-leases.js';
-import { markBits } from '../v2/marker-leases.js';
+import { markerBits } from '../v2/marker-leases.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { CompactionRequest, DeleteRangeRequest, PutRequest } from '../wire/messages/kv-requests.js';
 import { type RequestOp, TxnRequest } from '../wire/messages/txn-request.js';
 import type { DecodeFailure } from '../wire/proto/failure.js';
-import { refuse } from './answers.js';
+import { reject } from './answers.js';
 import { PendingRead } from './call-context.js';
-import { RangeMethod, type RangeParts } from './range.js';
+import { type RangeDeps, RangeMethod } from './range.js';
 import { RangeStreamMethod } from './range-stream.js';
 import { ReadTxns } from './read-txn.js';
 import { isReadOnly, isSerializable, validateDeleteRange, validatePut, writesNothing } from './validate.js';
 import { validateTxn } from './validate-txn.js';
-import { WriteMethod, type WriteParts, WriteReply } from './write.js';
+import { type WriteDeps, WriteMethod, WriteReply } from './write.js';
 
 /** Upper bound on how much longer a log entry is than its request. */
 const entryOverheadBytes = 64;
 
-export interface KvParts extends WriteParts, RangeParts {
+export interface KvDeps extends WriteDeps, RangeDeps {
   readonly maxTxnOps: number;
   readonly maxRequestBytes: number;
   readonly leases: LeaseStore;
@@ -46,25 +46,25 @@ export interface KvParts extends WriteParts, RangeParts {
   readonly alarms: { readonly corrupt: boolean };
 }
 
-export function kvMethods(parts: KvParts): [string, Method][] {
+export function kvMethods(deps: KvDeps): [string, Method][] {
   const path = (name: string) => `/etcdserverpb.KV/${name}`;
   return [
-    [path('Range'), new RangeMethod(parts)],
-    [path('RangeStream'), new RangeStreamMethod(parts)],
-    [path('Put'), new PutMethod(parts)],
-    [path('DeleteRange'), new DeleteRangeMethod(parts)],
-    [path('Txn'), new TxnMethod(parts)],
-    [path('Compact'), new CompactMethod(parts)],
+    [path('Range'), new RangeMethod(deps)],
+    [path('RangeStream'), new RangeStreamMethod(deps)],
+    [path('Put'), new PutMethod(deps)],
+    [path('DeleteRange'), new DeleteRangeMethod(deps)],
+    [path('Txn'), new TxnMethod(deps)],
+    [path('Compact'), new CompactMethod(deps)],
   ];
 }
 
 /** No key may be attached to an internal lease, in whichever branch of a transaction. */
-function leaseFault(request: RequestOp, internal: InternalLeases): ErrorName | undefined {
+function validateLeases(request: RequestOp, internal: InternalLeases): ErrorName | undefined {
   return namesInternalLease(request, internal) ? 'leaseNotFound' : undefined;
 }
 
 function namesInternalLease(op: RequestOp, internal: InternalLeases): boolean {
-  if (op.kind === 'put') return op.leaseHi >>> 16 === markBits && internal.has(op.lease);
+  if (op.kind === 'put') return op.leaseHi >>> 16 === markerBits && internal.has(op.lease);
   if (op.kind !== 'txn') return false;
   for (const inner of op.success) if (namesInternalLease(inner, internal)) return true;
   for (const inner of op.failure) if (namesInternalLease(inner, internal)) return true;
@@ -80,7 +80,7 @@ class PutMethod extends WriteMethod {
   }
 
   protected validate(): ErrorName | undefined {
-    return validatePut(this.#request) ?? leaseFault(this.#request, this.answers.internalLeases);
+    return validatePut(this.#request) ?? validateLeases(this.#request, this.responder.internalLeases);
   }
 
   protected override cost(): number {
@@ -91,8 +91,8 @@ class PutMethod extends WriteMethod {
     return this.#request;
   }
 
-  protected override permissionRefusal(caller: Caller): Refusal {
-    return plainPutRefusal(this.answers.guard, caller, this.#request);
+  protected override authorize(caller: Caller): AuthError {
+    return authorizePlainPut(this.responder.guard, caller, this.#request);
   }
 }
 
@@ -121,8 +121,8 @@ class CompactMethod extends WriteMethod {
     return undefined;
   }
 
-  protected override accepted(call: Call, bytes: Bytes, start: number, end: number): void {
-    if (this.answers.admitted(call) === undefined) return;
+  protected override handle(call: Call, bytes: Bytes, start: number, end: number): void {
+    if (this.responder.requireCaller(call) === undefined) return;
     this.propose(call, bytes, start, end, this.#request.physical);
   }
 }
@@ -135,17 +135,17 @@ class TxnMethod extends WriteMethod {
   protected readonly field = requestField.txn;
   readonly #maxTxnOps: number;
   readonly #counters: ServerCounters;
-  readonly #cursor = new RangeCursor(this.parts.store);
+  readonly #cursor = new RangeCursor(this.deps.store);
   readonly #reads: ReadTxns;
-  readonly #kvParts: KvParts;
+  readonly #kvDeps: KvDeps;
   #request = new TxnRequest();
 
-  constructor(parts: KvParts) {
-    super(parts);
-    this.#maxTxnOps = parts.maxTxnOps;
-    this.#counters = parts.counters;
-    this.#reads = new ReadTxns(parts);
-    this.#kvParts = parts;
+  constructor(deps: KvDeps) {
+    super(deps);
+    this.#maxTxnOps = deps.maxTxnOps;
+    this.#counters = deps.counters;
+    this.#reads = new ReadTxns(deps);
+    this.#kvDeps = deps;
   }
 
   protected decode(bytes: Bytes, start: number, end: number): DecodeFailure {
@@ -156,23 +156,23 @@ class TxnMethod extends WriteMethod {
   protected validate(): ErrorName | undefined {
     return (
       validateTxn(this.#request, this.#maxTxnOps) ??
-      leaseFault(this.#request, this.answers.internalLeases) ??
-      this.#memoryRefusal(this.#request)
+      validateLeases(this.#request, this.responder.internalLeases) ??
+      this.#checkMemory(this.#request)
     );
   }
 
   /** A range is judged before the transaction is proposed, because nothing may refuse it afterwards. */
-  #memoryRefusal(op: RequestOp): ErrorName | undefined {
-    const { store } = this.parts;
+  #checkMemory(op: RequestOp): ErrorName | undefined {
+    const { store } = this.deps;
     if (op.kind === 'range' && op.rangeEndEnd > op.rangeEndStart) {
       this.#cursor.openAt(op, store.revision);
-      return store.memoryRefusal(this.#cursor.heldBytes);
+      return store.checkMemory(this.#cursor.heldBytes);
     }
     if (op.kind !== 'txn') return undefined;
-    let refusal: ErrorName | undefined;
-    for (const inner of op.success) refusal ??= this.#memoryRefusal(inner);
-    for (const inner of op.failure) refusal ??= this.#memoryRefusal(inner);
-    return refusal;
+    let error: ErrorName | undefined;
+    for (const inner of op.success) error ??= this.#checkMemory(inner);
+    for (const inner of op.failure) error ??= this.#checkMemory(inner);
+    return error;
   }
 
   protected override cost(): number {
@@ -183,32 +183,32 @@ class TxnMethod extends WriteMethod {
     return this.#request;
   }
 
-  protected override permissionRefusal(caller: Caller): Refusal {
-    return this.#refusal(caller, this.#request);
+  protected override authorize(caller: Caller): AuthError {
+    return this.#authorize(caller, this.#request);
   }
 
-  protected override accepted(call: Call, bytes: Bytes, start: number, end: number): void {
-    if (!this.#isOnlyRead(end - start)) return this.propose(call, bytes, start, end, false);
-    if (call.span !== undefined) beginRequest(call.span, this.field, bytes, start, end);
-    const { member } = this.answers;
-    const beganMs = call.receivedMs;
-    const isNow = isSerializable(this.#request) || member.readsNow;
-    if (isNow && this.#isForbidden(call, this.#request)) return;
-    const outcome = isNow ? this.#reads.runNow(this.#request) : undefined;
-    if (outcome !== undefined && !isLarge(outcome)) return this.#answer(call, outcome, beganMs);
+  protected override handle(call: Call, bytes: Bytes, start: number, end: number): void {
+    if (!this.#isLocalRead(end - start)) return this.propose(call, bytes, start, end, false);
+    if (call.span !== undefined) startSpanFor(call.span, this.field, bytes, start, end);
+    const { member } = this.responder;
+    const startedMs = call.receivedMs;
+    const canReadNow = isSerializable(this.#request) || member.canReadLocally;
+    if (canReadNow && this.#rejectIfDenied(call, this.#request)) return;
+    const outcome = canReadNow ? this.#reads.runNow(this.#request) : undefined;
+    if (outcome !== undefined && !isLarge(outcome)) return this.#respond(call, outcome, startedMs);
     // The transport reuses its buffer.
-    const kept = bytes.slice(start, end);
-    call.state = kept;
+    const copy = bytes.slice(start, end);
+    call.state = copy;
     const request = new TxnRequest();
-    request.decode(kept, 0, kept.length);
-    if (outcome !== undefined) return this.#answerWithPermission(call, request, outcome, beganMs);
-    if (isNow) return this.#answerLater(call, request, beganMs);
+    request.decode(copy, 0, copy.length);
+    if (outcome !== undefined) return this.#respondGuarded(call, request, outcome, startedMs);
+    if (canReadNow) return this.#respondLater(call, request, startedMs);
     member.readIndex(
       new PendingRead(call, () => {
-        if (this.#isForbidden(call, request)) return;
-        const found = this.#reads.runNow(request);
-        if (found === undefined) this.#answerLater(call, request, beganMs);
-        else this.#answerWithPermission(call, request, found, beganMs);
+        if (this.#rejectIfDenied(call, request)) return;
+        const result = this.#reads.runNow(request);
+        if (result === undefined) this.#respondLater(call, request, startedMs);
+        else this.#respondGuarded(call, request, result, startedMs);
       }),
     );
   }
@@ -217,50 +217,50 @@ class TxnMethod extends WriteMethod {
    * Checks permissions, and refuses the call if they are missing. This happens only when the state is recent enough to
    * read, because permissions are part of it.
    */
-  #isForbidden(call: Call, request: TxnRequest): boolean {
-    const { guard } = this.answers;
-    if (guard.isOpen) return false;
-    const caller = this.answers.callerOf(call);
+  #rejectIfDenied(call: Call, request: TxnRequest): boolean {
+    const { guard } = this.responder;
+    if (guard.allowsAll) return false;
+    const caller = this.responder.callerOf(call);
     if (caller === undefined) return true;
-    const refusal = this.#refusal(caller, request) ?? this.answers.outdated(caller);
-    if (refusal !== undefined) refuse(call, refusal);
-    return refusal !== undefined;
+    const error = this.#authorize(caller, request) ?? this.responder.checkAuthRevision(caller);
+    if (error !== undefined) reject(call, error);
+    return error !== undefined;
   }
 
-  #refusal(caller: Caller, request: TxnRequest): Refusal {
-    const { guard } = this.answers;
-    if (guard.isOpen) return undefined;
-    return finish(txnRefusal({ guard, caller, leases: this.#kvParts.leases, budget: new Budget() }, request));
+  #authorize(caller: Caller, request: TxnRequest): AuthError {
+    const { guard } = this.responder;
+    if (guard.allowsAll) return undefined;
+    return finish(authorizeTxn({ guard, caller, leases: this.#kvDeps.leases, budget: new Budget() }, request));
   }
 
   /**
    * In etcd, a nested transaction becomes a log entry even if it only reads. A client can notice that only if the entry
    * would be refused, so only then is it proposed here.
    */
-  #isOnlyRead(bytes: number): boolean {
+  #isLocalRead(bytes: number): boolean {
     if (isReadOnly(this.#request)) return true;
-    const { alarms, maxRequestBytes } = this.#kvParts;
+    const { alarms, maxRequestBytes } = this.#kvDeps;
     return !alarms.corrupt && bytes + entryOverheadBytes <= maxRequestBytes && writesNothing(this.#request);
   }
 
-  #answerLater(call: Call, request: TxnRequest, beganMs: number): void {
+  #respondLater(call: Call, request: TxnRequest, startedMs: number): void {
     this.#reads.runLater(call, request, (outcome) => {
       // Permissions may have changed since the transaction began.
-      if (!this.#isForbidden(call, request)) this.#answerWithPermission(call, request, outcome, beganMs);
+      if (!this.#rejectIfDenied(call, request)) this.#respondGuarded(call, request, outcome, startedMs);
     });
   }
 
   /** A large answer stops if its caller loses the permission while it is sent. */
-  #answerWithPermission(call: Call, request: TxnRequest, outcome: Outcome, beganMs: number): void {
-    if (!isLarge(outcome)) return this.#answer(call, outcome, beganMs);
-    const permission = this.answers.callPermission(call, (caller) => this.#refusal(caller, request));
-    if (permission !== undefined) this.#answer(call, outcome, beganMs, permission);
+  #respondGuarded(call: Call, request: TxnRequest, outcome: Outcome, startedMs: number): void {
+    if (!isLarge(outcome)) return this.#respond(call, outcome, startedMs);
+    const permission = this.responder.callPermission(call, (caller) => this.#authorize(caller, request));
+    if (permission !== undefined) this.#respond(call, outcome, startedMs, permission);
   }
 
-  #answer(call: Call, outcome: Outcome, beganMs: number, permission?: CallPermission): void {
-    new WriteReply(this.parts, call, false).applied(outcome, permission);
+  #respond(call: Call, outcome: Outcome, startedMs: number, permission?: CallPermission): void {
+    new WriteReply(this.deps, call, false).applied(outcome, permission);
     this.#seconds ??= this.#counters.requestSeconds.of('ReadonlyTxn true');
-    const tookMs = this.answers.member.nowMs() - beganMs;
+    const tookMs = this.responder.member.nowMs() - startedMs;
     this.#seconds.observe(tookMs / 1000);
     this.#counters.recentReads.observe(tookMs);
   }

@@ -4,46 +4,41 @@
  */
 
 import { isDeferred, type Piece } from '../apply/answer-body.js';
-import { answerBytesMax } from '../apply/outcome.js';
+import { responseBytesMax } from '../apply/outcome.js';
 import type { CallPermission } from '../auth/call-permission.js';
 import type { TaskQueue } from '../base/task-queue.js';
 import type { Store } from '../mvcc/store.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
-import { refuseTooLarge } from './answers.js';
+import { rejectTooLarge } from './answers.js';
 import { DeferredRanges } from './deferred-ranges.js';
 import { LargeResponse, type ResponseSlices, untilWritable } from './large-response.js';
 
 const piecesPerSlice = 2;
 
-interface LargeAnswerParts {
+interface LargeBodyDeps {
   readonly store: Store;
   readonly taskQueue: TaskQueue;
 }
 
 /** The answer to a write has no `permission`, because the client must learn that the write has happened. */
-export function sendLargeAnswer(
-  call: Call,
-  pieces: Piece[],
-  parts: LargeAnswerParts,
-  permission?: CallPermission,
-): void {
+export function sendLargeBody(call: Call, pieces: Piece[], deps: LargeBodyDeps, permission?: CallPermission): void {
   let length = 0;
   for (const piece of pieces) length += piece.length;
-  if (length > answerBytesMax) return refuseTooLarge(call, length);
+  if (length > responseBytesMax) return rejectTooLarge(call, length);
   // For a write, `compacted` would mean that it was not applied.
-  const lost = permission === undefined ? 'responseExceedsMemory' : 'compacted';
-  LargeResponse.start(call, sendPieces(call, pieces, parts.store, lost), { taskQueue: parts.taskQueue, permission });
+  const lostError = permission === undefined ? 'responseExceedsMemory' : 'compacted';
+  LargeResponse.start(call, sendPieces(call, pieces, deps.store, lostError), { taskQueue: deps.taskQueue, permission });
   call.beginMessage(length);
 }
 
-function* sendPieces(call: Call, pieces: Piece[], store: Store, lost: ErrorName): ResponseSlices {
+function* sendPieces(call: Call, pieces: Piece[], store: Store, lostError: ErrorName): ResponseSlices {
   const deferred = pieces.filter(isDeferred);
   const ranges = deferred.length === 0 ? undefined : new DeferredRanges(store, deferred);
   try {
     for (let next = 0, count = 0; ; count++) {
       if (count % piecesPerSlice === 0 || !call.writable) yield* untilWritable(call);
-      if (ranges?.isLost === true) return lost;
+      if (ranges?.isLost === true) return lostError;
       const piece = pieces[next];
       if (piece === undefined) return void call.end();
       if (ranges !== undefined) ranges.progress++;

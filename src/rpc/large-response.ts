@@ -9,7 +9,7 @@ import type { Bytes } from '../base/bytes.js';
 import { type Slices, type Task, type TaskQueue, untilWoken } from '../base/task-queue.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Call } from '../wire/grpc/service.js';
-import { refuse } from './answers.js';
+import { reject } from './answers.js';
 
 /** Ends the call itself, or returns the error that it ends with. It runs at once up to its first `yield`. */
 export type ResponseSlices = Slices<ErrorName | undefined>;
@@ -35,7 +35,7 @@ export class LargeResponse {
   ) {}
 
   static start(call: Call, slices: ResponseSlices, options: ResponseOptions): void {
-    call.state = new LargeResponse(options.taskQueue.start(guarded(call, slices, options), call.usage), options.range);
+    call.state = new LargeResponse(options.taskQueue.start(drive(call, slices, options), call.usage), options.range);
   }
 
   static of(call: Pick<Call, 'state'>): LargeResponse | undefined {
@@ -60,18 +60,18 @@ export function* untilWritable(call: Call): Slices {
   while (!call.writable);
 }
 
-function* guarded(call: Call, slices: ResponseSlices, { taskQueue, permission }: ResponseOptions): Slices {
+function* drive(call: Call, slices: ResponseSlices, { taskQueue, permission }: ResponseOptions): Slices {
   const { pauses } = taskQueue;
   // No status reaches a client in the middle of a message. It repeats a read after a reset, and learns the reason then.
   const fail = (error: ErrorName) =>
-    permission !== undefined && call.isInMessage ? call.refuse?.() : refuse(call, error);
+    permission !== undefined && call.isInMessage ? call.refuseStream?.() : reject(call, error);
   try {
     let step = slices.next();
     for (; step.done !== true; step = slices.next()) {
       if (!call.ended) yield step.value;
       if (call.ended) return;
-      const refusal = permission?.refusal;
-      if (refusal !== undefined) return fail(refusal);
+      const error = permission?.error;
+      if (error !== undefined) return fail(error);
     }
     if (step.value === 'compacted' && taskQueue.pauses !== pauses) fail('readInterrupted');
     else if (step.value !== undefined) fail(step.value);

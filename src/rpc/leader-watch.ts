@@ -8,13 +8,13 @@
 import { noMember } from '../base/ids.js';
 import type { MemberApi } from '../member/ports/member-api.js';
 import type { Call, Method } from '../wire/grpc/service.js';
-import { refuse, refusedWithoutLeader } from './answers.js';
+import { reject, rejectIfNoLeader } from './answers.js';
 
 const missedChecksMax = 3;
 /** Streams that have ended by themselves are removed after this many new ones. */
 const sweepEvery = 1024;
 
-export class LeaderWatch {
+export class LeaderMonitor {
   readonly #member: Pick<MemberApi, 'leader' | 'expectsLeader'>;
   #streams = new Map<Call, Method>();
   #sweepAt = sweepEvery;
@@ -28,21 +28,21 @@ export class LeaderWatch {
     return this.#streams.size;
   }
 
-  refuses(call: Call): boolean {
-    return refusedWithoutLeader(call, this.#member);
+  rejectIfNoLeader(call: Call): boolean {
+    return rejectIfNoLeader(call, this.#member);
   }
 
   /** Registers a new stream; returns false if it was refused. */
   admit(call: Call, method: Method): boolean {
     if (call.metadata('hasleader') !== 'true') return true;
-    if (this.refuses(call)) return false;
+    if (this.rejectIfNoLeader(call)) return false;
     this.#streams.set(call, method);
     if (this.#streams.size >= this.#sweepAt) this.#sweep();
     return true;
   }
 
   /** The client has canceled the stream. */
-  forget(call: Call): void {
+  remove(call: Call): void {
     this.#streams.delete(call);
   }
 
@@ -54,7 +54,7 @@ export class LeaderWatch {
     this.#streams = new Map();
     for (const [call, method] of streams) {
       if (call.ended) continue;
-      refuse(call, 'noLeader');
+      reject(call, 'noLeader');
       // The method that serves the stream cleans up as if the client had canceled it.
       method.canceled?.(call);
     }

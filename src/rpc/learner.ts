@@ -9,9 +9,9 @@ import type { Bytes } from '../base/bytes.js';
 import type { Call, Method, Services } from '../wire/grpc/service.js';
 import { RangeRequest } from '../wire/messages/kv-requests.js';
 import { decodeFailure } from '../wire/proto/failure.js';
-import { refuse } from './answers.js';
+import { reject } from './answers.js';
 
-const served: ReadonlySet<string> = new Set([
+const learnerPaths: ReadonlySet<string> = new Set([
   '/etcdserverpb.Maintenance/Status',
   '/etcdserverpb.Maintenance/Snapshot',
   localLoginPath,
@@ -20,15 +20,15 @@ const served: ReadonlySet<string> = new Set([
 export function learnerServices(services: Services): Services {
   return new Map(
     [...services].map(([path, method]) => {
-      if (served.has(path)) return [path, method];
-      return [path, path === '/etcdserverpb.KV/Range' ? new LearnerRange(method) : refusing(method)];
+      if (learnerPaths.has(path)) return [path, method];
+      return [path, path === '/etcdserverpb.KV/Range' ? new LearnerRange(method) : rejectingMethod(method)];
     }),
   );
 }
 
-function refusing({ kind }: Method): Method {
-  const refused = (call: Call) => refuse(call, 'notSupportedForLearner');
-  return kind === 'unary' ? { kind, message: refused } : { kind, open: refused, message() {} };
+function rejectingMethod({ kind }: Method): Method {
+  const fail = (call: Call) => reject(call, 'notSupportedForLearner');
+  return kind === 'unary' ? { kind, message: fail } : { kind, open: fail, message() {} };
 }
 
 class LearnerRange implements Method {
@@ -42,7 +42,7 @@ class LearnerRange implements Method {
     // The method itself refuses a request that cannot be decoded, with the right text.
     const isAllowed = failure !== decodeFailure.none || this.#request.serializable;
     if (isAllowed) this.method.message(call, bytes, start, end);
-    else refuse(call, 'notSupportedForLearner');
+    else reject(call, 'notSupportedForLearner');
   }
 
   canceled(call: Call, byServer?: boolean): void {

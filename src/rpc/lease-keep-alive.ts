@@ -13,9 +13,9 @@ import type { RenewWaiter } from '../lease/lessor.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { LeaseKeepAliveRequest, writeLeaseKeepAliveResponse } from '../wire/messages/lease-keep-alive.js';
-import { decodeFailure, streamRefusal } from '../wire/proto/failure.js';
+import { decodeFailure, streamDecodeError } from '../wire/proto/failure.js';
 import type { Span } from '../wire/traces/span.js';
-import type { LeaseParts } from './lease.js';
+import type { LeaseDeps } from './lease.js';
 import { checkLease } from './lease-permission.js';
 
 /**
@@ -53,71 +53,71 @@ class Renewal implements RenewWaiter {
 class KeepAliveStream {
   isHalfClosed = false;
   /** Oldest first. */
-  readonly #unanswered: Renewal[] = [];
+  readonly #pending: Renewal[] = [];
   /** The newest request has not passed its permission check. If it fails, no later one may take effect. */
   #isUnauthorized = false;
 
   constructor(
     readonly call: Call,
-    readonly parts: LeaseParts,
+    readonly deps: LeaseDeps,
     readonly inFlight: { count: number },
   ) {}
 
   /** A caller may renew a lease only if it may write all keys that are attached to it. */
   add(id: LeaseId): void {
-    const { call, parts } = this;
+    const { call, deps } = this;
     const renewal = new Renewal(this, id, call.span?.child('lease_renew', { id }));
-    const { isOpen } = parts.answers.guard;
-    const caller = isOpen ? undefined : parts.answers.admitted(call);
+    const { allowsAll: isOpen } = deps.responder.guard;
+    const caller = isOpen ? undefined : deps.responder.requireCaller(call);
     if (!isOpen && caller === undefined) return;
-    this.#unanswered.push(renewal);
+    this.#pending.push(renewal);
     this.inFlight.count++;
-    if (caller === undefined) this.#begin(renewal);
+    if (caller === undefined) this.#start(renewal);
     else {
       this.#isUnauthorized = true;
-      checkLease(parts, caller, { id, access: 'write' }, (refusal) => {
-        if (refusal === undefined) this.#begin(renewal);
-        else renewal.failed(refusal);
+      checkLease(deps, caller, { id, access: 'write' }, (error) => {
+        if (error === undefined) this.#start(renewal);
+        else renewal.failed(error);
       });
     }
-    if (!this.#hasRoom) call.pause();
+    if (!this.#hasCapacity) call.pause();
   }
 
-  #begin(renewal: Renewal): void {
-    const { answers, lessor, renewers, restoring } = this.parts;
+  #start(renewal: Renewal): void {
+    const { responder, lessor, renewers, restorer } = this.deps;
     this.#isUnauthorized = false;
-    renewal.revision = answers.member.revision;
-    if (restoring.phase === 'loading') return lessor.renew(renewal.id, renewal);
+    renewal.revision = responder.member.revision;
+    if (restorer.phase === 'loading') return lessor.renew(renewal.id, renewal);
     renewers?.record(renewal.id, this.call.usage?.name ?? '', this.call.peer);
-    lessor.renew(answers.internalLeases.visible(renewal.id), renewal);
+    lessor.renew(responder.internalLeases.visible(renewal.id), renewal);
   }
 
-  get #hasRoom(): boolean {
-    const { length } = this.#unanswered;
+  get #hasCapacity(): boolean {
+    const { length } = this.#pending;
     if (this.#isUnauthorized || !this.call.writable) return false;
     if (length === 0 || Math.max(length, this.inFlight.count) < spareMax) return true;
-    const { stream, all } = this.parts.lessor.renewsSingly ? limits.single : limits.batched;
+    const { stream, all } = this.deps.lessor.renewsSingly ? limits.single : limits.batched;
     return length < stream && this.inFlight.count < all;
   }
 
   settle(renewal: Renewal, result: number | ErrorName): void {
-    const { call, parts } = this;
+    const { call, deps } = this;
     renewal.result = result;
     this.inFlight.count--;
-    for (let next = this.#unanswered[0]; next?.result !== undefined && !call.ended; next = this.#unanswered[0]) {
+    for (let next = this.#pending[0]; next?.result !== undefined && !call.ended; next = this.#pending[0]) {
       if (typeof next.result === 'string') return call.fail(errors[next.result].code, errors[next.result].text);
-      this.#unanswered.shift();
-      const writer = parts.answers.begin(next.revision);
-      writeLeaseKeepAliveResponse(writer, parts.answers.header, next.id, next.result);
+      this.#pending.shift();
+      const writer = deps.responder.startResponse(next.revision);
+      writeLeaseKeepAliveResponse(writer, deps.responder.header, next.id, next.result);
       call.send(writer.bytes, 0, writer.at);
     }
     this.advance();
   }
 
   advance(): void {
-    if (!this.#hasRoom) return;
+    if (!this.#hasCapacity) return;
     if (!this.isHalfClosed) this.call.resume();
-    else if (this.#unanswered.length === 0) this.call.end();
+    else if (this.#pending.length === 0) this.call.end();
   }
 }
 
@@ -125,17 +125,17 @@ export class KeepAliveMethod implements Method {
   readonly kind = 'bidi';
   readonly isLongLived = true;
   readonly duringInstall = 'serve';
-  readonly #parts: LeaseParts;
+  readonly #deps: LeaseDeps;
   readonly #inFlight = { count: 0 };
   readonly #request = new LeaseKeepAliveRequest();
 
-  constructor(parts: LeaseParts) {
-    this.#parts = parts;
+  constructor(deps: LeaseDeps) {
+    this.#deps = deps;
   }
 
   open(call: Call): void {
-    if (!this.#parts.answers.refusedWithoutLeader(call))
-      call.state = new KeepAliveStream(call, this.#parts, this.#inFlight);
+    if (!this.#deps.responder.rejectIfNoLeader(call))
+      call.state = new KeepAliveStream(call, this.#deps, this.#inFlight);
   }
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {
@@ -143,7 +143,7 @@ export class KeepAliveMethod implements Method {
     if (!(stream instanceof KeepAliveStream)) return;
     const failure = this.#request.decode(bytes, start, end);
     if (failure !== decodeFailure.none) {
-      const { code, text } = streamRefusal(failure);
+      const { code, text } = streamDecodeError(failure);
       call.fail(code, text);
       return;
     }

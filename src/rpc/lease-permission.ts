@@ -1,19 +1,19 @@
 /** Whether a caller may read or write the keys of a lease. There may be a million, so they are checked in slices. */
-import { leaseRefusal } from '../apply/permissions.js';
+import { authorizeLease } from '../apply/permissions.js';
 import type { Caller } from '../auth/caller.js';
-import type { Refusal } from '../auth/guard.js';
+import type { AuthError } from '../auth/guard.js';
 import type { LeaseId } from '../base/ids.js';
 import type { TaskQueue } from '../base/task-queue.js';
 import { Budget } from '../base/work.js';
 import type { LeaseStore } from '../lease/store.js';
-import type { Restoring } from '../member/snapshot/restoring.js';
-import type { Answers } from './answers.js';
+import type { Restorer } from '../member/snapshot/restoring.js';
+import type { Responder } from './answers.js';
 
-export interface LeasePermissionParts {
-  readonly answers: Answers;
+export interface LeasePermissionDeps {
+  readonly responder: Responder;
   readonly store: LeaseStore;
   readonly taskQueue: TaskQueue;
-  readonly restoring: Pick<Restoring, 'phase'>;
+  readonly restorer: Pick<Restorer, 'phase'>;
 }
 
 interface LeaseAccess {
@@ -22,25 +22,25 @@ interface LeaseAccess {
 }
 
 /**
- * Checks whether the caller may read, or write, all keys that are attached to a lease. `checked` gets the refusal, or
+ * Checks whether the caller may read, or write, all keys that are attached to a lease. `done` gets the refusal, or
  * undefined. A lease that is unknown here has no keys.
  */
 export function checkLease(
-  parts: LeasePermissionParts,
+  deps: LeasePermissionDeps,
   caller: Caller,
-  asked: LeaseAccess,
-  checked: (refusal: Refusal) => void,
+  request: LeaseAccess,
+  done: (error: AuthError) => void,
 ): void {
-  const { answers, store: leases, taskQueue, restoring } = parts;
-  const { guard } = answers;
-  if (guard.isOpen) return checked(undefined);
-  if (restoring.phase !== 'none') return checked(checkDuringInstall(parts, caller, asked));
+  const { responder, store: leases, taskQueue, restorer } = deps;
+  const { guard } = responder;
+  if (guard.allowsAll) return done(undefined);
+  if (restorer.phase !== 'none') return done(checkDuringInstall(deps, caller, request));
   taskQueue.compute(
     function* (budget) {
-      const slot = leases.slotOf(asked.id);
-      return slot < 0 ? undefined : yield* leaseRefusal({ guard, caller, leases, budget }, slot, asked.access);
+      const slot = leases.slotOf(request.id);
+      return slot < 0 ? undefined : yield* authorizeLease({ guard, caller, leases, budget }, slot, request.access);
     },
-    checked,
+    done,
     caller.usage,
   );
 }
@@ -50,17 +50,17 @@ export function checkLease(
  * the snapshot. If that is not possible, the error sends the client to another member.
  */
 function checkDuringInstall(
-  { answers: { guard }, store: leases, restoring }: LeasePermissionParts,
+  { responder: { guard }, store: leases, restorer }: LeasePermissionDeps,
   caller: Caller,
   { id, access }: LeaseAccess,
-): Refusal {
+): AuthError {
   if (guard.root(caller) === undefined) return undefined;
-  if (restoring.phase === 'loading') return 'readInterrupted';
+  if (restorer.phase === 'loading') return 'readInterrupted';
   const slot = leases.slotOf(id);
   if (slot < 0) return undefined;
   const budget = new Budget();
   budget.renew();
-  const check = leaseRefusal({ guard, caller, leases, budget }, slot, access);
+  const check = authorizeLease({ guard, caller, leases, budget }, slot, access);
   const { done, value } = check.next();
   check.return(undefined);
   return done === true ? value : 'readInterrupted';

@@ -42,7 +42,7 @@ class Server {
   /** Requests that were forwarded to the leader, oldest first. */
   readonly renewals: RenewWaiter[] = [];
   readonly questions: TimeToLiveWaiter[] = [];
-  room = true;
+  hasSpace = true;
   readonly taskQueue = new TaskQueue();
   readonly lessor: Lessor;
   readonly methods: ReadonlyMap<string, Method>;
@@ -63,28 +63,28 @@ class Server {
         failed: waiter.failed,
       });
     };
-    const proof = { isSure: true, whenSure: (waiter: ReadWaiter) => waiter.confirmed() };
+    const proof = { isConfirmed: true, whenConfirmed: (waiter: ReadWaiter) => waiter.confirmed() };
     this.lessor = new Lessor({
       store,
       deadlines,
       leader,
-      proof,
+      leadership: proof,
       catchUp: member,
       revocations: new Set(),
       taskQueue: this.taskQueue,
-      forgetCheckpoint,
+      clearCheckpoint: forgetCheckpoint,
     });
-    const admission = testAdmission(this.member.store, () => this.room);
+    const admission = testAdmission(this.member.store, () => this.hasSpace);
     const nextLeaseId = () => member.nextLeaseId();
     this.methods = new Map(
       leaseMethods({
-        answers,
+        responder: answers,
         store,
         deadlines,
         lessor: this.lessor,
         admission,
         taskQueue: this.taskQueue,
-        restoring: { phase: 'none' },
+        restorer: { phase: 'none' },
         nextLeaseId,
       }),
     );
@@ -98,27 +98,32 @@ class Server {
   }
 
   /** Makes a unary call. Returns its response, or throws its status as text. */
-  ask<Q extends DescMessage, A extends DescMessage>(name: string, schema: Q, request: MessageInitShape<Q>, answer: A) {
+  send<Q extends DescMessage, A extends DescMessage>(
+    name: string,
+    schema: Q,
+    request: MessageInitShape<Q>,
+    response: A,
+  ) {
     const call = this.open(name);
     call.write(toBinary(schema, create(schema, request)));
     this.member.settle();
-    return outcomeOf(call, answer);
+    return outcomeOf(call, response);
   }
 
   grant(ID: bigint, TTL: bigint) {
-    return this.ask('LeaseGrant', LeaseGrantRequestSchema, { ID, TTL }, LeaseGrantResponseSchema);
+    return this.send('LeaseGrant', LeaseGrantRequestSchema, { ID, TTL }, LeaseGrantResponseSchema);
   }
 
   revoke(ID: bigint) {
-    return this.ask('LeaseRevoke', LeaseRevokeRequestSchema, { ID }, LeaseRevokeResponseSchema);
+    return this.send('LeaseRevoke', LeaseRevokeRequestSchema, { ID }, LeaseRevokeResponseSchema);
   }
 
   timeToLive(ID: bigint, keys = false) {
-    return this.ask('LeaseTimeToLive', LeaseTimeToLiveRequestSchema, { ID, keys }, LeaseTimeToLiveResponseSchema);
+    return this.send('LeaseTimeToLive', LeaseTimeToLiveRequestSchema, { ID, keys }, LeaseTimeToLiveResponseSchema);
   }
 
   leases() {
-    return this.ask('LeaseLeases', LeaseLeasesRequestSchema, {}, LeaseLeasesResponseSchema);
+    return this.send('LeaseLeases', LeaseLeasesRequestSchema, {}, LeaseLeasesResponseSchema);
   }
 
   beat(call: RecordingCall, ID: bigint): void {
@@ -155,7 +160,7 @@ test('grant and revoke', () => {
   equal(server.revoke(5n).header?.revision, 4n);
   equal(server.revoke(6n).header?.revision, 4n);
   equal(server.member.store.get(utf8('a')), undefined);
-  server.room = false;
+  server.hasSpace = false;
   throws(() => server.grant(8n, 10n), '8 etcdserver: mvcc: database space exceeded');
 });
 
@@ -167,8 +172,8 @@ test('time to live, and the list of leases', () => {
   server.member.put(utf8('k2'), utf8(''), 1n);
   server.member.put(utf8('k1'), utf8(''), 1n);
   server.member.clockMs += 1500;
-  const answer = server.timeToLive(1n, true);
-  deepEqual([answer.ID, answer.TTL, answer.grantedTTL, answer.keys.map(text)], [1n, 58n, 60n, ['k1', 'k2']]);
+  const response = server.timeToLive(1n, true);
+  deepEqual([response.ID, response.TTL, response.grantedTTL, response.keys.map(text)], [1n, 58n, 60n, ['k1', 'k2']]);
   deepEqual(server.timeToLive(1n).keys, []);
   const unknown = server.timeToLive(9n);
   deepEqual([unknown.ID, unknown.TTL, unknown.grantedTTL], [9n, -1n, 0n]);
@@ -176,7 +181,7 @@ test('time to live, and the list of leases', () => {
     server.leases().leases.map(({ ID }) => ID),
     [-2n, 3n, 1n],
   );
-  server.guard.refusals.set('', 'permissionDenied');
+  server.guard.rejections.set('', 'permissionDenied');
   throws(() => server.leases(), '7 etcdserver: permission denied');
   throws(() => server.timeToLive(1n, true), '7 etcdserver: permission denied');
   throws(() => server.grant(20n, 1n), '7 etcdserver: permission denied');
@@ -211,13 +216,13 @@ test('a renewal resets a checkpointed TTL', () => {
     failed: () => {},
   });
   server.member.settle();
-  equal(server.member.leases.freshSecondsOf(0), 100);
+  equal(server.member.leases.initialSecondsOf(0), 100);
   const call = server.open('LeaseKeepAlive');
   server.beat(call, 1n);
   deepEqual(beats(call), []);
   server.member.settle();
   deepEqual(beats(call), ['1 600 @1']);
-  equal(server.member.leases.freshSecondsOf(0), 600);
+  equal(server.member.leases.initialSecondsOf(0), 600);
 });
 
 test('a keep-alive of an expired lease waits until the lease is revoked', () => {
@@ -249,7 +254,7 @@ test('a follower asks the leader, and so does a leader that steps down during a 
   deepEqual(call.status, { code: 14, text: 'etcdserver: request timed out' });
   const question = server.open('LeaseTimeToLive');
   question.write(toBinary(LeaseTimeToLiveRequestSchema, create(LeaseTimeToLiveRequestSchema, { ID: 1n })));
-  server.questions[0]?.answered({ ttlSeconds: 7, grantedSeconds: 10, keys: noBytes });
+  server.questions[0]?.resolved({ ttlSeconds: 7, grantedSeconds: 10, keys: noBytes });
   equal(outcomeOf(question, LeaseTimeToLiveResponseSchema).TTL, 7n);
 });
 
@@ -325,7 +330,7 @@ test('very many leases, and very many keys of one lease, are listed in slices', 
     member.leases.grant(BigInt(i) as LeaseId, 60 + ((i * 7) % many));
     member.leases.attach(1n as LeaseId, key(i));
   }
-  const told = (name: string, schema: DescMessage, request: Uint8Array, meanwhile: () => void) => {
+  const resultOf = (name: string, schema: DescMessage, request: Uint8Array, meanwhile: () => void) => {
     const call = server.open(name);
     call.write(request);
     member.settle();
@@ -336,8 +341,8 @@ test('very many leases, and very many keys of one lease, are listed in slices', 
     ok(slices > 2, `${slices} slices`);
     return fromBinary(schema, call.sent[0] ?? noBytes);
   };
-  const ask = toBinary(LeaseTimeToLiveRequestSchema, create(LeaseTimeToLiveRequestSchema, { ID: 1n, keys: true }));
-  const left = told('LeaseTimeToLive', LeaseTimeToLiveResponseSchema, ask, () => {
+  const request = toBinary(LeaseTimeToLiveRequestSchema, create(LeaseTimeToLiveRequestSchema, { ID: 1n, keys: true }));
+  const left = resultOf('LeaseTimeToLive', LeaseTimeToLiveResponseSchema, request, () => {
     // Keys attached or detached in the meantime may be listed or not. All others are listed once.
     for (let i = 1; i <= 100; i++) member.leases.detach(key(i * 100));
     for (let i = 1; i <= 100; i++) member.leases.attach(1n as LeaseId, utf8(`new${i}`));
@@ -348,7 +353,7 @@ test('very many leases, and very many keys of one lease, are listed in slices', 
   equal(names.length, many - many / 100);
   equal(new Set(names).size, names.length);
 
-  const list = told('LeaseLeases', LeaseLeasesResponseSchema, noBytes, () => {
+  const list = resultOf('LeaseLeases', LeaseLeasesResponseSchema, noBytes, () => {
     for (let i = many - 50; i <= many; i++) member.leases.revoke(BigInt(i) as LeaseId);
   }) as MessageShape<typeof LeaseLeasesResponseSchema>;
   const ids = new Set(list.leases.map(({ ID }) => ID));

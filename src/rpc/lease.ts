@@ -1,7 +1,7 @@
 /** `etcdserverpb.Lease`: grants, revokes, renews and lists leases, and tells their time to live. */
 
 import { toBinary } from '@bufbuild/protobuf';
-import { leaseRefusal } from '../apply/permissions.js';
+import { authorizeLease } from '../apply/permissions.js';
 import { leaseGrantCost } from '../apply/quota.js';
 import { noBytes } from '../base/bytes.js';
 import { type LeaseId, noLease } from '../base/ids.js';
@@ -23,147 +23,147 @@ import type { Renewers } from '../lease/renewers.js';
 import type { LeaseStore } from '../lease/store.js';
 import { requestField } from '../member/ports/member-api.js';
 import { type Admission, reasons } from '../member/proposals/admission.js';
-import type { Restoring } from '../member/snapshot/restoring.js';
+import type { Restorer } from '../member/snapshot/restoring.js';
 import type { ErrorName } from '../wire/errors.js';
 import type { Method } from '../wire/grpc/service.js';
 import { writeLeaseTimeToLive } from '../wire/messages/lease-time-to-live.js';
 import { Writer } from '../wire/proto/writer.js';
-import type { Answers } from './answers.js';
+import type { Responder } from './answers.js';
 import type { UserLimits } from './clients/user-limits.js';
 import { generatedHeader, generatedMethod, unguardedMethod } from './generated-method.js';
 import { KeepAliveMethod } from './lease-keep-alive.js';
 import { checkLease } from './lease-permission.js';
 
-export interface LeaseParts {
-  readonly answers: Answers;
+export interface LeaseDeps {
+  readonly responder: Responder;
   readonly store: LeaseStore;
   readonly deadlines: Deadlines;
   readonly lessor: Lessor;
   readonly admission: Admission;
   readonly taskQueue: TaskQueue;
-  readonly restoring: Pick<Restoring, 'phase'>;
+  readonly restorer: Pick<Restorer, 'phase'>;
   readonly renewers?: Renewers;
   readonly userLimits?: UserLimits | undefined;
   nextLeaseId(): LeaseId;
 }
 
-export function leaseMethods(parts: LeaseParts): [string, Method][] {
+export function leaseMethods(deps: LeaseDeps): [string, Method][] {
   const path = (name: string) => `/etcdserverpb.Lease/${name}`;
   return [
-    [path('LeaseGrant'), grantMethod(parts)],
-    [path('LeaseRevoke'), revokeMethod(parts)],
-    [path('LeaseKeepAlive'), new KeepAliveMethod(parts)],
-    [path('LeaseTimeToLive'), timeToLiveMethod(parts)],
-    [path('LeaseLeases'), leasesMethod(parts)],
+    [path('LeaseGrant'), grantMethod(deps)],
+    [path('LeaseRevoke'), revokeMethod(deps)],
+    [path('LeaseKeepAlive'), new KeepAliveMethod(deps)],
+    [path('LeaseTimeToLive'), timeToLiveMethod(deps)],
+    [path('LeaseLeases'), leasesMethod(deps)],
   ];
 }
 
 /** kube-apiserver keeps its own key alive by putting it with a new, short lease. */
 const renewalTtlMax = 30n;
 
-function grantMethod(parts: LeaseParts): Method {
-  const { answers, admission } = parts;
-  return unguardedMethod(answers, LeaseGrantRequestSchema, LeaseGrantResponseSchema, (request, reply) => {
+function grantMethod(deps: LeaseDeps): Method {
+  const { responder, admission } = deps;
+  return unguardedMethod(responder, LeaseGrantRequestSchema, LeaseGrantResponseSchema, (request, reply) => {
     const reason = admission.admit(request.TTL <= renewalTtlMax ? 'update' : 'new', leaseGrantCost, reply.call.usage);
-    if (reason !== undefined) return reply.refuse(reasons[reason]);
-    if (reply.admitted() === undefined) return;
-    if (answers.internalLeases.isReserved(request.ID as LeaseId, request.TTL)) return reply.refuse('leaseExists');
-    if (request.ID === noLease) request.ID = parts.nextLeaseId();
+    if (reason !== undefined) return reply.reject(reasons[reason]);
+    if (reply.requireCaller() === undefined) return;
+    if (responder.internalLeases.isReserved(request.ID as LeaseId, request.TTL)) return reply.reject('leaseExists');
+    if (request.ID === noLease) request.ID = deps.nextLeaseId();
     const bytes = toBinary(LeaseGrantRequestSchema, request);
-    const answer = reply.whenApplied((outcome) => {
-      const header = generatedHeader(answers, outcome.revision);
+    const applied = reply.whenApplied((outcome) => {
+      const header = generatedHeader(responder, outcome.revision);
       if (outcome.kind !== 'leaseGrant') return;
-      parts.renewers?.record(outcome.id, reply.call.usage?.name ?? '', reply.call.peer);
-      reply.answer({ header, ID: outcome.id, TTL: BigInt(outcome.ttlSeconds) });
+      deps.renewers?.record(outcome.id, reply.call.usage?.name ?? '', reply.call.peer);
+      reply.send({ header, ID: outcome.id, TTL: BigInt(outcome.ttlSeconds) });
     });
-    const waiter = parts.userLimits ? parts.userLimits.admitGrant(reply.call, request.ID as LeaseId, answer) : answer;
-    if (waiter !== undefined) answers.member.propose(requestField.leaseGrant, bytes, 0, bytes.length, waiter);
+    const waiter = deps.userLimits ? deps.userLimits.admitGrant(reply.call, request.ID as LeaseId, applied) : applied;
+    if (waiter !== undefined) responder.member.propose(requestField.leaseGrant, bytes, 0, bytes.length, waiter);
   });
 }
 
-function revokeMethod({ answers }: LeaseParts): Method {
-  return generatedMethod(answers, LeaseRevokeRequestSchema, LeaseRevokeResponseSchema, (request, reply) => {
+function revokeMethod({ responder }: LeaseDeps): Method {
+  return generatedMethod(responder, LeaseRevokeRequestSchema, LeaseRevokeResponseSchema, (request, reply) => {
     const id = request.ID as LeaseId;
-    if (answers.internalLeases.has(id)) {
-      if (!answers.internalLeases.isAbandoned(id)) return reply.refuse('leaseNotFound');
-      if (reply.admitted('root') === undefined) return;
+    if (responder.internalLeases.has(id)) {
+      if (!responder.internalLeases.isAbandoned(id)) return reply.reject('leaseNotFound');
+      if (reply.requireCaller('root') === undefined) return;
     }
     const bytes = toBinary(LeaseRevokeRequestSchema, request);
     reply.propose(requestField.leaseRevoke, bytes, ({ revision }) =>
-      reply.answer({ header: generatedHeader(answers, revision) }),
+      reply.send({ header: generatedHeader(responder, revision) }),
     );
   });
 }
 
 const partBytes = 1 << 16;
 
-function timeToLiveMethod(parts: LeaseParts): Method {
-  const { answers, lessor } = parts;
-  const { guard } = answers;
+function timeToLiveMethod(deps: LeaseDeps): Method {
+  const { responder, lessor } = deps;
+  const { guard } = responder;
   return generatedMethod(
-    answers,
+    responder,
     LeaseTimeToLiveRequestSchema,
     LeaseTimeToLiveResponseSchema,
     (request, reply, caller) => {
       const id = request.ID as LeaseId;
-      const sought = answers.internalLeases.visible(id);
+      const visibleId = responder.internalLeases.visible(id);
       const { revision } = guard;
-      const ask = () =>
-        lessor.timeToLive(sought, request.keys, {
-          answered(found) {
+      const lookUp = () =>
+        lessor.timeToLive(visibleId, request.keys, {
+          resolved(result) {
             // Permissions may have changed while the leader was asked.
-            if (request.keys && !guard.isOpen && guard.revision !== revision) return reply.refuse('authOldRevision');
-            const writer = answers.begin(answers.member.revision);
-            answers.header.write(writer);
-            const isLarge = found.keys.length > partBytes;
-            writeLeaseTimeToLive(writer, id, isLarge ? { ...found, keys: noBytes } : found);
+            if (request.keys && !guard.allowsAll && guard.revision !== revision) return reply.reject('authOldRevision');
+            const writer = responder.startResponse(responder.member.revision);
+            responder.header.write(writer);
+            const isLarge = result.keys.length > partBytes;
+            writeLeaseTimeToLive(writer, id, isLarge ? { ...result, keys: noBytes } : result);
             if (!isLarge) return reply.call.reply(writer.bytes, 0, writer.at);
             // The keys are the last fields, and are sent without another copy.
-            reply.call.beginMessage(writer.at + found.keys.length);
+            reply.call.beginMessage(writer.at + result.keys.length);
             reply.call.sendPart(writer.copy());
-            reply.call.sendPart(found.keys);
+            reply.call.sendPart(result.keys);
             reply.call.end();
           },
-          failed: (error) => reply.refuse(error),
+          failed: (error) => reply.reject(error),
         });
-      if (!request.keys) return ask();
-      checkLease(parts, caller, { id: sought, access: 'read' }, (refusal) => {
-        if (refusal === undefined) ask();
-        else reply.refuse(refusal);
+      if (!request.keys) return lookUp();
+      checkLease(deps, caller, { id: visibleId, access: 'read' }, (error) => {
+        if (error === undefined) lookUp();
+        else reply.reject(error);
       });
     },
   );
 }
 
-function leasesMethod({ answers, store, deadlines, taskQueue }: LeaseParts): Method {
-  return generatedMethod(answers, LeaseLeasesRequestSchema, LeaseLeasesResponseSchema, (_request, reply, caller) => {
-    const { guard } = answers;
+function leasesMethod({ responder, store, deadlines, taskQueue }: LeaseDeps): Method {
+  return generatedMethod(responder, LeaseLeasesRequestSchema, LeaseLeasesResponseSchema, (_request, reply, caller) => {
+    const { guard } = responder;
     const authRevision = guard.revision;
     // There may be a million leases, so they are encoded directly, without an object for each.
-    function* list(budget: Budget): Work<{ readonly revision: number; readonly listed: Writer } | ErrorName> {
-      const [{ revision }, listed] = [answers.member, new Writer()];
-      for (const each of yield* deadlines.inOrder(budget)) {
+    function* list(budget: Budget): Work<{ readonly revision: number; readonly encoded: Writer } | ErrorName> {
+      const [{ revision }, encoded] = [responder.member, new Writer()];
+      for (const each of yield* deadlines.sortedByExpiry(budget)) {
         const id = each as LeaseId;
-        if (answers.internalLeases.has(id)) continue;
-        const slot = guard.isOpen ? -1 : store.slotOf(id);
-        const refusal =
-          slot < 0 ? undefined : yield* leaseRefusal({ guard, caller, leases: store, budget }, slot, 'read');
-        if (refusal !== undefined) return refusal;
-        writeLease(listed, id);
+        if (responder.internalLeases.has(id)) continue;
+        const slot = guard.allowsAll ? -1 : store.slotOf(id);
+        const error =
+          slot < 0 ? undefined : yield* authorizeLease({ guard, caller, leases: store, budget }, slot, 'read');
+        if (error !== undefined) return error;
+        writeLease(encoded, id);
         budget.left -= cost.key;
         if (budget.left <= 0) yield;
       }
-      return { revision, listed };
+      return { revision, encoded };
     }
     taskQueue.compute(
       list,
       (result) => {
-        if (typeof result === 'string') return reply.refuse(result);
-        if (guard.revision !== authRevision && reply.admitted() === undefined) return;
-        const { revision, listed } = result;
-        const writer = answers.begin(revision);
-        answers.header.write(writer);
-        writer.raw(listed.bytes, 0, listed.at);
+        if (typeof result === 'string') return reply.reject(result);
+        if (guard.revision !== authRevision && reply.requireCaller() === undefined) return;
+        const { revision, encoded } = result;
+        const writer = responder.startResponse(revision);
+        responder.header.write(writer);
+        writer.raw(encoded.bytes, 0, encoded.at);
         reply.call.reply(writer.bytes, 0, writer.at);
       },
       caller.usage,

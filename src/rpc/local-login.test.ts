@@ -18,12 +18,12 @@ function logIn(servers: MemoryServers, name: string, password = name): string {
   const call = new RecordingCall(servers.methods(1).get(localLoginPath) as Method, localLoginPath, {});
   call.write(toBinary(input, create(input, { name, password })));
   servers.until(() => call.ended, 'the login');
-  const [answer] = call.sent;
-  return answer === undefined ? (call.status?.text ?? '') : fromBinary(output, answer).token;
+  const [response] = call.sent;
+  return response === undefined ? (call.status?.text ?? '') : fromBinary(output, response).token;
 }
 
 const status = (servers: MemoryServers, token: string, at = 1) =>
-  servers.request(at, Maintenance.method.status, {}, token).refusal;
+  servers.request(at, Maintenance.method.status, {}, token).error;
 
 test('it works without a quorum, with the rights of its user', () => {
   const servers = new MemoryServers(2);
@@ -33,7 +33,7 @@ test('it works without a quorum, with the rights of its user', () => {
   equal(logIn(servers, 'root', 'wrong'), 'etcdserver: authentication failed, invalid user ID or password');
   const token = logIn(servers, 'ada');
   equal(status(servers, token), '');
-  equal(servers.request(1, Maintenance.method.hashKV, {}, token).refusal, 'etcdserver: permission denied');
+  equal(servers.request(1, Maintenance.method.hashKV, {}, token).error, 'etcdserver: permission denied');
 });
 
 test('its token is valid for no other method, and at no other member', () => {
@@ -41,15 +41,15 @@ test('its token is valid for no other method, and at no other member', () => {
   servers.enableAuth();
   const token = logIn(servers, 'root');
   const key = utf8('a');
-  const refusals = [
+  const rejections = [
     status(servers, token, 2),
-    servers.request(1, KV.method.range, { key, serializable: true }, token).refusal,
-    servers.request(1, KV.method.put, { key }, token).refusal,
-    servers.request(1, Lease.method.leaseLeases, {}, token).refusal,
-    servers.request(1, Maintenance.method.snapshot, {}, token).refusal,
-    servers.request(1, Auth.method.authDisable, {}, token).refusal,
+    servers.request(1, KV.method.range, { key, serializable: true }, token).error,
+    servers.request(1, KV.method.put, { key }, token).error,
+    servers.request(1, Lease.method.leaseLeases, {}, token).error,
+    servers.request(1, Maintenance.method.snapshot, {}, token).error,
+    servers.request(1, Auth.method.authDisable, {}, token).error,
   ];
-  deepEqual(new Set(refusals), new Set([invalid]));
+  deepEqual(new Set(rejections), new Set([invalid]));
   for (const path of localLoginMethods) equal(path in methodDemands, true, path);
 });
 

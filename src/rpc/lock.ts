@@ -18,42 +18,42 @@ import type { ErrorName } from '../wire/errors.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import {
   Acquisition,
-  type AcquisitionParts,
+  type AcquisitionDeps,
   createdAt,
-  DeletionsWait,
-  foundBy,
+  DeletionWaiter,
+  firstKvAt,
   keyUnder,
   prefixOf,
-  refuseBare,
-  type Txn,
+  rejectBare,
+  type TxnResult,
 } from './acquisition.js';
 import { BlockingCall, BlockingMethod } from './blocking-method.js';
 import { generatedHeader, unguardedMethod } from './generated-method.js';
 
-export function lockMethods(parts: AcquisitionParts): [string, Method][] {
+export function lockMethods(deps: AcquisitionDeps): [string, Method][] {
   return [
     [
       '/v3lockpb.Lock/Lock',
-      new BlockingMethod('unary', parts.answers, LockRequestSchema, (call, { name, lease }) => {
-        const acquisition = Acquisition.of(parts, call);
+      new BlockingMethod('unary', deps.responder, LockRequestSchema, (call, { name, lease }) => {
+        const acquisition = Acquisition.of(deps, call);
         return acquisition?.countAsWatch() ? new Lock(acquisition, call, name, lease as LeaseId) : undefined;
       }),
     ],
-    ['/v3lockpb.Lock/Unlock', unlockMethod(parts)],
+    ['/v3lockpb.Lock/Unlock', unlockMethod(deps)],
   ];
 }
 
-function unlockMethod(parts: AcquisitionParts): Method {
-  const { answers } = parts;
-  return unguardedMethod(answers, UnlockRequestSchema, UnlockResponseSchema, ({ key }, reply) => {
+function unlockMethod(deps: AcquisitionDeps): Method {
+  const { responder } = deps;
+  return unguardedMethod(responder, UnlockRequestSchema, UnlockResponseSchema, ({ key }, reply) => {
     const { call } = reply;
     if (key.length === 0) {
-      refuseBare(call, 'emptyKey');
+      rejectBare(call, 'emptyKey');
       return;
     }
-    Acquisition.of(parts, call)?.deleteKey(key, {
-      done: (revision) => reply.answer({ header: generatedHeader(answers, revision) }),
-      failed: (error) => refuseBare(call, error),
+    Acquisition.of(deps, call)?.deleteKey(key, {
+      done: (revision) => reply.send({ header: generatedHeader(responder, revision) }),
+      failed: (error) => rejectBare(call, error),
     });
   });
 }
@@ -65,20 +65,20 @@ class Lock extends BlockingCall {
   readonly #prefix: Bytes;
   #key: Bytes = noBytes;
   /** Set while the caller's key waits for older keys to be deleted. */
-  #wait: DeletionsWait | undefined = undefined;
+  #waiter: DeletionWaiter | undefined = undefined;
 
   constructor(acquisition: Acquisition, call: Call, name: Bytes, lease: LeaseId) {
     super();
     this.#acquisition = acquisition;
     this.#call = call;
     this.#prefix = prefixOf(name);
-    acquisition.lease(lease, { done: (granted) => this.#acquire(granted), failed: (error) => this.#refuse(error) });
+    acquisition.lease(lease, { done: (granted) => this.#acquire(granted), failed: (error) => this.#reject(error) });
   }
 
   cancel(byServer: boolean): void {
-    this.#acquisition.uncount();
-    this.#wait?.cancel();
-    if (this.#wait !== undefined && !byServer) this.#release();
+    this.#acquisition.releaseWatch();
+    this.#waiter?.cancel();
+    if (this.#waiter !== undefined && !byServer) this.#release();
   }
 
   #acquire(lease: LeaseId): void {
@@ -100,18 +100,18 @@ class Lock extends BlockingCall {
         failure: [{ request: { case: 'requestRange', value: { key } } }, getOwner],
       },
       key.length,
-      { done: (txn) => this.#acquired(txn), failed: (error) => this.#refuse(error) },
+      { done: (txn) => this.#onKeyPut(txn), failed: (error) => this.#reject(error) },
     );
   }
 
-  #acquired({ response, revision }: Txn): void {
+  #onKeyPut({ response, revision }: TxnResult): void {
     if (this.#call.ended) return;
-    const created = response.succeeded ? revision : (foundBy(response, 0)?.create ?? 0);
-    if (foundBy(response, 1)?.create === created) {
-      this.#answer(revision);
+    const created = response.succeeded ? revision : (firstKvAt(response, 0)?.create ?? 0);
+    if (firstKvAt(response, 1)?.create === created) {
+      this.#respond(revision);
       return;
     }
-    this.#wait = new DeletionsWait(this.#acquisition, this.#prefix, created - 1, {
+    this.#waiter = new DeletionWaiter(this.#acquisition, this.#prefix, created - 1, {
       done: () => this.#confirm(created),
       failed: (error) => this.#waitFailed(error),
     });
@@ -124,8 +124,8 @@ class Lock extends BlockingCall {
       {
         done: (revision) => {
           if (this.#call.ended) return;
-          if (!this.#acquisition.isQueued(this.#key, created)) this.#refuse('sessionExpired');
-          else this.#answer(revision);
+          if (!this.#acquisition.isQueued(this.#key, created)) this.#reject('sessionExpired');
+          else this.#respond(revision);
         },
         failed: (error) => this.#waitFailed(error),
       },
@@ -135,21 +135,21 @@ class Lock extends BlockingCall {
   #waitFailed(error: ErrorName): void {
     // No other member would let this caller wait either.
     if (error === 'permissionDenied' && !this.#call.ended) this.#release();
-    this.#refuse(error);
+    this.#reject(error);
   }
 
   #release(): void {
     this.#acquisition.outliveCall().deleteKey(this.#key, { done: () => {}, failed: () => {} });
   }
 
-  #answer(revision: number): void {
-    const header = generatedHeader(this.#acquisition.parts.answers, revision);
-    this.#acquisition.uncount();
+  #respond(revision: number): void {
+    const header = generatedHeader(this.#acquisition.deps.responder, revision);
+    this.#acquisition.releaseWatch();
     this.#call.reply(toBinary(LockResponseSchema, create(LockResponseSchema, { header, key: this.#key })));
   }
 
-  #refuse(error: ErrorName): void {
-    this.#acquisition.uncount();
-    refuseBare(this.#call, error);
+  #reject(error: ErrorName): void {
+    this.#acquisition.releaseWatch();
+    rejectBare(this.#call, error);
   }
 }

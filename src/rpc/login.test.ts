@@ -21,56 +21,56 @@ function accepting(servers: MemoryServers, token: string): number[] {
     .filter(({ isUp }) => isUp)
     .map(({ id }) => Number(id))
     .filter((number) => {
-      const { refusal } = servers.request(number, leaseGrant, { TTL: 60n }, token);
-      ok(refusal === '' || refusal === invalidToken, refusal);
-      return refusal === '';
+      const { error } = servers.request(number, leaseGrant, { TTL: 60n }, token);
+      ok(error === '' || error === invalidToken, error);
+      return error === '';
     });
 }
 
 test('a token is accepted by members that have not applied its login yet', () => {
   const servers = new MemoryServers(3);
   servers.enableAuth('ada');
-  const leader = servers.untilLed();
+  const leader = servers.untilLeader();
   const followers = servers.members.filter((member) => member !== leader);
   const token = servers.login(Number(leader.id), 'ada');
   match(token, /^[a-zA-Z]{16}\.\d+$/);
   // The token names the entry before its login.
-  for (const { replica } of followers) ok(replica.applied <= Number(token.split('.')[1]));
+  for (const { localMember } of followers) ok(localMember.applied <= Number(token.split('.')[1]));
   const calls = followers.map(({ id }) => servers.call(Number(id), leaseGrant, { TTL: 60n }, token));
   servers.until(() => calls.every(({ ended }) => ended), 'answers');
-  for (const { refusal } of calls) equal(refusal, '');
+  for (const { error } of calls) equal(error, '');
   deepEqual(accepting(servers, token), [1, 2, 3]);
 });
 
 test("a write that waits in vain for its login or its role gets the error that Go's client retries", () => {
   const servers = new MemoryServers(3);
   servers.enableAuth();
-  const leader = Number(servers.untilLed().id);
+  const leader = Number(servers.untilLeader().id);
   const other = (leader % 3) + 1;
   const known = servers.login(leader, 'root');
   servers.pass(500);
   servers.isolate(other);
   servers.pass(3000);
-  equal(servers.request(other, roleAdd, { name: 'r' }, known).refusal, 'context deadline exceeded');
+  equal(servers.request(other, roleAdd, { name: 'r' }, known).error, 'context deadline exceeded');
   const token = servers.login(leader, 'root');
-  equal(servers.request(other, Auth.method.authStatus, {}, known).refusal, 'context deadline exceeded');
-  equal(servers.request(other, Auth.method.userList, {}, token).refusal, 'etcdserver: request timed out');
-  equal(servers.request(other, KV.method.compact, {}, token).refusal, 'context deadline exceeded');
-  equal(servers.request(other, KV.method.put, { key: utf8('k') }, token).refusal, 'context deadline exceeded');
+  equal(servers.request(other, Auth.method.authStatus, {}, known).error, 'context deadline exceeded');
+  equal(servers.request(other, Auth.method.userList, {}, token).error, 'etcdserver: request timed out');
+  equal(servers.request(other, KV.method.compact, {}, token).error, 'context deadline exceeded');
+  equal(servers.request(other, KV.method.put, { key: utf8('k') }, token).error, 'context deadline exceeded');
 });
 
 test('who cannot log in is told what etcd tells', () => {
   const servers = new MemoryServers(1);
-  const refused = (name: string, password: string) => servers.request(1, authenticate, { name, password }).refusal;
-  equal(refused('ada', 'ada'), 'etcdserver: authentication is not enabled');
+  const failedLogin = (name: string, password: string) => servers.request(1, authenticate, { name, password }).error;
+  equal(failedLogin('ada', 'ada'), 'etcdserver: authentication is not enabled');
   servers.request(1, userAdd, { name: 'certified', options: { noPassword: true } });
   servers.enableAuth('ada');
-  equal(refused('ada', 'Ada'), wrong);
-  equal(refused('ada', ''), wrong);
-  equal(refused('eve', 'eve'), wrong);
-  equal(refused('', ''), wrong);
-  equal(refused('certified', ''), 'auth: authentication failed, password was given for no password user');
-  equal(refused('ada', 'ada'), '');
+  equal(failedLogin('ada', 'Ada'), wrong);
+  equal(failedLogin('ada', ''), wrong);
+  equal(failedLogin('eve', 'eve'), wrong);
+  equal(failedLogin('', ''), wrong);
+  equal(failedLogin('certified', ''), 'auth: authentication failed, password was given for no password user');
+  equal(failedLogin('ada', 'ada'), '');
 });
 
 test('a new password, a deletion and the end of auth end tokens everywhere', () => {
@@ -108,7 +108,7 @@ test('a restarted member has forgotten all tokens', () => {
   servers.settle();
   servers.member(2).crash();
   servers.member(2).restart();
-  servers.untilLed();
+  servers.untilLeader();
   servers.settle();
   deepEqual(accepting(servers, token), [1, 3]);
   deepEqual(accepting(servers, servers.login(2, 'ada')), [1, 2, 3]);
@@ -125,13 +125,13 @@ test('a snapshot ends the logins of those whose password it changes, and no othe
   const watched = { requestUnion: { case: 'createRequest' as const, value: { key: utf8('k') } } };
   const watches = [ada, bob].map((token) => servers.call(away, Watch.method.watch, watched, token));
   servers.isolate(away);
-  servers.untilLed();
+  servers.untilLeader();
   servers.request(1, userChangePassword, { name: 'ada', password: 'new' }, root);
   for (let i = 0; i < 60; i++) servers.request(1, KV.method.put, { key: utf8('other') }, root);
-  const { applied } = servers.member(away).replica;
+  const { applied } = servers.member(away).localMember;
   servers.heal();
   servers.settle();
-  ok(servers.member(away).replica.applied - applied > 60);
+  ok(servers.member(away).localMember.applied - applied > 60);
   ok(servers.member(away).received.size > 0, 'it caught up by a snapshot');
   deepEqual(accepting(servers, ada), []);
   deepEqual(accepting(servers, bob), [1, 2, 3]);
@@ -139,8 +139,8 @@ test('a snapshot ends the logins of those whose password it changes, and no othe
   servers.settle();
   const ends = watches.map(({ status }) => status?.text);
   deepEqual(ends, ['authentication has changed; open the watch again', undefined]);
-  equal(watches[0]?.answers.flatMap(({ events }) => events).length, 0);
-  equal(watches[1]?.answers.at(-1)?.events.length, 1);
+  equal(watches[0]?.responses.flatMap(({ events }) => events).length, 0);
+  equal(watches[1]?.responses.at(-1)?.events.length, 1);
 });
 
 test('setting the same password again revokes the tokens, and leaves running watches alone', () => {
@@ -153,8 +153,8 @@ test('setting the same password again revokes the tokens, and leaves running wat
   servers.request(1, userChangePassword, { name: 'ada', password: 'ada' }, root);
   servers.request(1, KV.method.put, { key }, root);
   servers.settle();
-  deepEqual([watch.status, watch.answers.at(-1)?.events.length], [undefined, 1]);
-  equal(servers.request(1, KV.method.put, { key }, ada).refusal, 'etcdserver: invalid auth token');
+  deepEqual([watch.status, watch.responses.at(-1)?.events.length], [undefined, 1]);
+  equal(servers.request(1, KV.method.put, { key }, ada).error, 'etcdserver: invalid auth token');
 });
 
 /** Checks passwords when the test says so. */
@@ -178,7 +178,7 @@ test('a login with a password that changes in the meantime fails, and other chan
   const chief = servers.call(1, authenticate, { name: 'root', password: 'root' });
   checkNext();
   servers.until(() => chief.ended, 'a login');
-  const root = chief.answers[0]?.token;
+  const root = chief.responses[0]?.token;
 
   const ada = servers.call(2, authenticate, { name: 'ada', password: 'ada' });
   servers.until(() => passwords.waiting.length > 0, 'a check');
@@ -187,7 +187,7 @@ test('a login with a password that changes in the meantime fails, and other chan
   checkNext();
   checkNext();
   servers.until(() => ada.ended, 'a refusal');
-  deepEqual([ada.refusal, ada.answers.length], [wrong, 0]);
+  deepEqual([ada.error, ada.responses.length], [wrong, 0]);
 
   const bob = servers.call(2, authenticate, { name: 'bob', password: 'bob' });
   servers.until(() => passwords.waiting.length > 0, 'a check');
@@ -195,13 +195,13 @@ test('a login with a password that changes in the meantime fails, and other chan
   servers.settle();
   checkNext();
   servers.until(() => bob.ended, 'a login');
-  deepEqual(accepting(servers, bob.answers[0]?.token ?? ''), [1, 2, 3]);
+  deepEqual(accepting(servers, bob.responses[0]?.token ?? ''), [1, 2, 3]);
 
-  const gone = servers.call(2, authenticate, { name: 'bob', password: 'bob' });
+  const canceled = servers.call(2, authenticate, { name: 'bob', password: 'bob' });
   servers.until(() => passwords.waiting.length > 0, 'a check');
   servers.request(3, userDelete, { name: 'bob' }, root);
   servers.settle();
   checkNext();
-  servers.until(() => gone.ended, 'a refusal');
-  equal(gone.refusal, wrong);
+  servers.until(() => canceled.ended, 'a refusal');
+  equal(canceled.error, wrong);
 });

@@ -20,14 +20,14 @@ import { InternalAuthenticateRequestSchema } from '../gen/etcdserverpb/raft_inte
 import { AuthenticateRequestSchema, AuthenticateResponseSchema } from '../gen/etcdserverpb/rpc_pb.js';
 import { type ErrorName, errors } from '../wire/errors.js';
 import type { Method } from '../wire/grpc/service.js';
-import type { Answers } from './answers.js';
+import type { Responder } from './answers.js';
 import { generatedHeader, type Reply, unguardedMethod } from './generated-method.js';
 
 /** Anybody can send a name of a megabyte, which must not fill the log. */
-const shownNameMax = 200;
+const loggedNameMax = 200;
 
-export interface LoginParts {
-  readonly answers: Answers;
+export interface LoginDeps {
+  readonly responder: Responder;
   readonly store: AuthStore;
   readonly tokens: Tokens;
   readonly localLogins: LocalLogins;
@@ -37,13 +37,13 @@ export interface LoginParts {
   mayHaveEtcd(): boolean;
 }
 
-export function loginMethods(parts: LoginParts): [string, Method][] {
-  const { answers } = parts;
+export function loginMethods(deps: LoginDeps): [string, Method][] {
+  const { responder } = deps;
   const method = (isLocal: boolean) =>
-    unguardedMethod(answers, AuthenticateRequestSchema, AuthenticateResponseSchema, ({ name, password }, reply) => {
-      const login = new Login(parts, reply, { name, password, isLocal });
+    unguardedMethod(responder, AuthenticateRequestSchema, AuthenticateResponseSchema, ({ name, password }, reply) => {
+      const login = new Login(deps, reply, { name, password, isLocal });
       if (isLocal) login.checkPassword();
-      else reply.whenCurrent(() => login.checkPassword());
+      else reply.afterReadIndex(() => login.checkPassword());
     });
   return [
     // Go's client logs in before each stream of renewals, so a wait for an installation could cost its leases.
@@ -55,18 +55,14 @@ export function loginMethods(parts: LoginParts): [string, Method][] {
 type Attempt = { readonly name: string; readonly password: string; readonly isLocal: boolean };
 
 class Login {
-  readonly #parts: LoginParts;
+  readonly #deps: LoginDeps;
   readonly #reply: Reply<typeof AuthenticateResponseSchema>;
   readonly #name: string;
   readonly #password: string;
   readonly #isLocal: boolean;
 
-  constructor(
-    parts: LoginParts,
-    reply: Reply<typeof AuthenticateResponseSchema>,
-    { name, password, isLocal }: Attempt,
-  ) {
-    this.#parts = parts;
+  constructor(deps: LoginDeps, reply: Reply<typeof AuthenticateResponseSchema>, { name, password, isLocal }: Attempt) {
+    this.#deps = deps;
     this.#reply = reply;
     this.#name = name;
     this.#password = password;
@@ -74,52 +70,52 @@ class Login {
   }
 
   checkPassword(): void {
-    const { store, passwords } = this.#parts;
+    const { store, passwords } = this.#deps;
     const { call } = this.#reply;
     if (call.ended) return;
-    if (!store.isEnabled) return this.#reply.refuse('authNotEnabled');
+    if (!store.isEnabled) return this.#reply.reject('authNotEnabled');
     const user = store.user(this.#name);
-    if (user?.options?.noPassword === true) return this.#refuse('noPasswordUser');
+    if (user?.options?.noPassword === true) return this.#reject('noPasswordUser');
     const hash = this.#hash;
-    passwords.check(call, this.#password, hash, (isRight) => {
-      if (isRight === undefined) this.#reply.refuse('tooManyRequests');
-      else if (!isRight) this.#refuse('authFailed');
-      else if (this.#isLocal) this.#admitHere(hash);
+    passwords.check(call, this.#password, hash, (isCorrect) => {
+      if (isCorrect === undefined) this.#reply.reject('tooManyRequests');
+      else if (!isCorrect) this.#reject('authFailed');
+      else if (this.#isLocal) this.#issueLocalToken(hash);
       else this.#propose(hash);
     });
   }
 
   get #hash(): string | undefined {
-    const { store } = this.#parts;
+    const { store } = this.#deps;
     // Members of etcd would refuse this user's writes, and this one would apply them.
-    const isDisputed = store.isLookalike(this.#name) && this.#parts.mayHaveEtcd();
-    const user = store.isEnabled && !isDisputed ? store.user(this.#name) : undefined;
+    const isAmbiguous = store.isLookalike(this.#name) && this.#deps.mayHaveEtcd();
+    const user = store.isEnabled && !isAmbiguous ? store.user(this.#name) : undefined;
     return user && text(user.password);
   }
 
-  #admitHere(checkedHash: string | undefined): void {
-    const { answers, localLogins } = this.#parts;
+  #issueLocalToken(checkedHash: string | undefined): void {
+    const { responder, localLogins } = this.#deps;
     if (this.#hash !== checkedHash) return this.checkPassword();
-    this.#reply.answer({ header: generatedHeader(answers), token: localLogins.issue(this.#name) });
+    this.#reply.send({ header: generatedHeader(responder), token: localLogins.issue(this.#name) });
   }
 
   #propose(checkedHash: string | undefined): void {
-    const { tokens } = this.#parts;
+    const { tokens } = this.#deps;
     const login = create(InternalAuthenticateRequestSchema, { name: this.#name, simpleToken: tokens.secret() });
     const bytes = toBinary(InternalAuthenticateRequestSchema, login);
     this.#reply.propose(requestField.authenticate, bytes, (outcome) => this.#applied(outcome, checkedHash));
   }
 
   #applied(outcome: Outcome, checkedHash: string | undefined): void {
-    const { answers } = this.#parts;
+    const { responder } = this.#deps;
     if (outcome.kind !== 'login') return;
     if (this.#hash !== checkedHash) return this.checkPassword();
-    this.#reply.answer({ header: generatedHeader(answers, outcome.revision), token: outcome.token });
+    this.#reply.send({ header: generatedHeader(responder, outcome.revision), token: outcome.token });
   }
 
-  #refuse(error: ErrorName): void {
-    const user = this.#name.slice(0, shownNameMax);
-    this.#parts.log.warn('invalid authentication was requested', { user, error: errors[error].text });
-    this.#reply.refuse(error);
+  #reject(error: ErrorName): void {
+    const user = this.#name.slice(0, loggedNameMax);
+    this.#deps.log.warn('invalid authentication was requested', { user, error: errors[error].text });
+    this.#reply.reject(error);
   }
 }

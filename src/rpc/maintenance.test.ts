@@ -25,7 +25,7 @@ function statusWith(quotaBytes: number, alarmType?: number, request = noBytes) {
   };
   const state = { storageVersion: '3.7.0', isLearner: false, downgrade: { enabled: false, targetVersion: '' } };
   const maintenance = { alarms, quotaBytes, ...sizes, ...state, defragment() {}, hash() {}, hashKv() {} };
-  const status = new Map(maintenanceMethods(answers, maintenance, { defragBegan() {}, defragEnded() {} })).get(
+  const status = new Map(maintenanceMethods(answers, maintenance, { defragStarted() {}, defragEnded() {} })).get(
     '/etcdserverpb.Maintenance/Status',
   );
   const call = new RecordingCall(status as Method);
@@ -58,6 +58,6 @@ test('writes during a hash do not change the revision in its header', (t) => {
   servers.turn();
   const put = member.put('later');
   servers.until(() => calls.every(({ ended }) => ended), 'the hashes');
-  const revisions = calls.map(({ answers: [hash] }) => [hash?.header?.revision, hash?.hashRevision]);
+  const revisions = calls.map(({ responses: [hash] }) => [hash?.header?.revision, hash?.hashRevision]);
   deepEqual([put, ...revisions], [['put'], [100n, 100n], [100n, 50n]]);
 });

@@ -21,15 +21,15 @@ import {
   StatusRequestSchema,
   StatusResponseSchema,
 } from '../gen/etcdserverpb/rpc_pb.js';
-import type { KvHashing } from '../member/hashes/kv-hashing.js';
+import type { KvHasher } from '../member/hashes/kv-hashing.js';
 import { type MemberApi, requestField } from '../member/ports/member-api.js';
 import { errors } from '../wire/errors.js';
 import { grpcCode, type Method } from '../wire/grpc/service.js';
-import type { Answers } from './answers.js';
+import type { Responder } from './answers.js';
 import { generatedHeader, generatedMethod, unguardedMethod } from './generated-method.js';
 
 /** What this service needs from the member, in addition to `MemberApi`. */
-export interface StoreMaintenance extends KvHashing {
+export interface StoreMaintenance extends KvHasher {
   readonly alarms: AlarmStore;
   readonly raftIndex: number;
   readonly appliedIndex: number;
@@ -43,21 +43,21 @@ export interface StoreMaintenance extends KvHashing {
   sizeBytes(): number;
   sizeInUseBytes(): number;
   /**
-   * Rewrites the value store without deleted data, while it continues to serve reads. `failed` is the reason in one
+   * Rewrites the value store without deleted data, while it continues to serve reads. `error` is the reason in one
    * line.
    */
-  defragment(done: (failed: string | undefined) => void): void;
+  defragment(done: (error: string | undefined) => void): void;
   hash(done: (hash: number) => void): void;
 }
 
 /** Notified when a defragmentation begins and ends. */
 export interface DefragListener {
-  defragBegan(): void;
+  defragStarted(): void;
   defragEnded(): void;
 }
 
 export function maintenanceMethods(
-  answers: Answers,
+  responder: Responder,
   maintenance: StoreMaintenance,
   listener: DefragListener,
 ): [string, Method][] {
@@ -65,49 +65,49 @@ export function maintenanceMethods(
   return [
     [
       path('Alarm'),
-      unguardedMethod(answers, AlarmRequestSchema, AlarmResponseSchema, (request, reply) => {
-        if (reply.admitted(request.action === AlarmAction.GET ? 'user' : undefined) === undefined) return;
-        if (AlarmAction[request.action] === undefined) return reply.refuse('unknownAlarmAction');
+      unguardedMethod(responder, AlarmRequestSchema, AlarmResponseSchema, (request, reply) => {
+        if (reply.requireCaller(request.action === AlarmAction.GET ? 'user' : undefined) === undefined) return;
+        if (AlarmAction[request.action] === undefined) return reply.reject('unknownAlarmAction');
         reply.propose(requestField.alarm, toBinary(AlarmRequestSchema, request), (outcome) => {
           const alarms = outcome.kind === 'alarm' ? outcome.alarms : [];
-          reply.answer({ header: generatedHeader(answers, outcome.revision), alarms: alarms.map(alarmMember) });
+          reply.send({ header: generatedHeader(responder, outcome.revision), alarms: alarms.map(alarmMember) });
         });
       }),
     ],
     [
       path('Status'),
-      generatedMethod(answers, StatusRequestSchema, StatusResponseSchema, (request, reply) =>
-        reply.answer(status(request, answers, maintenance)),
+      generatedMethod(responder, StatusRequestSchema, StatusResponseSchema, (request, reply) =>
+        reply.send(status(request, responder, maintenance)),
       ),
     ],
     [
       path('Defragment'),
-      generatedMethod(answers, DefragmentRequestSchema, DefragmentResponseSchema, (_, reply) => {
-        listener.defragBegan();
-        maintenance.defragment((failed) => {
+      generatedMethod(responder, DefragmentRequestSchema, DefragmentResponseSchema, (_, reply) => {
+        listener.defragStarted();
+        maintenance.defragment((error) => {
           listener.defragEnded();
-          if (failed === undefined) reply.answer({});
-          else reply.call.fail(grpcCode.unknown, failed);
+          if (error === undefined) reply.send({});
+          else reply.call.fail(grpcCode.unknown, error);
         });
       }),
     ],
     [
       path('Hash'),
-      generatedMethod(answers, HashRequestSchema, HashResponseSchema, (_, reply) => {
-        maintenance.hash((hash) => reply.answer({ header: generatedHeader(answers), hash }));
+      generatedMethod(responder, HashRequestSchema, HashResponseSchema, (_, reply) => {
+        maintenance.hash((hash) => reply.send({ header: generatedHeader(responder), hash }));
       }),
     ],
     [
       path('HashKV'),
-      generatedMethod(answers, HashKVRequestSchema, HashKVResponseSchema, (request, reply) => {
-        maintenance.hashKv(clamp(request.revision), (answer) => {
-          if (!answer.ok) return reply.refuse(answer.error);
-          reply.answer({
-            header: generatedHeader(answers, answer.current),
-            hash: answer.hash,
-            compactRevision: BigInt(answer.compactRevision),
+      generatedMethod(responder, HashKVRequestSchema, HashKVResponseSchema, (request, reply) => {
+        maintenance.hashKv(clamp(request.revision), (result) => {
+          if (!result.ok) return reply.reject(result.error);
+          reply.send({
+            header: generatedHeader(responder, result.current),
+            hash: result.hash,
+            compactRevision: BigInt(result.compactRevision),
             // A negative revision hashes nothing, and is returned unchanged.
-            hashRevision: request.revision < 0n ? request.revision : BigInt(answer.revision),
+            hashRevision: request.revision < 0n ? request.revision : BigInt(result.revision),
           });
         });
       }),
@@ -120,10 +120,10 @@ function reportedQuota(request: StatusRequest, maintenance: StoreMaintenance): n
   return request.$unknown?.some(({ no }) => no === exactQuotaField) ? -1 : maintenance.estimatedQuotaBytes();
 }
 
-function status(request: StatusRequest, answers: Answers, maintenance: StoreMaintenance) {
-  const { member } = answers;
+function status(request: StatusRequest, responder: Responder, maintenance: StoreMaintenance) {
+  const { member } = responder;
   return {
-    header: generatedHeader(answers),
+    header: generatedHeader(responder),
     version: apiVersion,
     storageVersion: maintenance.storageVersion ?? '',
     isLearner: maintenance.isLearner,
@@ -134,13 +134,13 @@ function status(request: StatusRequest, answers: Answers, maintenance: StoreMain
     raftIndex: BigInt(maintenance.raftIndex),
     raftAppliedIndex: BigInt(maintenance.appliedIndex),
     raftTerm: BigInt(member.term),
-    errors: faults(member, maintenance.alarms),
+    errors: statusErrors(member, maintenance.alarms),
     downgradeInfo: maintenance.downgrade,
   };
 }
 
 /** Errors in etcd's format: `memberID:<decimal> alarm:NOSPACE `. An id of 0 is left out. */
-function faults(member: MemberApi, alarms: AlarmStore): string[] {
+function statusErrors(member: MemberApi, alarms: AlarmStore): string[] {
   const missing = member.leader === noMember ? [errors.noLeader.text] : [];
   const raised = alarms.list(AlarmType.NONE).map(({ memberId, alarm }) => {
     const prefix = memberId === noMember ? '' : `memberID:${memberId} `;

@@ -18,22 +18,22 @@ import type { Call, Method } from '../wire/grpc/service.js';
 import { keyOfKeyValue } from '../wire/messages/key-value.js';
 import { RangeRequest } from '../wire/messages/kv-requests.js';
 import { writeRangeEnd } from '../wire/messages/kv-responses.js';
-import { decodeFailure, streamRefusal } from '../wire/proto/failure.js';
+import { decodeFailure, streamDecodeError } from '../wire/proto/failure.js';
 import { Reader } from '../wire/proto/reader.js';
 import { Writer } from '../wire/proto/writer.js';
-import { type Answers, refuse } from './answers.js';
+import { type Responder, reject } from './answers.js';
 import { PendingRead } from './call-context.js';
 import { LargeResponse, LargeResponseMethod, type ResponseSlices, untilWritable } from './large-response.js';
 import { validateRangeStream } from './validate.js';
 
 /** etcd sends all keys in one chunk if the limit is negative. Here, such a chunk has at most this many keys. */
-const wholeChunkKeys = 10_000;
+const unlimitedChunkKeys = 10_000;
 /** Maximum length of a chunk that has more than one key. */
 const chunkBytesMax = 8 << 20;
 const kvsTag = 0x12;
 
-export interface RangeStreamParts {
-  readonly answers: Answers;
+export interface RangeStreamDeps {
+  readonly responder: Responder;
   readonly store: Store;
   readonly taskQueue: TaskQueue;
   readonly maxRequestBytes: number;
@@ -41,36 +41,36 @@ export interface RangeStreamParts {
 
 export class RangeStreamMethod extends LargeResponseMethod implements Method {
   readonly kind = 'serverStream';
-  readonly #parts: RangeStreamParts;
+  readonly #deps: RangeStreamDeps;
 
-  constructor(parts: RangeStreamParts) {
+  constructor(deps: RangeStreamDeps) {
     super();
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {
-    const { answers, taskQueue } = this.#parts;
-    if (answers.refusedWithoutLeader(call)) return;
+    const { responder, taskQueue } = this.#deps;
+    if (responder.rejectIfNoLeader(call)) return;
     const request = new RangeRequest();
     const failure = request.decode(bytes.slice(start, end), 0, end - start);
     if (failure !== decodeFailure.none) {
-      const { code, text } = streamRefusal(failure);
+      const { code, text } = streamDecodeError(failure);
       return call.fail(code, text);
     }
     const error = validateRangeStream(request);
-    if (error !== undefined) return refuse(call, error);
+    if (error !== undefined) return reject(call, error);
     call.span?.child('range_streaming', rangeStreamAttributes(request));
-    const stream = new RangeStream(call, request, this.#parts);
+    const stream = new RangeStream(call, request, this.#deps);
     const send = () => LargeResponse.start(call, stream.slices(), { taskQueue });
-    if (request.serializable || answers.member.readsNow) send();
-    else answers.member.readIndex(new PendingRead(call, send));
+    if (request.serializable || responder.member.canReadLocally) send();
+    else responder.member.readIndex(new PendingRead(call, send));
   }
 }
 
 class RangeStream {
   readonly #call: Call;
   readonly #request: RangeRequest;
-  readonly #parts: RangeStreamParts;
+  readonly #deps: RangeStreamDeps;
   readonly #cursor: RangeCursor;
   readonly #chunk = new Writer(4096);
   readonly #message = new Writer(4096);
@@ -80,13 +80,13 @@ class RangeStream {
   #sent = 0;
   #headerRevision = 0;
 
-  constructor(call: Call, request: RangeRequest, parts: RangeStreamParts) {
+  constructor(call: Call, request: RangeRequest, deps: RangeStreamDeps) {
     this.#call = call;
     this.#request = request;
-    this.#parts = parts;
-    this.#cursor = new RangeCursor(parts.store);
+    this.#deps = deps;
+    this.#cursor = new RangeCursor(deps.store);
     this.#limit = request.limit > 0 ? request.limit : Number.POSITIVE_INFINITY;
-    this.#chunkKeys = request.limit < 0 ? wholeChunkKeys : Math.min(workSizes.firstChunkKeys, this.#limit);
+    this.#chunkKeys = request.limit < 0 ? unlimitedChunkKeys : Math.min(workSizes.firstChunkKeys, this.#limit);
     this.#key = request.key;
   }
 
@@ -101,15 +101,15 @@ class RangeStream {
 
   /** Sends the chunks, each in one or more turns of its own. */
   *#send(): ResponseSlices {
-    const { answers } = this.#parts;
+    const { responder } = this.#deps;
     const { key, rangeEnd } = this.#request;
-    const permission = answers.callPermission(
+    const permission = responder.callPermission(
       this.#call,
-      (caller) => answers.guard.read(caller, key, rangeEnd) ?? answers.outdated(caller),
+      (caller) => responder.guard.read(caller, key, rangeEnd) ?? responder.checkAuthRevision(caller),
     );
     if (permission === undefined) return undefined;
     for (let last = false; !last; ) {
-      const error = permission.refusal ?? (yield* this.#read());
+      const error = permission.error ?? (yield* this.#read());
       if (error !== undefined) return error;
       const cursor = this.#cursor;
       const { more, count } = cursor;
@@ -122,7 +122,7 @@ class RangeStream {
       chunk.reserve(cursor.bodyBytes);
       for (const end = from + cursor.bodyBytes; !cursor.done; ) {
         chunk.at = cursor.fill(chunk.bytes, chunk.at, end);
-        if (cursor.lost) return 'compacted';
+        if (cursor.isInvalid) return 'compacted';
         if (!cursor.done) yield;
       }
       const next = more ? endOfKey(lastKey(chunk.bytes, from, chunk.at)) : noBytes;
@@ -140,16 +140,16 @@ class RangeStream {
   }
 
   *#read(): Work<ErrorName | undefined> {
-    const { store } = this.#parts;
+    const { store } = this.#deps;
     const request = this.#request;
     this.#headerRevision ||= store.revision;
     const cursor = this.#cursor;
     cursor.kvsOnly = true;
     for (;;) {
-      const error = cursor.open(this.#ask(this.#chunkKeys, request.countOnly));
+      const error = cursor.open(this.#nextRequest(this.#chunkKeys, request.countOnly));
       if (error !== undefined) return error;
       while (!cursor.plan(workSizes.readCost)) {
-        if (cursor.lost) return 'compacted';
+        if (cursor.isInvalid) return 'compacted';
         yield;
       }
       // Large values may follow small ones. etcd would build the large chunk in memory; here it is split.
@@ -160,21 +160,21 @@ class RangeStream {
   }
 
   /** The client's request for the remaining keys, at the revision of the first chunk. */
-  #ask(limit: number, countOnly: boolean): RangeRequest {
+  #nextRequest(limit: number, countOnly: boolean): RangeRequest {
     const { rangeEnd, revision, sortTarget, keysOnly } = this.#request;
-    const ask = new RangeRequest();
+    const next = new RangeRequest();
     const bytes = new Uint8Array(this.#key.length + rangeEnd.length);
     bytes.set(this.#key);
     bytes.set(rangeEnd, this.#key.length);
-    ask.bytes = bytes;
-    ask.keyEnd = ask.rangeEndStart = this.#key.length;
-    ask.rangeEndEnd = bytes.length;
-    ask.limit = limit;
-    ask.revision = revision > 0 ? revision : this.#headerRevision;
-    ask.sortTarget = sortTarget;
-    ask.keysOnly = keysOnly;
-    ask.countOnly = countOnly;
-    return ask;
+    next.bytes = bytes;
+    next.keyEnd = next.rangeEndStart = this.#key.length;
+    next.rangeEndEnd = bytes.length;
+    next.limit = limit;
+    next.revision = revision > 0 ? revision : this.#headerRevision;
+    next.sortTarget = sortTarget;
+    next.keysOnly = keysOnly;
+    next.countOnly = countOnly;
+    return next;
   }
 
   /** Counts the remaining keys. There are some only if the limit was reached. */
@@ -182,15 +182,15 @@ class RangeStream {
     if (key.length === 0) return 0;
     this.#key = key;
     const cursor = this.#cursor;
-    const error = cursor.open(this.#ask(0, true));
+    const error = cursor.open(this.#nextRequest(0, true));
     if (error !== undefined) return error;
-    while (!cursor.plan(workSizes.readCost) && !cursor.lost) yield;
+    while (!cursor.plan(workSizes.readCost) && !cursor.isInvalid) yield;
     cursor.close();
-    return cursor.lost ? 'compacted' : cursor.count;
+    return cursor.isInvalid ? 'compacted' : cursor.count;
   }
 
   #nextChunkKeys(chunkBytes: number): number {
-    const max = this.#parts.maxRequestBytes;
+    const max = this.#deps.maxRequestBytes;
     let keys = this.#chunkKeys;
     if (chunkBytes < max / 2) keys *= 2;
     else if (chunkBytes > max * 2) keys = Math.max(1, Math.floor(keys / 2));
@@ -198,10 +198,10 @@ class RangeStream {
   }
 
   #writeHeader(): void {
-    const { answers } = this.#parts;
-    answers.header.revision = this.#headerRevision;
-    answers.header.term = answers.member.term;
-    answers.header.write(this.#chunk);
+    const { responder } = this.#deps;
+    responder.header.revision = this.#headerRevision;
+    responder.header.term = responder.member.term;
+    responder.header.write(this.#chunk);
   }
 
   #sendChunk(): void {

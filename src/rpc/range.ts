@@ -3,9 +3,9 @@
  * confirmed. A range that is too large for one turn continues as a `LargeResponse`.
  */
 
-import { answerBytesMax } from '../apply/outcome.js';
+import { responseBytesMax } from '../apply/outcome.js';
 import { requestField } from '../apply/request-field.js';
-import { beginRequest } from '../apply/request-span.js';
+import { startSpanFor } from '../apply/request-span.js';
 import type { Bytes } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
 import type { Histogram } from '../base/histogram.js';
@@ -19,7 +19,7 @@ import type { Call, Method } from '../wire/grpc/service.js';
 import { RangeRequest } from '../wire/messages/kv-requests.js';
 import { writeRangeEnd, writeRangeKv } from '../wire/messages/kv-responses.js';
 import { decodeFailure } from '../wire/proto/failure.js';
-import { type Answers, refuse, refuseMalformed, refuseTooLarge } from './answers.js';
+import { type Responder, reject, rejectMalformed, rejectTooLarge } from './answers.js';
 import { PendingRead } from './call-context.js';
 import type { FairShares } from './clients/fair-shares.js';
 import { LargeResponse, LargeResponseMethod, type ResponseSlices, untilWritable } from './large-response.js';
@@ -28,8 +28,8 @@ import { validateRange } from './validate.js';
 /** Parts of 64 KiB that one slice may send: half a millisecond of copying out of the value store. */
 const partsPerSlice = 2;
 
-export interface RangeParts {
-  readonly answers: Answers;
+export interface RangeDeps {
+  readonly responder: Responder;
   readonly store: Store;
   readonly taskQueue: TaskQueue;
   readonly counters: ServerCounters;
@@ -38,8 +38,8 @@ export interface RangeParts {
 
 export class RangeMethod extends LargeResponseMethod implements Method {
   readonly kind = 'unary';
-  readonly #parts: RangeParts;
-  readonly #answers: Answers;
+  readonly #deps: RangeDeps;
+  readonly #responder: Responder;
   readonly #member: MemberApi;
   readonly #store: Store;
   readonly #request = new RangeRequest();
@@ -47,35 +47,35 @@ export class RangeMethod extends LargeResponseMethod implements Method {
   readonly #rangeSeconds: Histogram;
   #cursor: RangeCursor;
 
-  constructor(parts: RangeParts) {
+  constructor(deps: RangeDeps) {
     super();
-    this.#parts = parts;
-    this.#requestSeconds = parts.counters.requestSeconds.of('Range true');
-    this.#rangeSeconds = parts.counters.rangeSeconds.of('true');
-    this.#answers = parts.answers;
-    this.#member = parts.answers.member;
-    this.#store = parts.store;
-    this.#cursor = new RangeCursor(parts.store);
+    this.#deps = deps;
+    this.#requestSeconds = deps.counters.requestSeconds.of('Range true');
+    this.#rangeSeconds = deps.counters.rangeSeconds.of('true');
+    this.#responder = deps.responder;
+    this.#member = deps.responder.member;
+    this.#store = deps.store;
+    this.#cursor = new RangeCursor(deps.store);
   }
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {
-    if (this.#answers.refusedWithoutLeader(call)) return;
+    if (this.#responder.rejectIfNoLeader(call)) return;
     const request = this.#request;
     const failure = request.decode(bytes, start, end);
-    if (failure !== decodeFailure.none) return refuseMalformed(call, failure);
+    if (failure !== decodeFailure.none) return rejectMalformed(call, failure);
     const error = validateRange(request);
-    if (error !== undefined) return refuse(call, error);
-    if (call.span !== undefined) beginRequest(call.span, requestField.range, bytes, start, end);
-    const beganMs = call.receivedMs;
-    if (request.serializable || this.#member.readsNow) return this.#answerTimed(call, request, beganMs);
-    const kept = bytes.slice(start, end);
-    call.state = kept;
+    if (error !== undefined) return reject(call, error);
+    if (call.span !== undefined) startSpanFor(call.span, requestField.range, bytes, start, end);
+    const startedMs = call.receivedMs;
+    if (request.serializable || this.#member.canReadLocally) return this.#respondTimed(call, request, startedMs);
+    const copy = bytes.slice(start, end);
+    call.state = copy;
     const read = () => {
-      request.decode(kept, 0, kept.length);
-      this.#answerTimed(call, request, beganMs);
+      request.decode(copy, 0, copy.length);
+      this.#respondTimed(call, request, startedMs);
     };
     // All reads of a round are confirmed at once, so they may have to queue again.
-    const { shares } = this.#parts;
+    const { shares } = this.#deps;
     this.#member.readIndex(new PendingRead(call, shares === undefined ? read : () => shares.continueRead(call, read)));
   }
 
@@ -83,28 +83,28 @@ export class RangeMethod extends LargeResponseMethod implements Method {
    * Measures the time since the request's bytes arrived. The clock is read only once per range, so both histograms get
    * the whole time.
    */
-  #answerTimed(call: Call, request: RangeRequest, beganMs: number): void {
-    if (!this.#answers.guard.isOpen) {
-      const refusal = this.#answers.readRefusal(call, request.key, request.rangeEnd);
-      if (refusal !== undefined) return refuse(call, refusal);
+  #respondTimed(call: Call, request: RangeRequest, startedMs: number): void {
+    if (!this.#responder.guard.allowsAll) {
+      const authError = this.#responder.checkRead(call, request.key, request.rangeEnd);
+      if (authError !== undefined) return reject(call, authError);
     }
     this.#store.counters.ranges++;
-    const error = this.#answer(call, request);
-    const tookMs = this.#member.nowMs() - beganMs;
+    const error = this.#respond(call, request);
+    const tookMs = this.#member.nowMs() - startedMs;
     const seconds = tookMs / 1000;
     if (error !== undefined) {
-      const { counters } = this.#parts;
+      const { counters } = this.#deps;
       counters.requestSeconds.of('Range false').observe(seconds);
       counters.rangeSeconds.of('false').observe(seconds);
-      return refuse(call, error);
+      return reject(call, error);
     }
     this.#requestSeconds.observe(seconds);
-    this.#parts.counters.recentReads.observe(tookMs);
+    this.#deps.counters.recentReads.observe(tookMs);
     this.#rangeSeconds.observe(seconds);
   }
 
   /** Returns the error that the caller should get instead. */
-  #answer(call: Call, request: RangeRequest): ErrorName | undefined {
+  #respond(call: Call, request: RangeRequest): ErrorName | undefined {
     if (isPlainGet(request)) {
       this.#get(call, request);
       return undefined;
@@ -113,27 +113,27 @@ export class RangeMethod extends LargeResponseMethod implements Method {
     const error = cursor.open(request);
     if (error !== undefined) return error;
     const revision = this.#store.revision;
-    if (!cursor.plan(workSizes.wholeRangeKeys) || cursor.bodyBytes > workSizes.wholeRangeBytes) {
+    if (!cursor.plan(workSizes.inlineRangeKeys) || cursor.bodyBytes > workSizes.inlineRangeBytes) {
       // The range is too large for one turn, so the call takes the cursor over, and the next request gets a new one.
       this.#cursor = new RangeCursor(this.#store);
       const [key, rangeEnd] = [request.key.slice(), request.rangeEnd.slice()];
-      const { guard } = this.#answers;
-      const permission = this.#answers.callPermission(call, (caller) => guard.read(caller, key, rangeEnd));
+      const { guard } = this.#responder;
+      const permission = this.#responder.callPermission(call, (caller) => guard.read(caller, key, rangeEnd));
       if (permission === undefined) {
         cursor.close();
         return undefined;
       }
       const range = { request: request.bytes.slice(request.start, request.end), cursor };
-      const { taskQueue } = this.#parts;
-      LargeResponse.start(call, sendLargeRange(call, cursor, this.#answers, revision), {
+      const { taskQueue } = this.#deps;
+      LargeResponse.start(call, sendLargeRange(call, cursor, this.#responder, revision), {
         taskQueue,
         permission,
         range,
       });
       return undefined;
     }
-    const writer = this.#answers.begin(revision);
-    this.#answers.header.write(writer);
+    const writer = this.#responder.startResponse(revision);
+    this.#responder.header.write(writer);
     cursor.write(writer);
     call.reply(writer.bytes, 0, writer.at);
     return undefined;
@@ -142,8 +142,8 @@ export class RangeMethod extends LargeResponseMethod implements Method {
   /** The most common read: the current value of one key. */
   #get(call: Call, request: RangeRequest): void {
     const stored = this.#store.get(request.key);
-    const writer = this.#answers.begin(this.#store.revision);
-    this.#answers.header.write(writer);
+    const writer = this.#responder.startResponse(this.#store.revision);
+    this.#responder.header.write(writer);
     if (stored !== undefined) {
       writeRangeKv(writer, stored, 0, stored.length);
       writeRangeEnd(writer, false, 1);
@@ -170,17 +170,17 @@ function isPlainGet(request: RangeRequest): boolean {
  * starts with its length, so that is computed before the first value is read. Only one part is in memory at a time. The
  * response's header has `revision`.
  */
-function* sendLargeRange(call: Call, cursor: RangeCursor, answers: Answers, revision: number): ResponseSlices {
-  cursor.hold();
+function* sendLargeRange(call: Call, cursor: RangeCursor, responder: Responder, revision: number): ResponseSlices {
+  cursor.pin();
   try {
     do {
       yield;
-      if (cursor.lost) return 'compacted';
+      if (cursor.isInvalid) return 'compacted';
     } while (!cursor.planned && !cursor.plan(workSizes.readCost));
-    const writer = answers.begin(revision);
-    answers.header.write(writer);
+    const writer = responder.startResponse(revision);
+    responder.header.write(writer);
     const length = writer.at + cursor.bodyBytes;
-    if (length > answerBytesMax) return void refuseTooLarge(call, length);
+    if (length > responseBytesMax) return void rejectTooLarge(call, length);
     call.beginMessage(length);
     call.sendPart(writer.bytes.slice(0, writer.at));
     return yield* sendParts(call, cursor);
@@ -192,15 +192,15 @@ function* sendLargeRange(call: Call, cursor: RangeCursor, answers: Answers, revi
 function* sendParts(call: Call, cursor: RangeCursor): ResponseSlices {
   for (let count = 0; ; count++) {
     if (count % partsPerSlice === 0 || !call.writable) yield* untilWritable(call);
-    const part = call.takePart();
+    const part = call.allocatePart();
     let filled = 0;
-    while (!cursor.lost) {
+    while (!cursor.isInvalid) {
       filled = cursor.fill(part, filled, part.length);
       if (filled === part.length || cursor.done) break;
       // Values may lie so far apart that one part takes several slices.
       yield;
     }
-    if (cursor.lost) return 'compacted';
+    if (cursor.isInvalid) return 'compacted';
     if (filled > 0) call.sendPart(filled === part.length ? part : part.subarray(0, filled));
     if (cursor.done) return void call.end();
   }

@@ -13,26 +13,26 @@ import { atOneRevision } from '../mvcc/one-revision.js';
 import type { Store } from '../mvcc/store.js';
 import type { Call } from '../wire/grpc/service.js';
 import type { TxnRequest } from '../wire/messages/txn-request.js';
-import type { Answers } from './answers.js';
+import type { Responder } from './answers.js';
 import { LargeResponse, type ResponseSlices } from './large-response.js';
 
-export interface ReadTxnParts {
+export interface ReadTxnDeps {
   readonly store: Store;
   readonly kv: KvApplier;
   readonly taskQueue: TaskQueue;
-  readonly answers: Answers;
+  readonly responder: Responder;
 }
 
 export class ReadTxns {
-  readonly #parts: ReadTxnParts;
+  readonly #deps: ReadTxnDeps;
   readonly #applier: TxnApplier;
   /** The unused part of this turn's slice. */
-  #left = 0;
+  #budgetLeft = 0;
   #turns = -1;
 
-  constructor(parts: ReadTxnParts) {
-    this.#parts = parts;
-    this.#applier = parts.kv.txnApplier();
+  constructor(deps: ReadTxnDeps) {
+    this.#deps = deps;
+    this.#applier = deps.kv.txnApplier();
   }
 
   /**
@@ -40,16 +40,16 @@ export class ReadTxns {
    * budget, because clients may send many transactions and cancel them at once.
    */
   runNow(request: TxnRequest): Outcome | undefined {
-    const { kv, answers } = this.#parts;
+    const { kv, responder } = this.#deps;
     const { budget } = kv;
-    const { turns } = answers.member;
-    if (turns !== this.#turns) this.#left = workSizes.readCost;
+    const { turns } = responder.member;
+    if (turns !== this.#turns) this.#budgetLeft = workSizes.readCost;
     this.#turns = turns;
-    const mayCost = Math.max(workSizes.smallTxnCost, this.#left);
-    budget.left = mayCost;
+    const costMax = Math.max(workSizes.smallTxnCost, this.#budgetLeft);
+    budget.left = costMax;
     const step = this.#applier.read(request).next();
-    const spent = mayCost - budget.left;
-    if (spent > workSizes.smallTxnCost) this.#left -= spent;
+    const spent = costMax - budget.left;
+    if (spent > workSizes.smallTxnCost) this.#budgetLeft -= spent;
     if (step.done === true) return step.value;
     this.#applier.close();
     return undefined;
@@ -57,25 +57,25 @@ export class ReadTxns {
 
   /** Computes the outcome over many turns. The bytes of `request` must not change before it is done. */
   runLater(call: Call, request: TxnRequest, done: (outcome: Outcome) => void): void {
-    const { taskQueue } = this.#parts;
+    const { taskQueue } = this.#deps;
     LargeResponse.start(call, this.#readInSlices(call, request, done), { taskQueue });
   }
 
   *#readInSlices(call: Call, request: TxnRequest, done: (outcome: Outcome) => void): ResponseSlices {
     // The request's bytes return to the call at the end, because the message about slow calls is made from them.
-    const kept = call.state;
+    const requestBytes = call.state;
     let outcome: Outcome;
     try {
       yield;
-      outcome = yield* atOneRevision(this.#parts.store, () => this.#read(request), oldestRead(request));
+      outcome = yield* atOneRevision(this.#deps.store, () => this.#read(request), oldestRead(request));
     } finally {
-      call.state = kept;
+      call.state = requestBytes;
     }
     return void done(outcome);
   }
 
   *#read(request: TxnRequest): Work<Outcome> {
-    const { kv } = this.#parts;
+    const { kv } = this.#deps;
     const applier = kv.txnApplier();
     const work = applier.read(request);
     try {

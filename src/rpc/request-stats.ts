@@ -26,7 +26,7 @@ export interface EncodedRequest {
   readonly end: number;
 }
 
-export interface RequestStatsParts {
+export interface RequestStatsDeps {
   readonly log: Logger;
   /** Calls that take longer are logged as warnings. */
   readonly warningMs: number;
@@ -53,14 +53,14 @@ const succeededTag = 0x10;
 /** etcd's values for the kinds of requests that it does not inspect. */
 const unknownCounts = { requestCount: -1, responseCount: -1, content: '' };
 
-export function logRequestStats(parts: RequestStatsParts, slow: SlowCall): void {
-  const { call, tookMs, requestBytes, answerBytes } = slow;
-  const { log, warningMs, timeAgo } = parts;
+export function logRequestStats(deps: RequestStatsDeps, slow: SlowCall): void {
+  const { call, tookMs, requestBytes, responseBytes } = slow;
+  const { log, warningMs, timeAgo } = deps;
   // A refusal for a rate is slow on purpose.
   const isSlow = tookMs > warningMs && !slow.error.startsWith(errors.rateExceeded.text);
-  if (slow.stage === 'begun' || (!isSlow && !log.debugEnabled)) return;
+  if (slow.stage === 'started' || (!isSlow && !log.debugEnabled)) return;
   const kind = kinds[call.path];
-  const counts = kind === undefined ? unknownCounts : countsOf(parts, kind, slow);
+  const counts = kind === undefined ? unknownCounts : countsOf(deps, kind, slow);
   const fields = {
     'start time': timeAgo(tookMs),
     'time spent': printDuration(tookMs),
@@ -69,7 +69,7 @@ export function logRequestStats(parts: RequestStatsParts, slow: SlowCall): void 
     'request count': counts.requestCount,
     'request size': kind === undefined ? -1 : requestBytes,
     'response count': counts.responseCount,
-    'response size': kind === undefined ? -1 : answerBytes,
+    'response size': kind === undefined ? -1 : responseBytes,
     'request content': counts.content,
     client: call.usage?.name,
   };
@@ -77,47 +77,47 @@ export function logRequestStats(parts: RequestStatsParts, slow: SlowCall): void 
   else log.warn('request stats', fields);
 }
 
-function countsOf(parts: RequestStatsParts, kind: Kind, slow: SlowCall) {
-  const { answer } = slow;
+function countsOf(deps: RequestStatsDeps, kind: Kind, slow: SlowCall) {
+  const { response } = slow;
   const range = LargeResponse.of(slow.call)?.range;
   if (range !== undefined) {
     const content = requestText(kind.field, range.request, 0, range.request.length);
     return { requestCount: 0, responseCount: range.cursor.count, content };
   }
-  const encoded = encodedRequestOf(parts, kind.field, slow);
+  const encoded = encodedRequestOf(deps, kind.field, slow);
   const content = encoded === undefined ? '' : requestText(encoded.field, encoded.bytes, encoded.start, encoded.end);
-  const responseCount = kind.countTag === undefined ? 0 : numberAt(answer, kind.countTag);
+  const responseCount = kind.countTag === undefined ? 0 : numberAt(response, kind.countTag);
   if (kind.field === requestField.put) return { requestCount: 1, responseCount, content };
   if (kind.field !== requestField.txn) return { requestCount: 0, responseCount, content };
-  return { requestCount: encoded === undefined ? 0 : operationsRun(encoded, answer), responseCount, content };
+  return { requestCount: encoded === undefined ? 0 : operationsRun(encoded, response), responseCount, content };
 }
 
 /** The request of a call that ends now; undefined if nobody has it any more. */
 export function encodedRequestOf(
-  { applying }: Pick<RequestStatsParts, 'applying'>,
+  { applying }: Pick<RequestStatsDeps, 'applying'>,
   field: number,
   { call, request }: SlowCall,
 ): EncodedRequest | undefined {
-  const kept = call.state instanceof Uint8Array ? call.state : request;
-  if (kept !== undefined) return { field, bytes: kept, start: 0, end: kept.length };
+  const bytes = call.state instanceof Uint8Array ? call.state : request;
+  if (bytes !== undefined) return { field, bytes, start: 0, end: bytes.length };
   const entry = applying();
   return entry?.field === field ? entry : undefined;
 }
 
 /** The number of operations in the branch that was taken. */
-function operationsRun({ bytes, start, end }: EncodedRequest, answer: Bytes): number {
+function operationsRun({ bytes, start, end }: EncodedRequest, response: Bytes): number {
   const txn = new TxnRequest();
-  if (answer === noBytes || txn.decode(bytes, start, end) !== decodeFailure.none) return 0;
-  return numberAt(answer, succeededTag) === 0 ? txn.failure.length : txn.success.length;
+  if (response === noBytes || txn.decode(bytes, start, end) !== decodeFailure.none) return 0;
+  return numberAt(response, succeededTag) === 0 ? txn.failure.length : txn.success.length;
 }
 
 /** A numeric field of a message; 0 if it is missing. */
-export function numberAt(message: Bytes, wanted: number): number {
+export function numberAt(message: Bytes, fieldTag: number): number {
   const reader = new Reader();
   reader.open(message, 0, message.length);
   let found = 0;
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
-    if (tag === wanted) found = reader.int64();
+    if (tag === fieldTag) found = reader.int64();
     else reader.skip(tag);
   }
   return found;

@@ -20,12 +20,12 @@ import { RequestTraces } from './request-traces.js';
 const method = { kind: 'unary', message() {} } as const;
 const header = { revision: 34n };
 const put = toBinary(PutRequestSchema, create(PutRequestSchema, { key: utf8('a'), value: utf8('b1') }));
-const putAnswer = toBinary(PutResponseSchema, create(PutResponseSchema, { header }));
+const putResponse = toBinary(PutResponseSchema, create(PutResponseSchema, { header }));
 const range = toBinary(RangeRequestSchema, create(RangeRequestSchema, { key: utf8('a'), rangeEnd: utf8('c') }));
-const rangeAnswer = toBinary(RangeResponseSchema, create(RangeResponseSchema, { header, kvs: [{}, {}], count: 2n }));
+const rangeResponse = toBinary(RangeResponseSchema, create(RangeResponseSchema, { header, kvs: [{}, {}], count: 2n }));
 
 /** The lines for calls that took `tookMs`. An entry takes 60 ms to apply. */
-function told(
+function logged(
   path: string,
   tookMs: number,
   slow: Partial<SlowCall>,
@@ -40,17 +40,24 @@ function told(
     timeAgo,
     applying: () => applying,
     applyingMs: () => 60,
-    seen() {},
+    onTrace() {},
   });
   const call = Object.assign(new RecordingCall(method), { path, state: kept });
-  const outcome = { stage: 'whole', requestBytes: 9, request: undefined, answer: noBytes, answerBytes: 0, error: '' };
+  const outcome = {
+    stage: 'complete',
+    requestBytes: 9,
+    request: undefined,
+    response: noBytes,
+    responseBytes: 0,
+    error: '',
+  };
   for (let i = 0; i < calls; i++) traces.log({ call, tookMs, ...outcome, ...slow } as SlowCall);
   return lines;
 }
 
 test('a write', () => {
   const applying = { field: requestField.put, bytes: put, start: 0, end: put.length };
-  deepEqual(told('/etcdserverpb.KV/Put', 160, { answer: putAnswer }, { applying }), [
+  deepEqual(logged('/etcdserverpb.KV/Put', 160, { response: putResponse }, { applying }), [
     {
       msg: 'trace',
       trace_id: 1,
@@ -67,19 +74,19 @@ test('a write', () => {
 
 test('a read that waited for the leader, and one that did not', () => {
   const path = '/etcdserverpb.KV/Range';
-  const [waited] = told(path, 101, { answer: rangeAnswer }, { kept: range });
+  const [waited] = logged(path, 101, { response: rangeResponse }, { kept: range });
   equal(waited?.detail, '{range_begin:a; range_end:c; response_count:2; response_revision:34; }');
   deepEqual(waited?.steps, ["'agreement among raft nodes before linearized reading'  (duration: 101ms)"]);
-  const [prompt] = told(path, 101, { answer: rangeAnswer, request: range });
+  const [prompt] = logged(path, 101, { response: rangeResponse, request: range });
   deepEqual([prompt?.detail, prompt?.steps], [waited?.detail, []]);
 });
 
 test('no line for fast, refused and other calls', () => {
-  deepEqual(told('/etcdserverpb.KV/Put', 100, { answer: putAnswer }), []);
-  deepEqual(told('/etcdserverpb.KV/Put', 200, { error: 'etcdserver: no leader' }), []);
-  deepEqual(told('/etcdserverpb.Lease/LeaseGrant', 200, { answer: putAnswer }), []);
+  deepEqual(logged('/etcdserverpb.KV/Put', 100, { response: putResponse }), []);
+  deepEqual(logged('/etcdserverpb.KV/Put', 200, { error: 'etcdserver: no leader' }), []);
+  deepEqual(logged('/etcdserverpb.Lease/LeaseGrant', 200, { response: putResponse }), []);
 });
 
 test('an overload does not fill the log', () => {
-  equal(told('/etcdserverpb.KV/Put', 200, { answer: putAnswer }, { calls: 1000 }).length, 100);
+  equal(logged('/etcdserverpb.KV/Put', 200, { response: putResponse }, { calls: 1000 }).length, 100);
 });

@@ -11,14 +11,14 @@ import type { SlowCall } from '../wire/grpc/slow-calls.js';
 import { CompactionRequest, PutRequest, RangeRequest } from '../wire/messages/kv-requests.js';
 import { Reader } from '../wire/proto/reader.js';
 import { LargeResponse } from './large-response.js';
-import { encodedRequestOf, numberAt, type RequestStatsParts } from './request-stats.js';
+import { encodedRequestOf, numberAt, type RequestStatsDeps } from './request-stats.js';
 
-export interface RequestTracesParts extends Omit<RequestStatsParts, 'warningMs'> {
+export interface RequestTracesDeps extends Omit<RequestStatsDeps, 'warningMs'> {
   nowMs(): number;
   /** How long the entry that is `applying` took to apply. */
   applyingMs(): number;
   /** Gets what is logged. */
-  seen(trace: Trace): void;
+  onTrace(trace: Trace): void;
 }
 
 export interface Trace {
@@ -37,7 +37,7 @@ const perSecondMax = 100;
 /** The tags of a response's header, and of the store's revision in it. */
 const [headerTag, revisionTag] = [0x0a, 0x18];
 const rangePath = '/etcdserverpb.KV/Range';
-const agreement = 'agreement among raft nodes before linearized reading';
+const readIndexStep = 'agreement among raft nodes before linearized reading';
 
 interface Kind {
   readonly operation: string;
@@ -49,7 +49,7 @@ interface Kind {
 }
 type Details = readonly (readonly [name: string, value: string | number | boolean])[];
 
-const shown = (key: Bytes) => text(key.subarray(0, textMax));
+const keyText = (key: Bytes) => text(key.subarray(0, textMax));
 
 const kinds: Readonly<Record<string, Kind>> = {
   [rangePath]: {
@@ -59,8 +59,8 @@ const kinds: Readonly<Record<string, Kind>> = {
       const request = new RangeRequest();
       request.decode(bytes, 0, bytes.length);
       return [
-        ['range_begin', shown(request.key)],
-        ['range_end', shown(request.rangeEnd)],
+        ['range_begin', keyText(request.key)],
+        ['range_end', keyText(request.rangeEnd)],
       ];
     },
     counted: ['response_count', 0x12],
@@ -72,7 +72,7 @@ const kinds: Readonly<Record<string, Kind>> = {
       const request = new PutRequest();
       request.decode(bytes, 0, bytes.length);
       return [
-        ['key', shown(request.key)],
+        ['key', keyText(request.key)],
         ['req_size', bytes.length],
       ];
     },
@@ -95,28 +95,28 @@ const kinds: Readonly<Record<string, Kind>> = {
 };
 
 export class RequestTraces {
-  readonly #parts: RequestTracesParts;
+  readonly #deps: RequestTracesDeps;
   #lastId = 0;
   #second = 0;
-  #inSecond = 0;
+  #countInSecond = 0;
 
-  constructor(parts: RequestTracesParts) {
-    this.#parts = parts;
+  constructor(deps: RequestTracesDeps) {
+    this.#deps = deps;
   }
 
   /** A large range is logged when its response begins, because the rest depends on how fast the client reads. */
   log(slow: SlowCall): void {
-    const { call, stage, tookMs, error, answer } = slow;
+    const { call, stage, tookMs, error, response } = slow;
     const kind = kinds[call.path];
     if (kind === undefined || tookMs <= traceMs || stage === 'sent' || error !== '') return;
-    if (this.#isTooMany()) return;
-    const { log, timeAgo } = this.#parts;
+    if (this.#isRateLimited()) return;
+    const { log, timeAgo } = this.#deps;
     const steps = this.#stepsOf(slow);
     const longMs = traceMs / (steps.length + 1);
     const shownSteps = steps.filter(([, stepMs]) => stepMs > longMs);
-    const details = [...kind.details(this.#requestOf(kind, slow)), ...detailsOf(kind, answer)];
+    const details = [...kind.details(this.#requestOf(kind, slow)), ...detailsOf(kind, response)];
     const client = call.usage?.name;
-    this.#parts.seen({ operation: kind.operation, details, tookMs, steps, client });
+    this.#deps.onTrace({ operation: kind.operation, details, tookMs, steps, client });
     log.info('trace', {
       trace_id: ++this.#lastId,
       operation: kind.operation,
@@ -130,26 +130,26 @@ export class RequestTraces {
     });
   }
 
-  #isTooMany(): boolean {
-    const second = Math.floor(this.#parts.nowMs() / 1000);
-    if (second !== this.#second) this.#inSecond = 0;
+  #isRateLimited(): boolean {
+    const second = Math.floor(this.#deps.nowMs() / 1000);
+    if (second !== this.#second) this.#countInSecond = 0;
     this.#second = second;
-    return ++this.#inSecond > perSecondMax;
+    return ++this.#countInSecond > perSecondMax;
   }
 
   #requestOf({ field }: Kind, slow: SlowCall): Bytes {
     const range = LargeResponse.of(slow.call)?.range;
     if (range !== undefined) return range.request;
-    const encoded = encodedRequestOf(this.#parts, field, slow);
+    const encoded = encodedRequestOf(this.#deps, field, slow);
     return encoded?.bytes.subarray(encoded.start, encoded.end) ?? noBytes;
   }
 
   #stepsOf({ call, tookMs }: SlowCall): readonly Stage[] {
-    const { applying, applyingMs } = this.#parts;
+    const { applying, applyingMs } = this.#deps;
     if (applying() === undefined) {
       // A small range is kept only while it waits for the leader. It is then answered within a turn.
       const hasWaited = call.path === rangePath && call.state instanceof Uint8Array;
-      return hasWaited ? [[agreement, tookMs]] : [];
+      return hasWaited ? [[readIndexStep, tookMs]] : [];
     }
     const ownMs = Math.min(applyingMs(), tookMs);
     return [
@@ -160,9 +160,9 @@ export class RequestTraces {
 }
 
 /** What the line shows of the response. */
-function detailsOf({ counted }: Kind, answer: Bytes): Details {
+function detailsOf({ counted }: Kind, response: Bytes): Details {
   const reader = new Reader();
-  reader.open(answer, 0, answer.length);
+  reader.open(response, 0, response.length);
   let count = 0;
   let revision = 0;
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
@@ -170,7 +170,7 @@ function detailsOf({ counted }: Kind, answer: Bytes): Details {
     if (tag === headerTag) revision = numberAt(reader.view(), revisionTag);
     else reader.skip(tag);
   }
-  if (answer.length === 0) return [];
+  if (response.length === 0) return [];
   const last = ['response_revision', revision] as const;
   return counted === undefined ? [last] : [[counted[0], count], last];
 }

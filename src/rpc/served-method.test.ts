@@ -9,35 +9,35 @@ import { type Bytes, utf8 } from '../base/bytes.js';
 import { type MemberId, noMember } from '../base/ids.js';
 import type { ReadWaiter } from '../member/ports/member-api.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
-import { testVerdicts } from '../server/fixtures/test-admission.js';
+import { testDecisions } from '../server/fixtures/test-admission.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { FairShares } from './clients/fair-shares.js';
 import { Meter } from './clients/meter.js';
-import { LeaderWatch } from './leader-watch.js';
+import { LeaderMonitor } from './leader-watch.js';
 import { ServedMethod } from './served-method.js';
 
 const one = 1n as MemberId;
 const noLeader = { code: 14, text: 'etcdserver: no leader' };
 
 class Seen implements Method {
-  readonly told: string[] = [];
+  readonly events: string[] = [];
 
   constructor(readonly kind: Method['kind']) {}
 
   open(): void {
-    this.told.push('open');
+    this.events.push('open');
   }
 
   message(_: Call, bytes: Bytes, start: number, end: number): void {
-    this.told.push(String.fromCharCode(...bytes.subarray(start, Math.min(end, start + 9))));
+    this.events.push(String.fromCharCode(...bytes.subarray(start, Math.min(end, start + 9))));
   }
 
   halfClosed(): void {
-    this.told.push('halfClosed');
+    this.events.push('halfClosed');
   }
 
   canceled(): void {
-    this.told.push('canceled');
+    this.events.push('canceled');
   }
 }
 
@@ -49,7 +49,7 @@ class Store {
   active = false;
   #waiting: (() => void)[] = [];
 
-  whenWhole(then: () => void): void {
+  afterInstall(then: () => void): void {
     if (this.active) this.#waiting.push(then);
     else then();
   }
@@ -62,9 +62,9 @@ class Store {
 
 /** A guard to which the token `5` says that entry 5 created it. */
 class Logins {
-  isOpen = true;
+  allowsAll = true;
 
-  loginEntry(call: Credentials): number {
+  loginIndex(call: Credentials): number {
     return Number(call.metadata('token') ?? 0);
   }
 }
@@ -80,7 +80,7 @@ class Reader {
 
 function served(kind: Method['kind'] = 'bidi') {
   const raft = { leader: one };
-  const leaders = new LeaderWatch(raft);
+  const leaders = new LeaderMonitor(raft);
   const store = new Store();
   const seen = new Seen(kind);
   const waiting = { bytes: 0, bytesMax: 64 << 20 };
@@ -93,20 +93,20 @@ function served(kind: Method['kind'] = 'bidi') {
     seen,
     method: new ServedMethod(seen, {
       mode: store,
-      restoring: store,
+      restorer: store,
       boundary: {
         caught: (cause) => {
           throw cause;
         },
       },
-      leaders,
+      leaderMonitor: leaders,
       waiting,
-      verdicts: testVerdicts(),
+      decisions: testDecisions(),
       meter: new Meter(allowAllGuard, 0),
       shares: new FairShares({
         requestTimeoutMs: 7000,
         busyMs: () => 0,
-        verdicts: testVerdicts(),
+        decisions: testDecisions(),
         writeBytesMax: 128 << 20,
       }),
       guard,
@@ -122,8 +122,8 @@ test('only streams that require a leader end, after three checks in a row withou
   const { raft, leaders, seen, method } = served();
   const careful = new RecordingCall(method, '/w', { hasleader: 'true' });
   const careless = new RecordingCall(method, '/w');
-  const gone = new RecordingCall(method, '/w', { hasleader: 'true' });
-  gone.cancel();
+  const canceled = new RecordingCall(method, '/w', { hasleader: 'true' });
+  canceled.cancel();
   equal(leaders.streams, 1);
   leaders.check();
   raft.leader = noMember;
@@ -136,7 +136,7 @@ test('only streams that require a leader end, after three checks in a row withou
   leaders.check();
   deepEqual(careful.status, noLeader);
   equal(careless.status, undefined);
-  deepEqual(seen.told, ['open', 'open', 'open', 'canceled', 'canceled']);
+  deepEqual(seen.events, ['open', 'open', 'open', 'canceled', 'canceled']);
   equal(leaders.streams, 0);
 });
 
@@ -145,7 +145,7 @@ test('a stream that requires a leader is refused if there is none', () => {
   raft.leader = noMember;
   deepEqual(new RecordingCall(method, '/w', { hasleader: 'true' }).status, noLeader);
   equal(new RecordingCall(method, '/w').status, undefined);
-  deepEqual(seen.told, ['open']);
+  deepEqual(seen.events, ['open']);
 });
 
 test('messages wait while the store is being replaced', () => {
@@ -161,10 +161,10 @@ test('messages wait while the store is being replaced', () => {
   other.cancel();
   call.write(utf8('c'));
   method.halfClosed(call);
-  deepEqual(seen.told.slice(2), ['a', 'canceled']);
+  deepEqual(seen.events.slice(2), ['a', 'canceled']);
   store.end();
   call.write(utf8('d'));
-  deepEqual(seen.told.slice(4), ['b', 'c', 'halfClosed', 'd']);
+  deepEqual(seen.events.slice(4), ['b', 'c', 'halfClosed', 'd']);
 });
 
 test('the memory of waiting messages is bounded', () => {
@@ -174,35 +174,35 @@ test('the memory of waiting messages is bounded', () => {
   for (const call of calls) call.write(new Uint8Array(1 << 20));
   equal(calls.filter(({ status }) => status?.text === 'etcdserver: too many requests').length, 7);
   store.end();
-  equal(seen.told.length, 70 + 63);
+  equal(seen.events.length, 70 + 63);
   equal(waiting.bytes, 0);
 });
 
 test('messages wait for the login that created their token, and for nothing longer', () => {
   const { seen, method, guard, member, waiting } = served();
-  guard.isOpen = false;
+  guard.allowsAll = false;
   const known = new RecordingCall(method, '/w', { token: '4' });
   const early = new RecordingCall(method, '/w', { token: '5' });
-  const gone = new RecordingCall(method, '/w', { token: '5' });
-  seen.told.length = 0;
+  const canceled = new RecordingCall(method, '/w', { token: '5' });
+  seen.events.length = 0;
   early.write(utf8('a'));
-  gone.write(utf8('x'));
+  canceled.write(utf8('x'));
   known.write(utf8('b'));
-  gone.cancel();
+  canceled.cancel();
   // The entry is applied, but the first message still waits.
   member.applied = 5;
   early.write(utf8('c'));
   method.halfClosed(early);
-  deepEqual(seen.told, ['b', 'canceled']);
+  deepEqual(seen.events, ['b', 'canceled']);
   for (const read of member.reads.splice(0)) read.confirmed();
-  deepEqual(seen.told.slice(2), ['a', 'c', 'halfClosed']);
+  deepEqual(seen.events.slice(2), ['a', 'c', 'halfClosed']);
   equal(waiting.bytes, 0);
 
   // A made-up token names an entry that may never exist.
   const forger = new RecordingCall(method, '/w', { token: '9999999999' });
   forger.write(utf8('f'));
   for (const read of member.reads.splice(0)) read.confirmed();
-  equal(seen.told.at(-1), 'f');
+  equal(seen.events.at(-1), 'f');
   const unlucky = new RecordingCall(method, '/w', { token: '9999999999' });
   unlucky.write(utf8('u'));
   for (const read of member.reads.splice(0)) read.failed('timeout');
@@ -211,7 +211,7 @@ test('messages wait for the login that created their token, and for nothing long
 
 test('without a leader, a call that requires one does not wait for its login', () => {
   const { raft, method, guard } = served('unary');
-  guard.isOpen = false;
+  guard.allowsAll = false;
   raft.leader = noMember;
   const call = new RecordingCall(method, '/w', { token: '5', hasleader: 'true' });
   call.write(utf8('a'));
@@ -220,7 +220,7 @@ test('without a leader, a call that requires one does not wait for its login', (
 
 test('a call that requires a leader, and loses it while it waits for its login, is told so', () => {
   const { method, guard, member } = served('unary');
-  guard.isOpen = false;
+  guard.allowsAll = false;
   const call = new RecordingCall(method, '/w', { token: '5', hasleader: 'true' });
   call.write(utf8('a'));
   for (const read of member.reads) read.failed('timeout');

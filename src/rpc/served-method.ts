@@ -6,35 +6,35 @@
 
 import type { Guard } from '../auth/guard.js';
 import type { Bytes } from '../base/bytes.js';
-import type { Boundary } from '../member/lifecycle/boundary.js';
+import type { ErrorBoundary } from '../member/lifecycle/boundary.js';
 import { backgroundContext, type ReadWaiter } from '../member/ports/member-api.js';
 import type { Mode } from '../member/ports/mode.js';
-import type { Verdicts } from '../member/proposals/admission.js';
-import type { Restoring } from '../member/snapshot/restoring.js';
+import type { AdmissionDecisions } from '../member/proposals/admission.js';
+import type { Restorer } from '../member/snapshot/restoring.js';
 import type { Call, Method } from '../wire/grpc/service.js';
-import { refuse, refuseUnproposed } from './answers.js';
+import { reject, rejectUnproposed } from './answers.js';
 import type { FairShares } from './clients/fair-shares.js';
 import type { Meter } from './clients/meter.js';
 import type { QuotaGate } from './clients/quota-gate.js';
 import type { Lane } from './clients/request-queue.js';
-import type { LeaderWatch } from './leader-watch.js';
+import type { LeaderMonitor } from './leader-watch.js';
 
 /** Estimated memory of a waiting message, in addition to its bytes. */
 const messageBytes = 500;
 
-export interface ServedMethodParts {
+export interface ServedMethodDeps {
   readonly mode: Pick<Mode, 'current'>;
-  readonly restoring: Pick<Restoring, 'whenWhole'>;
+  readonly restorer: Pick<Restorer, 'afterInstall'>;
   /** Told of exceptions, because a request may find damaged values. */
-  readonly boundary: Pick<Boundary, 'caught'>;
-  readonly leaders: LeaderWatch;
+  readonly boundary: Pick<ErrorBoundary, 'caught'>;
+  readonly leaderMonitor: LeaderMonitor;
   /** The memory that the waiting messages of all methods take. Beyond the limit, messages are refused. */
   readonly waiting: { bytes: number; readonly bytesMax: number };
-  readonly verdicts: Verdicts;
+  readonly decisions: AdmissionDecisions;
   readonly meter: Meter;
   readonly shares: FairShares;
   readonly quotaGate?: QuotaGate | undefined;
-  readonly guard: Pick<Guard, 'isOpen' | 'loginEntry'>;
+  readonly guard: Pick<Guard, 'allowsAll' | 'loginIndex'>;
   readonly member: { readonly applied: number; readIndex(waiter: ReadWaiter): void };
 }
 
@@ -44,59 +44,59 @@ export class ServedMethod implements Method {
   readonly #method: Method;
   /** Undefined for a method that is never delayed. */
   readonly #lane: Lane | undefined;
-  readonly #parts: ServedMethodParts;
+  readonly #deps: ServedMethodDeps;
   /** What each call whose token is not known yet still has to deliver, in order. */
-  readonly #early = new Map<Call, (() => void)[]>();
+  readonly #awaitingLogin = new Map<Call, (() => void)[]>();
 
-  constructor(method: Method, parts: ServedMethodParts, lane?: Lane) {
+  constructor(method: Method, deps: ServedMethodDeps, lane?: Lane) {
     this.#lane = lane;
     this.kind = method.kind;
     this.isLongLived = method.isLongLived === true;
     this.#method = method;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   open(call: Call): void {
-    if (this.kind === 'bidi') this.#parts.meter.clientOf(call);
-    if (this.kind === 'unary' || this.#parts.leaders.admit(call, this.#method)) this.#method.open?.(call);
+    if (this.kind === 'bidi') this.#deps.meter.clientOf(call);
+    if (this.kind === 'unary' || this.#deps.leaderMonitor.admit(call, this.#method)) this.#method.open?.(call);
   }
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {
-    const { mode, guard } = this.#parts;
+    const { mode, guard } = this.#deps;
     const { duringInstall } = this.#method;
     const isInstalling = mode.current === 'restoring';
-    if ((!isInstalling || duringInstall === 'serve') && (guard.isOpen || !this.#isEarly(call))) {
-      return this.#begin(call, bytes, start, end);
+    if ((!isInstalling || duringInstall === 'serve') && (guard.allowsAll || !this.#mustAwaitLogin(call))) {
+      return this.#start(call, bytes, start, end);
     }
     // No login is applied before the installation has ended. Go's client repeats a login only after a deadline error.
     if (isInstalling && duringInstall !== undefined)
-      return refuse(call, this.kind === 'unary' ? 'contextDeadlineExceeded' : 'readInterrupted');
-    const { waiting, verdicts, leaders } = this.#parts;
-    if (this.kind === 'unary' && leaders.refuses(call)) return;
-    const held = end - start + messageBytes;
-    if (waiting.bytes + held > waiting.bytesMax) return refuse(call, verdicts.refuse('queueFull', call.usage));
-    verdicts.record(isInstalling ? 'restoring' : 'loginNotApplied', call.usage);
-    waiting.bytes += held;
-    const kept = bytes.slice(start, end);
-    this.#later(call, () => {
-      waiting.bytes -= held;
-      if (!call.ended) this.#begin(call, kept, 0, kept.length);
+      return reject(call, this.kind === 'unary' ? 'contextDeadlineExceeded' : 'readInterrupted');
+    const { waiting, decisions, leaderMonitor } = this.#deps;
+    if (this.kind === 'unary' && leaderMonitor.rejectIfNoLeader(call)) return;
+    const heldBytes = end - start + messageBytes;
+    if (waiting.bytes + heldBytes > waiting.bytesMax) return reject(call, decisions.reject('queueFull', call.usage));
+    decisions.record(isInstalling ? 'restoring' : 'loginNotApplied', call.usage);
+    waiting.bytes += heldBytes;
+    const copy = bytes.slice(start, end);
+    this.#whenReady(call, () => {
+      waiting.bytes -= heldBytes;
+      if (!call.ended) this.#start(call, copy, 0, copy.length);
     });
   }
 
   halfClosed(call: Call): void {
-    this.#later(call, () => {
+    this.#whenReady(call, () => {
       if (!call.ended) this.#method.halfClosed?.(call);
     });
   }
 
   canceled(call: Call, byServer?: boolean): void {
-    if (this.kind !== 'unary') this.#parts.leaders.forget(call);
+    if (this.kind !== 'unary') this.#deps.leaderMonitor.remove(call);
     this.#method.canceled?.(call, byServer);
   }
 
   drained(call: Call): void {
-    const { mode, boundary } = this.#parts;
+    const { mode, boundary } = this.#deps;
     try {
       if (mode.current !== 'halted') this.#method.drained?.(call);
     } catch (cause) {
@@ -104,59 +104,59 @@ export class ServedMethod implements Method {
     }
   }
 
-  #begin(call: Call, bytes: Bytes, start: number, end: number): void {
-    const { meter, shares, quotaGate } = this.#parts;
+  #start(call: Call, bytes: Bytes, start: number, end: number): void {
+    const { meter, shares, quotaGate } = this.#deps;
     const usage = meter.count(call, bytes, start, end);
     const lane = this.#lane;
-    if (shares.arrived(usage, lane, call.receivedMs)) {
-      const beganMs = shares.busyMs();
+    if (shares.admit(usage, lane, call.receivedMs)) {
+      const startedMs = shares.busyMs();
       if (quotaGate === undefined || this.#isWithinQuotas(call, bytes.subarray(start, end)))
         this.#deliver(call, bytes, start, end);
-      shares.charge(usage, lane, beganMs, call.ended ? 0 : end - start);
+      shares.charge(usage, lane, startedMs, call.ended ? 0 : end - start);
     } else if (lane !== undefined) this.#delay(call, lane, bytes.slice(start, end));
   }
 
-  #delay(call: Call, lane: Lane, kept: Bytes): void {
-    this.#parts.shares.delay(call, lane, kept.length, () => {
-      if (this.#isWithinQuotas(call, kept)) this.#deliver(call, kept, 0, kept.length);
+  #delay(call: Call, lane: Lane, copy: Bytes): void {
+    this.#deps.shares.delay(call, lane, copy.length, () => {
+      if (this.#isWithinQuotas(call, copy)) this.#deliver(call, copy, 0, copy.length);
     });
   }
 
   #isWithinQuotas(call: Call, bytes: Bytes): boolean {
-    const { mode, quotaGate } = this.#parts;
+    const { mode, quotaGate } = this.#deps;
     return quotaGate === undefined || mode.current === 'halted' || quotaGate.admits(call, bytes, this.#resume);
   }
 
   /** Many waits for a quota end in the same turn, so the requests queue for their client's share again. */
-  readonly #resume = (call: Call, kept: Bytes): void => {
+  readonly #resume = (call: Call, copy: Bytes): void => {
     if (!call.ended)
-      this.#parts.shares.enqueue(call, this.#lane ?? 'write', kept.length, () =>
-        this.#deliver(call, kept, 0, kept.length),
+      this.#deps.shares.enqueue(call, this.#lane ?? 'write', copy.length, () =>
+        this.#deliver(call, copy, 0, copy.length),
       );
   };
 
   #deliver(call: Call, bytes: Bytes, start: number, end: number): void {
-    const { mode, boundary } = this.#parts;
+    const { mode, boundary } = this.#deps;
     try {
       if (mode.current !== 'halted') return this.#method.message(call, bytes, start, end);
     } catch (cause) {
       boundary.caught(cause);
     }
-    if (!call.ended) refuse(call, this.#parts.verdicts.refuse('repair', call.usage));
+    if (!call.ended) reject(call, this.#deps.decisions.reject('repair', call.usage));
   }
 
   /** Another member may have applied the caller's login before this one. */
-  #isEarly(call: Call): boolean {
-    return this.#early.has(call) || this.#parts.guard.loginEntry(call) > this.#parts.member.applied;
+  #mustAwaitLogin(call: Call): boolean {
+    return this.#awaitingLogin.has(call) || this.#deps.guard.loginIndex(call) > this.#deps.member.applied;
   }
 
-  #later(call: Call, deliver: () => void): void {
-    const { mode, restoring } = this.#parts;
+  #whenReady(call: Call, deliver: () => void): void {
+    const { mode, restorer } = this.#deps;
     if (mode.current === 'restoring' && this.#method.duringInstall === undefined)
-      return restoring.whenWhole(() => this.#later(call, deliver));
-    const queue = this.#early.get(call);
+      return restorer.afterInstall(() => this.#whenReady(call, deliver));
+    const queue = this.#awaitingLogin.get(call);
     if (queue !== undefined) queue.push(deliver);
-    else if (!call.ended && this.#isEarly(call)) this.#awaitLogin(call, deliver);
+    else if (!call.ended && this.#mustAwaitLogin(call)) this.#awaitLogin(call, deliver);
     else deliver();
   }
 
@@ -166,17 +166,17 @@ export class ServedMethod implements Method {
    */
   #awaitLogin(call: Call, deliver: () => void): void {
     const queue = [deliver];
-    this.#early.set(call, queue);
+    this.#awaitingLogin.set(call, queue);
     const release = () => {
-      this.#early.delete(call);
+      this.#awaitingLogin.delete(call);
       for (const next of queue) next();
     };
-    this.#parts.member.readIndex({
+    this.#deps.member.readIndex({
       context: backgroundContext,
       confirmed: release,
       failed: (error) => {
-        if (this.kind === 'unary') refuseUnproposed(call, error);
-        else refuse(call, error);
+        if (this.kind === 'unary') rejectUnproposed(call, error);
+        else reject(call, error);
         release();
       },
     });

@@ -13,36 +13,36 @@ const method = { kind: 'unary', message() {} } as const;
 const state = toBinary(RangeRequestSchema, create(RangeRequestSchema, { key: utf8('a'), limit: 2n }));
 const range = Object.assign(new RecordingCall(method), { path: '/etcdserverpb.KV/Range', state });
 const kvs = ['a', 'b'].map((key) => create(KeyValueSchema, { key: utf8(key) }));
-const answer = toBinary(RangeResponseSchema, create(RangeResponseSchema, { kvs, count: 2n }));
+const response = toBinary(RangeResponseSchema, create(RangeResponseSchema, { kvs, count: 2n }));
 
 test('slow ranges', () => {
   const lines: unknown[] = [];
   const log: Logger = { ...silentLogger, debugEnabled: false, warn: (msg, fields) => lines.push([msg, fields]) };
-  const parts = { log, counters: { slowApplies: 0 }, warningMs: 100 };
+  const deps = { log, counters: { slowApplies: 0 }, warningMs: 100 };
   const slow = {
     call: range,
     tookMs: 1500,
     requestBytes: 5,
     request: undefined,
-    answer,
-    answerBytes: answer.length,
+    response,
+    responseBytes: response.length,
     error: '',
-    stage: 'whole' as const,
+    stage: 'complete' as const,
   };
-  logSlowRange(parts, { ...slow, tookMs: 100 });
-  logSlowRange(parts, { ...slow, stage: 'sent' });
-  logSlowRange(parts, { ...slow, call: Object.assign(new RecordingCall(method), { path: '/etcdserverpb.KV/Put' }) });
+  logSlowRange(deps, { ...slow, tookMs: 100 });
+  logSlowRange(deps, { ...slow, stage: 'sent' });
+  logSlowRange(deps, { ...slow, call: Object.assign(new RecordingCall(method), { path: '/etcdserverpb.KV/Put' }) });
   deepEqual(lines, []);
 
-  logSlowRange(parts, slow);
-  logSlowRange(parts, { ...slow, answer: noBytes, answerBytes: 0, error: 'etcdserver: request timed out' });
-  logSlowRange(parts, { ...slow, answer: noBytes, answerBytes: 5_000_000 });
+  logSlowRange(deps, slow);
+  logSlowRange(deps, { ...slow, response: noBytes, responseBytes: 0, error: 'etcdserver: request timed out' });
+  logSlowRange(deps, { ...slow, response: noBytes, responseBytes: 5_000_000 });
   const took = { took: '1.5s', 'expected-duration': '100ms', prefix: 'read-only range ', request: 'key:"a" limit:2' };
   const line = (response: string, error?: string) => ['apply request took too long', { ...took, response, error }];
   deepEqual(lines, [
-    line(`range_response_count:2 size:${answer.length}`),
+    line(`range_response_count:2 size:${response.length}`),
     line('', 'etcdserver: request timed out'),
     line('size:5000000'),
   ]);
-  equal(parts.counters.slowApplies, 3);
+  equal(deps.counters.slowApplies, 3);
 });

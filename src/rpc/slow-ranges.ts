@@ -13,7 +13,7 @@ import type { SlowCall } from '../wire/grpc/slow-calls.js';
 import { Reader } from '../wire/proto/reader.js';
 import { LargeResponse } from './large-response.js';
 
-export interface SlowRangeParts {
+export interface SlowRangeDeps {
   readonly log: Logger;
   readonly counters: Pick<ServerCounters, 'slowApplies'>;
   readonly warningMs: number;
@@ -22,13 +22,13 @@ export interface SlowRangeParts {
 /** Tag of the keys and values in a response. */
 const kvsTag = 0x12;
 
-export function logSlowRange({ log, counters, warningMs }: SlowRangeParts, slow: SlowCall): void {
+export function logSlowRange({ log, counters, warningMs }: SlowRangeDeps, slow: SlowCall): void {
   const { call, stage, tookMs, error } = slow;
   // How long a client takes to read the response is no fault of the store.
   if (call.path !== '/etcdserverpb.KV/Range' || stage === 'sent' || tookMs <= warningMs) return;
   counters.slowApplies++;
-  const kept = LargeResponse.of(call)?.range?.request ?? call.state;
-  const request = kept instanceof Uint8Array ? kept : slow.request;
+  const saved = LargeResponse.of(call)?.range?.request ?? call.state;
+  const request = saved instanceof Uint8Array ? saved : slow.request;
   log.warn('apply request took too long', {
     took: printDuration(tookMs),
     'expected-duration': printDuration(warningMs),
@@ -40,14 +40,14 @@ export function logSlowRange({ log, counters, warningMs }: SlowRangeParts, slow:
 }
 
 /** A response that is sent in parts is not counted. */
-function responseText({ answer, answerBytes }: SlowCall): string {
-  const count = answer.length === answerBytes ? `range_response_count:${keysIn(answer)} ` : '';
-  return `${count}size:${answerBytes}`;
+function responseText({ response, responseBytes }: SlowCall): string {
+  const count = response.length === responseBytes ? `range_response_count:${countKeys(response)} ` : '';
+  return `${count}size:${responseBytes}`;
 }
 
-function keysIn(answer: Bytes): number {
+function countKeys(response: Bytes): number {
   const reader = new Reader();
-  reader.open(answer, 0, answer.length);
+  reader.open(response, 0, response.length);
   let count = 0;
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
     if (tag === kvsTag) count++;

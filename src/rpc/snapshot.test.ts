@@ -31,7 +31,7 @@ function begin() {
   const taskQueue = new TaskQueue();
   const closed: DatabaseDump[] = [];
   const methods = snapshotMethods({
-    answers,
+    responder: answers,
     taskQueue,
     log: silentLogger,
     nowMs: () => 0,

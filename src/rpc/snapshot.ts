@@ -16,7 +16,7 @@ import type { BetweenEntries } from '../member/applying/between-entries.js';
 import type { DatabaseDump } from '../member/ports/database-dump.js';
 import type { Call, Method } from '../wire/grpc/service.js';
 import { Writer } from '../wire/proto/writer.js';
-import { type Answers, refuse } from './answers.js';
+import { type Responder, reject } from './answers.js';
 import { LargeResponse, LargeResponseMethod, type ResponseSlices, untilWritable } from './large-response.js';
 
 /** Source: etcd's `snapshotSendBufferSize`. */
@@ -29,8 +29,8 @@ const blobTag = 0x1a;
 const versionTag = 0x22;
 const fieldsBytesMax = 64;
 
-export interface SnapshotParts {
-  readonly answers: Answers;
+export interface SnapshotDeps {
+  readonly responder: Responder;
   readonly taskQueue: TaskQueue;
   readonly log: Logger;
   nowMs(): number;
@@ -41,33 +41,33 @@ export interface SnapshotParts {
   storageVersion(): string;
 }
 
-export function snapshotMethods(parts: SnapshotParts): [string, Method][] {
-  return [['/etcdserverpb.Maintenance/Snapshot', new SnapshotMethod(parts)]];
+export function snapshotMethods(deps: SnapshotDeps): [string, Method][] {
+  return [['/etcdserverpb.Maintenance/Snapshot', new SnapshotMethod(deps)]];
 }
 
 class SnapshotMethod extends LargeResponseMethod implements Method {
   readonly kind = 'serverStream';
-  readonly #parts: SnapshotParts;
+  readonly #deps: SnapshotDeps;
 
-  constructor(parts: SnapshotParts) {
+  constructor(deps: SnapshotDeps) {
     super();
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   message(call: Call): void {
-    const { answers, taskQueue } = this.#parts;
-    if (answers.refusedWithoutLeader(call)) return;
-    const permission = answers.callPermission(call, (caller) => answers.guard.root(caller));
-    if (permission !== undefined) LargeResponse.start(call, sendSnapshot(call, this.#parts), { taskQueue, permission });
+    const { responder, taskQueue } = this.#deps;
+    if (responder.rejectIfNoLeader(call)) return;
+    const permission = responder.callPermission(call, (caller) => responder.guard.root(caller));
+    if (permission !== undefined) LargeResponse.start(call, sendSnapshot(call, this.#deps), { taskQueue, permission });
   }
 }
 
 /** Each slice plans a part of the database, or sends one piece of it. */
-function* sendSnapshot(call: Call, parts: SnapshotParts): ResponseSlices {
-  const { log, nowMs } = parts;
-  const version = parts.storageVersion();
+function* sendSnapshot(call: Call, deps: SnapshotDeps): ResponseSlices {
+  const { log, nowMs } = deps;
+  const version = deps.storageVersion();
   const message = new Writer(blobBytes + fieldsBytesMax);
-  const sum = sha256();
+  const checksum = sha256();
   let totalBytes = 0;
   let remaining = 0;
   const fields = () => ({ 'total-bytes': totalBytes, size: printBytes(totalBytes), 'storage-version': version });
@@ -80,35 +80,35 @@ function* sendSnapshot(call: Call, parts: SnapshotParts): ResponseSlices {
   };
 
   // The rest of the database can no longer be read. The client may call again.
-  const lost = () => {
+  const onLost = () => {
     LargeResponse.of(call)?.task.cancel();
     log.warn('gave up a database snapshot whose client is slow, for the disk space that it held back', {
       ...fields(),
       'remaining-bytes': remaining,
     });
-    refuse(call, 'snapshotLost');
+    reject(call, 'snapshotLost');
   };
   let dump: DatabaseDump | undefined;
-  const begin = () => {
+  const startDump = () => {
     if (call.ended) return;
-    dump = parts.beginDump();
-    if (dump === undefined) return refuse(call, 'stopped');
-    dump.whenLost(lost);
+    dump = deps.beginDump();
+    if (dump === undefined) return reject(call, 'stopped');
+    dump.whenLost(onLost);
     LargeResponse.of(call)?.task.wake();
   };
 
   yield* untilWritable(call);
-  let beganMs: number;
+  let startedMs: number;
   try {
-    parts.betweenEntries.run(begin);
+    deps.betweenEntries.run(startDump);
     while (dump === undefined) yield untilWoken;
     while (!dump.plan(workSizes.plannedDumpBytes)) yield;
     totalBytes = remaining = dump.sizeBytes;
-    beganMs = nowMs();
+    startedMs = nowMs();
     log.info('sending database snapshot to client', fields());
     yield* untilWritable(call);
     for (let piece = dump.next(pieceBytes); piece !== undefined; piece = dump.next(pieceBytes)) {
-      sum.update(piece);
+      checksum.update(piece);
       for (let at = 0; at < piece.length; at += blobBytes) {
         const blob = piece.subarray(at, at + blobBytes);
         remaining -= blob.length;
@@ -119,10 +119,10 @@ function* sendSnapshot(call: Call, parts: SnapshotParts): ResponseSlices {
   } finally {
     dump?.close();
   }
-  const digest = sum.digest();
+  const digest = checksum.digest();
   log.info('sending database sha256 checksum to client', { 'total-bytes': totalBytes, 'checksum-size': digest.length });
   send(digest);
   call.end();
-  log.info('successfully sent database snapshot to client', { ...fields(), took: printDuration(nowMs() - beganMs) });
+  log.info('successfully sent database snapshot to client', { ...fields(), took: printDuration(nowMs() - startedMs) });
   return undefined;
 }

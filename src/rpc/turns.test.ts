@@ -80,8 +80,8 @@ function start() {
   for (let i = 0; i < keyCount; i++) member.put(utf8(`k${i * 7919}`), new Uint8Array(100).fill(i % 251), lease);
   member.put(utf8('k0'), utf8('so that there is an older revision'), lease);
   const taskQueue = new TaskQueue();
-  const parts = {
-    answers: member.answers,
+  const deps = {
+    responder: member.answers,
     store: member.store,
     leases: member.leases,
     taskQueue,
@@ -90,7 +90,7 @@ function start() {
   };
   const kv = new KvApplier(member.store, Number.POSITIVE_INFINITY);
   const limits = { maxTxnOps: opsMax, maxRequestBytes: 1_572_864, alarms: { corrupt: false } };
-  const methods = new Map(kvMethods({ ...parts, ...limits, kv }));
+  const methods = new Map(kvMethods({ ...deps, ...limits, kv }));
   const effort = new Effort(member);
   let turns = 0;
   member.sliced = () => {
@@ -107,14 +107,14 @@ function start() {
     member.settle();
     return call;
   };
-  const ask = (name: string, message: Bytes) => {
+  const send = (name: string, message: Bytes) => {
     const call = begin(name, message);
     for (member.sliced(); runTasks(taskQueue, 0) === 0; ) member.sliced();
     member.sliced();
     equal(call.status?.code, 0, call.status?.text);
     return call;
   };
-  return { member, open, begin, ask, taskQueue, effort, turns: () => turns };
+  return { member, open, begin, send, taskQueue, effort, turns: () => turns };
 }
 
 type Op = MessageInitShape<typeof RequestOpSchema>;
@@ -181,8 +181,8 @@ const worst: Readonly<Record<string, readonly [name: string, message: Bytes]>> =
 
 for (const [kind, [name, message]] of Object.entries(worst))
   test(`no turn exceeds its slice: ${kind}`, () => {
-    const { ask, effort, turns } = start();
-    ask(name, message);
+    const { send, effort, turns } = start();
+    send(name, message);
     ok(turns() > 2, 'the request takes more than one turn');
     ok(effort.most <= turnCostMax, `a turn cost ${effort.most}, of ${turns()}`);
   });
@@ -258,9 +258,9 @@ test('a transaction that reads for many turns sees one revision, despite writes 
     store.compactor.step(turns * 100);
   }
   ok(turns > 10 && store.compactor.idle, `${turns} turns`);
-  const answer = fromBinary(TxnResponseSchema, call.sent[0] as Uint8Array);
-  equal(answer.header?.revision, BigInt(revision));
-  for (const { response } of answer.responses) {
+  const reply = fromBinary(TxnResponseSchema, call.sent[0] as Uint8Array);
+  equal(reply.header?.revision, BigInt(revision));
+  for (const { response } of reply.responses) {
     const { count, header } = response.case === 'responseRange' ? response.value : {};
     deepEqual([count, header?.revision], [BigInt(keyCount), BigInt(revision)]);
   }

@@ -19,8 +19,8 @@ import { validateDeleteRange, validatePut, validateRange } from './validate.js';
 
 /** `opsMax` is the flag `max-txn-ops`. It limits each list, and a nested transaction gets what its parent leaves. */
 export function validateTxn(txn: TxnRequest, opsMax: number): ErrorName | undefined {
-  const refused = validateOps(txn, opsMax, 1);
-  if (refused !== undefined) return refused;
+  const error = validateOps(txn, opsMax, 1);
+  if (error !== undefined) return error;
   return disjoint(txn.success) && disjoint(txn.failure) ? undefined : 'duplicateKey';
 }
 
@@ -33,8 +33,8 @@ function validateOps(txn: TxnRequest, opsMax: number, depth: number): ErrorName 
 
 function validateList(list: readonly RequestOp[], opsMax: number, depth: number): ErrorName | undefined {
   for (const op of list) {
-    const refused = validateOp(op, opsMax, depth);
-    if (refused !== undefined) return refused;
+    const error = validateOp(op, opsMax, depth);
+    if (error !== undefined) return error;
   }
   return undefined;
 }
@@ -63,19 +63,19 @@ function disjoint(list: readonly RequestOp[]): boolean {
     else if (op.kind !== 'range') writes++;
   }
   if (writes <= 1 && !nested) return true;
-  return writtenBy(list) !== undefined;
+  return writeSetOf(list) !== undefined;
 }
 
-type Written = { readonly puts: Map<string, Bytes>; readonly deletes: Deletes };
+type WriteSet = { readonly puts: Map<string, Bytes>; readonly deletes: Deletes };
 
 /** What the list writes; undefined if it writes a key twice. */
-function writtenBy(list: readonly RequestOp[]): Written | undefined {
+function writeSetOf(list: readonly RequestOp[]): WriteSet | undefined {
   const puts = new Map<string, Bytes>();
   const deletes = new Deletes(list.filter((op) => op.kind === 'deleteRange').map(intervalOf));
   for (const op of list) {
     if (op.kind !== 'txn') continue;
-    const then = writtenBy(op.success);
-    const otherwise = writtenBy(op.failure);
+    const then = writeSetOf(op.success);
+    const otherwise = writeSetOf(op.failure);
     if (then === undefined || otherwise === undefined) return undefined;
     if (!addPuts(then.puts, puts, deletes, noPuts)) return undefined;
     if (!addPuts(otherwise.puts, puts, deletes, then.puts)) return undefined;
@@ -126,8 +126,8 @@ function intervalOf(deletion: DeleteRangeRequest): Interval {
   return { begin, end };
 }
 
-/** Intervals sorted by `begin`. `furthest[i]` is the greatest end among the first i + 1. */
-type Run = { readonly intervals: readonly Interval[]; readonly furthest: readonly Bytes[] };
+/** Intervals sorted by `begin`. `maxEnds[i]` is the greatest end among the first i + 1. */
+type Run = { readonly intervals: readonly Interval[]; readonly maxEnds: readonly Bytes[] };
 
 /**
  * A set of deleted intervals. Adding many and looking up a key are both O(log^2 n), because a client can send 100,000
@@ -163,12 +163,12 @@ class Deletes {
 
 function runOf(unordered: readonly Interval[]): Run {
   const intervals = unordered.toSorted((a, b) => compareBytes(a.begin, b.begin));
-  const furthest: Bytes[] = [];
+  const maxEnds: Bytes[] = [];
   for (const { end } of intervals) {
-    const before = furthest.at(-1);
-    furthest.push(before !== undefined && compareBytes(before, end) > 0 ? before : end);
+    const before = maxEnds.at(-1);
+    maxEnds.push(before !== undefined && compareBytes(before, end) > 0 ? before : end);
   }
-  return { intervals, furthest };
+  return { intervals, maxEnds };
 }
 
 /** The key is covered if, among the intervals that begin at or before it, the greatest end lies after it. */
@@ -180,5 +180,5 @@ function covers(run: Run, key: Bytes): boolean {
     if (compareBytes((run.intervals[middle] as Interval).begin, key) <= 0) low = middle + 1;
     else high = middle;
   }
-  return low > 0 && compareBytes(run.furthest[low - 1] as Bytes, key) > 0;
+  return low > 0 && compareBytes(run.maxEnds[low - 1] as Bytes, key) > 0;
 }

@@ -105,26 +105,26 @@ test('a nested transaction gets the operations that its parent leaves', () => {
 });
 
 test('duplicate keys, quirk by quirk', () => {
-  const verdict = (...success: OpInit[]) => validateTxn(txn({ success }), 128);
-  equal(verdict(opDelete('a'), opPut('a')), 'duplicateKey');
-  equal(verdict(opPut('a'), opDelete('a')), 'duplicateKey');
-  equal(verdict(opPut('b'), opDelete('a', 'c')), 'duplicateKey');
-  equal(verdict(opPut('c'), opDelete('a', 'c')), undefined);
-  equal(verdict(opPut('a\0'), opDelete('a')), undefined);
-  equal(verdict(opDelete('a', 'c'), opDelete('b', 'd')), undefined);
-  equal(verdict(opPut('a'), opGet('a')), undefined);
+  const validate = (...success: OpInit[]) => validateTxn(txn({ success }), 128);
+  equal(validate(opDelete('a'), opPut('a')), 'duplicateKey');
+  equal(validate(opPut('a'), opDelete('a')), 'duplicateKey');
+  equal(validate(opPut('b'), opDelete('a', 'c')), 'duplicateKey');
+  equal(validate(opPut('c'), opDelete('a', 'c')), undefined);
+  equal(validate(opPut('a\0'), opDelete('a')), undefined);
+  equal(validate(opDelete('a', 'c'), opDelete('b', 'd')), undefined);
+  equal(validate(opPut('a'), opGet('a')), undefined);
   // Literally, "to the last key" is an empty range.
-  equal(verdict(opPut('b'), opDelete('a', '\0')), undefined);
-  equal(verdict(opTxn([opPut('a')], [opPut('a')])), undefined);
-  equal(verdict(opTxn([opPut('a')]), opTxn([], [opPut('a')])), 'duplicateKey');
-  equal(verdict(opTxn([opPut('a')]), opTxn([opPut('a')], [opPut('a')])), 'duplicateKey');
-  equal(verdict(opTxn([opPut('a')]), opPut('a')), 'duplicateKey');
-  equal(verdict(opTxn([opPut('a')]), opDelete('a')), 'duplicateKey');
-  equal(verdict(opTxn([opPut('k')]), opTxn([opDelete('k')])), undefined);
-  equal(verdict(opTxn([opDelete('k')]), opTxn([opPut('k')])), 'duplicateKey');
-  equal(verdict(opPut('k'), opTxn([opDelete('k')])), 'duplicateKey');
-  equal(verdict(opTxn([opPut('k')], [opDelete('k')])), undefined);
-  equal(verdict(opTxn([opPut('a'), opPut('a')])), 'duplicateKey');
+  equal(validate(opPut('b'), opDelete('a', '\0')), undefined);
+  equal(validate(opTxn([opPut('a')], [opPut('a')])), undefined);
+  equal(validate(opTxn([opPut('a')]), opTxn([], [opPut('a')])), 'duplicateKey');
+  equal(validate(opTxn([opPut('a')]), opTxn([opPut('a')], [opPut('a')])), 'duplicateKey');
+  equal(validate(opTxn([opPut('a')]), opPut('a')), 'duplicateKey');
+  equal(validate(opTxn([opPut('a')]), opDelete('a')), 'duplicateKey');
+  equal(validate(opTxn([opPut('k')]), opTxn([opDelete('k')])), undefined);
+  equal(validate(opTxn([opDelete('k')]), opTxn([opPut('k')])), 'duplicateKey');
+  equal(validate(opPut('k'), opTxn([opDelete('k')])), 'duplicateKey');
+  equal(validate(opTxn([opPut('k')], [opDelete('k')])), undefined);
+  equal(validate(opTxn([opPut('a'), opPut('a')])), 'duplicateKey');
 });
 
 test('keys that are not valid text are distinguished', () => {

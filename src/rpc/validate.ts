@@ -22,8 +22,8 @@ export function validateRange(request: RangeRequest): ErrorName | undefined {
 
 /** A stream sends keys in order while it reads them, so it can neither sort nor filter. */
 export function validateRangeStream(request: RangeRequest): ErrorName | undefined {
-  const refused = validateRange(request);
-  if (refused !== undefined) return refused;
+  const error = validateRange(request);
+  if (error !== undefined) return error;
   if (!inKeyOrder(request)) return 'rangeStreamSorted';
   return hasRevisionFilters(request) ? 'rangeStreamFiltered' : undefined;
 }

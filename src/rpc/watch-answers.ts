@@ -9,7 +9,7 @@ import { check } from '../base/check.js';
 import { ServerCounters } from '../base/counters.js';
 import type { MemberApi } from '../member/ports/member-api.js';
 import type { EventBatch } from '../mvcc/watch/event-batch.js';
-import { headRoomBytes } from '../mvcc/watch/event-batch.js';
+import { headroomBytes } from '../mvcc/watch/event-batch.js';
 import type { Watcher } from '../mvcc/watch/watcher.js';
 import type { Call } from '../wire/grpc/service.js';
 import { ResponseHeader } from '../wire/messages/response-header.js';
@@ -20,7 +20,7 @@ import { Writer } from '../wire/proto/writer.js';
 /** The watch id in responses that concern no watcher, or the whole stream. */
 export const invalidWatchId = -1;
 
-export class WatchAnswers {
+export class WatchResponder {
   readonly #member: MemberApi;
   readonly #counters: ServerCounters;
   readonly #header: ResponseHeader;
@@ -37,17 +37,17 @@ export class WatchAnswers {
 
   /** Sends a response without events: created, canceled or progress. */
   control(call: Call, revision: number, watchId: Int64, flags: WatchFlags): void {
-    const beganMs = this.#member.nowMs();
-    const head = this.#begin(revision);
+    const startedMs = this.#member.nowMs();
+    const head = this.#startResponse(revision);
     writeWatchControl(head, this.#header, watchId, flags);
     call.send(head.bytes, 0, head.at);
     const { watchControlSeconds, watchProgressSeconds } = this.#counters;
     const seconds = flags.created || flags.canceled ? watchControlSeconds : watchProgressSeconds;
-    seconds.observe((this.#member.nowMs() - beganMs) / 1000);
+    seconds.observe((this.#member.nowMs() - startedMs) / 1000);
   }
 
   events(call: Call, watcher: Watcher, batch: EventBatch): void {
-    const head = this.#begin(batch.revision);
+    const head = this.#startResponse(batch.revision);
     if (watcher.fragment && batch.encoded > 1) {
       const size = watchHeadSize(this.#header, watcher.id, false) + batch.end - batch.start;
       if (size >= this.#fragmentBytes) {
@@ -62,7 +62,7 @@ export class WatchAnswers {
       call.sendPart(batch.bytes.subarray(batch.start, batch.end));
       return;
     }
-    check(head.at <= headRoomBytes, 'the head fits into the space before the events');
+    check(head.at <= headroomBytes, 'the head fits into the space before the events');
     const start = batch.start - head.at;
     const { bytes } = batch;
     for (let i = 0; i < head.at; i++) bytes[start + i] = head.bytes[i] as number;
@@ -74,12 +74,12 @@ export class WatchAnswers {
    * are marked as fragments.
    */
   #fragments(call: Call, watcher: Watcher, batch: EventBatch): void {
-    const room = this.#fragmentBytes - watchHeadSize(this.#header, watcher.id, true);
+    const eventBytesMax = this.#fragmentBytes - watchHeadSize(this.#header, watcher.id, true);
     let start = batch.start;
     for (let event = 0; event < batch.encoded; ) {
       let end = batch.endOf(event++);
-      while (event < batch.encoded && batch.endOf(event) - start < room) end = batch.endOf(event++);
-      const head = this.#begin(batch.revision);
+      while (event < batch.encoded && batch.endOf(event) - start < eventBytesMax) end = batch.endOf(event++);
+      const head = this.#startResponse(batch.revision);
       writeWatchHead(head, this.#header, watcher.id, event < batch.encoded);
       call.beginMessage(head.at + end - start);
       call.sendPart(head.copy());
@@ -88,7 +88,7 @@ export class WatchAnswers {
     }
   }
 
-  #begin(revision: number): Writer {
+  #startResponse(revision: number): Writer {
     this.#header.revision = revision;
     this.#header.term = this.#member.term;
     this.#head.reset();

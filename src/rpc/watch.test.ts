@@ -17,7 +17,7 @@ import { PlainHistory } from '../server/fixtures/plain-history.js';
 import { RecordingCall } from '../server/fixtures/recording-call.js';
 import { RecordingGuard } from '../server/fixtures/recording-guard.js';
 import { grpcCode } from '../wire/grpc/service.js';
-import { Answers } from './answers.js';
+import { Responder } from './answers.js';
 import { WatchMethod } from './watch.js';
 
 class Server {
@@ -39,9 +39,9 @@ class Server {
         return history.revision;
       },
     };
-    const parts = { hub: this.hub, random: (below: number) => below - 1 };
+    const deps = { hub: this.hub, random: (below: number) => below - 1 };
     const options = { maxRequestBytes, progressNotifyMs: 1000 };
-    this.method = new WatchMethod({ ...parts, answers: new Answers(member as MemberApi, this.guard) }, options);
+    this.method = new WatchMethod({ ...deps, answers: new Responder(member as MemberApi, this.guard) }, options);
   }
 
   put(key: string, value: string): void {
@@ -83,14 +83,14 @@ class Client {
 }
 
 /** A response in short form: `id@revision flags events`. */
-function brief(answer: WatchResponse): string {
-  const words = [`${answer.watchId}@${answer.header?.revision}`];
-  if (answer.created) words.push('created');
-  if (answer.canceled) words.push('canceled');
-  if (answer.fragment) words.push('fragment');
-  if (answer.compactRevision !== 0n) words.push(`compact=${answer.compactRevision}`);
-  if (answer.cancelReason !== '') words.push(answer.cancelReason);
-  for (const { type, kv, prevKv } of answer.events) {
+function brief(response: WatchResponse): string {
+  const words = [`${response.watchId}@${response.header?.revision}`];
+  if (response.created) words.push('created');
+  if (response.canceled) words.push('canceled');
+  if (response.fragment) words.push('fragment');
+  if (response.compactRevision !== 0n) words.push(`compact=${response.compactRevision}`);
+  if (response.cancelReason !== '') words.push(response.cancelReason);
+  for (const { type, kv, prevKv } of response.events) {
     const text = (bytes?: Uint8Array) => new TextDecoder().decode(bytes);
     const previous = prevKv === undefined ? '' : ` was ${text(prevKv.value)}`;
     words.push(`${type === 0 ? 'put' : 'delete'} ${text(kv?.key)}=${text(kv?.value)}/${kv?.modRevision}${previous}`);
@@ -132,7 +132,7 @@ test('create, events, cancel', () => {
 test('a refused creation has a reason, and the stream stays open', () => {
   const server = new Server();
   const client = server.open();
-  const reasons = (answers: WatchResponse[]) => answers.map(brief);
+  const reasons = (responses: WatchResponse[]) => responses.map(brief);
   const compacted = 'etcdserver: mvcc: required revision has been compacted';
   deepEqual(reasons(client.create({ key, startRevision: -1n })), [`-1@1 created canceled ${compacted}`]);
   const empty = '-1@1 created canceled mvcc: watcher range is empty';
@@ -142,17 +142,17 @@ test('a refused creation has a reason, and the stream stays open', () => {
   deepEqual(reasons(client.create({ key, watchId: 5n })), [
     '-1@1 created canceled mvcc: duplicate watch ID provided on the WatchStream',
   ]);
-  server.guard.refusals.set('read', 'permissionDenied');
+  server.guard.rejections.set('read', 'permissionDenied');
   deepEqual(reasons(client.create({ key })), [
     '-1@1 created canceled rpc error: code = PermissionDenied desc = etcdserver: permission denied',
   ]);
-  server.guard.refusals.set('read', 'invalidAuthToken');
+  server.guard.rejections.set('read', 'invalidAuthToken');
   deepEqual(reasons(client.create({ key })), [
     '-1@1 created canceled rpc error: code = Unauthenticated desc = etcdserver: invalid auth token',
   ]);
-  server.guard.refusals.set('read', 'roleNotFound');
+  server.guard.rejections.set('read', 'roleNotFound');
   ok(reasons(client.create({ key }))[0]?.includes('PermissionDenied'));
-  server.guard.refusals.clear();
+  server.guard.rejections.clear();
   deepEqual(client.request({}), []);
   equal(client.call.ended, false);
   equal(client.create({}).length, 1);
@@ -160,15 +160,15 @@ test('a refused creation has a reason, and the stream stays open', () => {
 
 test('a stream whose login has ended is told to resume, and a watcher that lost its permission is canceled', () => {
   for (const headers of [{}, { token: 'ada' }]) {
-    for (const refusal of ['invalidAuthToken', 'authOldRevision', 'userEmpty', 'permissionDenied'] as const) {
+    for (const error of ['invalidAuthToken', 'authOldRevision', 'userEmpty', 'permissionDenied'] as const) {
       const server = new Server();
       const client = server.open(headers);
       client.create({ key: utf8('a') });
-      server.guard.refusals.set('read', refusal);
+      server.guard.rejections.set('read', error);
       server.guard.revision++;
       server.put('a', 'secret');
       const seen = [client.call.status?.code, client.take().map(({ canceled, events }) => [canceled, events.length])];
-      deepEqual(seen, refusal === 'permissionDenied' ? [undefined, [[true, 0]]] : [grpcCode.unavailable, []], refusal);
+      deepEqual(seen, error === 'permissionDenied' ? [undefined, [[true, 0]]] : [grpcCode.unavailable, []], error);
     }
   }
 });
@@ -241,8 +241,8 @@ test('fragments stay below the limit, and all but the last are marked', () => {
   const value = 'v'.repeat(200_000);
   const writes = ['a', 'b', 'c', 'd', 'e'].map((name) => [utf8(name), utf8(value)] as const);
   server.history.write(writes);
-  const answers = client.take();
-  const pieces = answers.filter((answer) => answer.watchId === 0n);
+  const responses = client.take();
+  const pieces = responses.filter((response) => response.watchId === 0n);
   deepEqual(
     pieces.map((piece) => [piece.events.length, piece.fragment]),
     [
@@ -252,11 +252,13 @@ test('fragments stay below the limit, and all but the last are marked', () => {
     ],
   );
   deepEqual(
-    answers.filter((answer) => answer.watchId === 1n).map((answer) => [answer.events.length, answer.fragment]),
+    responses
+      .filter((response) => response.watchId === 1n)
+      .map((response) => [response.events.length, response.fragment]),
     [[5, false]],
   );
-  for (const answer of answers) {
-    for (const { kv } of answer.events) equal(kv?.value.length, 200_000);
+  for (const response of responses) {
+    for (const { kv } of response.events) equal(kv?.value.length, 200_000);
   }
 });
 
@@ -275,8 +277,11 @@ test('all recipients share a large response, and its bytes never change', () => 
   for (const letter of ['a', 'b']) {
     server.history.write(names.map((name) => [utf8(name), utf8(letter.repeat(20_000))]));
     while (server.hub.catchUp());
-    for (const answer of client.take())
-      ok(answer.events.length === names.length && answer.events.every(({ kv }) => kv?.value[999] === utf8(letter)[0]));
+    for (const response of client.take())
+      ok(
+        response.events.length === names.length &&
+          response.events.every(({ kv }) => kv?.value[999] === utf8(letter)[0]),
+      );
   }
   equal(new Set(kept.map(([{ buffer }]) => buffer)).size < kept.length, true);
   for (const [part, copy] of kept) deepEqual(part, copy);

@@ -7,7 +7,7 @@
  */
 
 import { type Caller, callerOf } from '../auth/caller.js';
-import { type Guard, needsLogin, type Refusal } from '../auth/guard.js';
+import { type AuthError, type Guard, needsLogin } from '../auth/guard.js';
 import type { Bytes } from '../base/bytes.js';
 import { compareBytes, text } from '../base/bytes.js';
 import type { ServerCounters } from '../base/counters.js';
@@ -21,12 +21,12 @@ import { variantBit, type Watcher, type WatchSink, type WatchStream } from '../m
 import { type ErrorName, errors, statusText } from '../wire/errors.js';
 import { type Call, grpcCode, type Method } from '../wire/grpc/service.js';
 import { type WatchCreateRequest, WatchRequest } from '../wire/messages/watch-request.js';
-import { decodeFailure, streamRefusal } from '../wire/proto/failure.js';
+import { decodeFailure, streamDecodeError } from '../wire/proto/failure.js';
 import type { Int64 } from '../wire/proto/int64.js';
 import type { Attributes, Span } from '../wire/traces/span.js';
-import { type Answers, refuse } from './answers.js';
+import { type Responder, reject } from './answers.js';
 import { type UserLimits, WatchCount } from './clients/user-limits.js';
-import { invalidWatchId, WatchAnswers } from './watch-answers.js';
+import { invalidWatchId, WatchResponder } from './watch-answers.js';
 
 /** etcd adds this to `max-request-bytes` wherever it limits a message. */
 const overheadBytes = 512 * 1024;
@@ -35,8 +35,8 @@ const unreadResponsesMax = 100;
 const smallShareBytes = 256 << 10;
 const smallestKey = Uint8Array.of(0);
 
-export interface WatchParts {
-  readonly answers: Answers;
+export interface WatchDeps {
+  readonly answers: Responder;
   readonly hub: WatchHub;
   readonly counters?: ServerCounters;
   readonly userLimits?: UserLimits | undefined;
@@ -68,7 +68,7 @@ class ClientWatch implements WatchSink {
 
   constructor(
     readonly call: Call,
-    readonly answers: WatchAnswers,
+    readonly responder: WatchResponder,
     readonly hub: WatchHub,
     readonly guard: Guard,
     /** When the next progress notifications are due. */
@@ -87,11 +87,11 @@ class ClientWatch implements WatchSink {
   }
 
   events(watcher: Watcher, batch: EventBatch): void {
-    const refusal = this.guard.isOpen ? undefined : this.#refusal(watcher);
-    if (refusal === undefined) return this.answers.events(this.call, watcher, batch);
+    const error = this.guard.allowsAll ? undefined : this.#checkPermission(watcher);
+    if (error === undefined) return this.responder.events(this.call, watcher, batch);
     // Clients that lose a stream log in again and resume, whereas a canceled watcher is final.
-    if (needsLogin(refusal)) this.call.fail(grpcCode.unavailable, 'authentication has changed; open the watch again');
-    else this.answers.control(this.call, 0, watcher.id, { canceled: true, cancelReason: reasonOf(refusal) });
+    if (needsLogin(error)) this.call.fail(grpcCode.unavailable, 'authentication has changed; open the watch again');
+    else this.responder.control(this.call, 0, watcher.id, { canceled: true, cancelReason: reasonOf(error) });
     this.#forbidden.delete(watcher);
     this.hub.cancel(this.stream, watcher.id);
   }
@@ -100,22 +100,22 @@ class ClientWatch implements WatchSink {
    * Why the caller may no longer read what it watches. After a change of users, roles or permissions, all watchers are
    * checked again before the next event is sent. Those that have lost their permission end with their next event.
    */
-  #refusal(watcher: Watcher): Refusal {
+  #checkPermission(watcher: Watcher): AuthError {
     const { revision } = this.guard;
     if (revision !== this.#checkedRevision) {
       this.#checkedRevision = revision;
       this.#forbidden.clear();
-      const caller = this.guard.present(this.caller ?? callerOf(this.call, '', 0));
+      const caller = this.guard.refresh(this.caller ?? callerOf(this.call, '', 0));
       for (const each of this.stream.watchers.values()) {
-        const refusal = typeof caller === 'string' ? caller : this.guard.read(caller, each.group.key, rangeEndOf(each));
-        if (refusal !== undefined) this.#forbidden.set(each, refusal);
+        const error = typeof caller === 'string' ? caller : this.guard.read(caller, each.group.key, rangeEndOf(each));
+        if (error !== undefined) this.#forbidden.set(each, error);
       }
     }
     return this.#forbidden.get(watcher);
   }
 
   compacted(watcher: Watcher, compactRevision: number, cancelReason?: string): void {
-    this.answers.control(this.call, 0, watcher.id, {
+    this.responder.control(this.call, 0, watcher.id, {
       canceled: true,
       compactRevision,
       ...(cancelReason && { cancelReason }),
@@ -128,22 +128,22 @@ export class WatchMethod implements Method {
   readonly isLongLived = true;
   readonly #member: MemberApi;
   readonly #hub: WatchHub;
-  readonly #parts: WatchParts;
+  readonly #deps: WatchDeps;
   readonly #watcherBytes: () => number;
   readonly #progressNotifyMs: number;
-  readonly #answers: WatchAnswers;
+  readonly #responder: WatchResponder;
   readonly #clients = new Set<ClientWatch>();
   /** Those whose request for progress waits until their watchers have caught up. */
   readonly #awaitingProgress = new Set<ClientWatch>();
   readonly #request = new WatchRequest();
 
-  constructor(parts: WatchParts, options: WatchOptions) {
-    this.#member = parts.answers.member;
-    this.#hub = parts.hub;
-    this.#parts = parts;
+  constructor(deps: WatchDeps, options: WatchOptions) {
+    this.#member = deps.answers.member;
+    this.#hub = deps.hub;
+    this.#deps = deps;
     this.#watcherBytes = options.watcherBytes ?? (() => Number.POSITIVE_INFINITY);
     this.#progressNotifyMs = Math.max(options.progressNotifyMs, progressNotifyMinMs);
-    this.#answers = new WatchAnswers(this.#member, options.maxRequestBytes + overheadBytes, parts.counters);
+    this.#responder = new WatchResponder(this.#member, options.maxRequestBytes + overheadBytes, deps.counters);
   }
 
   get streams(): WatchStream[] {
@@ -151,31 +151,31 @@ export class WatchMethod implements Method {
   }
 
   open(call: Call): void {
-    if (this.#isFullFor(call)) return refuse(call, 'tooManyWatchers');
+    if (this.#isFullFor(call)) return reject(call, 'tooManyWatchers');
     const client = new ClientWatch(
       call,
-      this.#answers,
+      this.#responder,
       this.#hub,
-      this.#parts.answers.guard,
+      this.#deps.answers.guard,
       this.#nextProgressMs(this.#member.nowMs()),
     );
     call.state = client;
     this.#clients.add(client);
-    const caller = this.#parts.userLimits && this.#parts.answers.guard.identify(call);
+    const caller = this.#deps.userLimits && this.#deps.answers.guard.identify(call);
     if (typeof caller === 'object') this.#checkQuota(client, caller);
   }
 
   /** Returns the reason if the caller may not have another watch. A stream that has none then ends, to free its memory. */
   #checkQuota(client: ClientWatch, caller: Caller): string | undefined {
-    const { userLimits } = this.#parts;
+    const { userLimits } = this.#deps;
     if (userLimits === undefined) return undefined;
     client.count ??= new WatchCount();
-    const refusal = userLimits.watchRefusal(client.call, caller, client.count);
-    if (refusal !== undefined && client.stream.watchers.size === 0) {
+    const error = userLimits.checkWatchLimit(client.call, caller, client.count);
+    if (error !== undefined && client.stream.watchers.size === 0) {
       this.#close(client);
-      client.call.fail(errors.quotaExceeded.code, refusal);
+      client.call.fail(errors.quotaExceeded.code, error);
     }
-    return refusal;
+    return error;
   }
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {
@@ -184,7 +184,7 @@ export class WatchMethod implements Method {
     const failure = this.#request.decode(bytes, start, end);
     if (failure !== decodeFailure.none) {
       this.#close(client);
-      const { code, text } = streamRefusal(failure);
+      const { code, text } = streamDecodeError(failure);
       call.fail(code, text);
       return;
     }
@@ -197,12 +197,11 @@ export class WatchMethod implements Method {
         if (this.#hub.cancel(client.stream, union.watchId)) {
           client.spans.get(union.watchId)?.end();
           client.spans.delete(union.watchId);
-          this.#answers.control(call, this.#member.revision, union.watchId, { canceled: true });
+          this.#responder.control(call, this.#member.revision, union.watchId, { canceled: true });
         }
         break;
       case 'progress':
-        if (!this.#answerProgress(client) && this.#hub.hasOnlyFallenBehind(client.stream))
-          this.#awaitingProgress.add(client);
+        if (!this.#sendProgress(client) && this.#hub.isOnlyLagging(client.stream)) this.#awaitingProgress.add(client);
         break;
       case 'none':
         break;
@@ -214,13 +213,13 @@ export class WatchMethod implements Method {
 
   /** Called after watchers have caught up. */
   caughtUp(): void {
-    for (const client of this.#awaitingProgress) if (client.call.writable) this.#answerProgress(client);
+    for (const client of this.#awaitingProgress) if (client.call.writable) this.#sendProgress(client);
   }
 
-  #answerProgress(client: ClientWatch): boolean {
+  #sendProgress(client: ClientWatch): boolean {
     if (!this.#hub.areAllCurrent(client.stream)) return false;
     this.#awaitingProgress.delete(client);
-    this.#answers.control(client.call, this.#member.revision, invalidWatchId, {});
+    this.#responder.control(client.call, this.#member.revision, invalidWatchId, {});
     return true;
   }
 
@@ -254,9 +253,9 @@ export class WatchMethod implements Method {
       client.progressDueMs = this.#nextProgressMs(nowMs);
       for (const watcher of client.stream.watchers.values()) {
         if (!watcher.progressNotify) continue;
-        const isDue = watcher.quiet && this.#hub.isCurrent(watcher) && client.call.writable;
-        if (isDue) this.#answers.control(client.call, this.#member.revision, watcher.id, {});
-        watcher.quiet = true;
+        const isDue = watcher.isIdle && this.#hub.isCurrent(watcher) && client.call.writable;
+        if (isDue) this.#responder.control(client.call, this.#member.revision, watcher.id, {});
+        watcher.isIdle = true;
       }
     }
   }
@@ -264,7 +263,7 @@ export class WatchMethod implements Method {
   /** Random, so that streams that were opened together are not notified together. */
   #nextProgressMs(nowMs: number): number {
     const spreadMs = Math.floor(this.#progressNotifyMs / 10);
-    return nowMs + this.#progressNotifyMs + this.#parts.random(spreadMs);
+    return nowMs + this.#progressNotifyMs + this.#deps.random(spreadMs);
   }
 
   #close(client: ClientWatch): void {
@@ -278,12 +277,12 @@ export class WatchMethod implements Method {
   #create(client: ClientWatch, request: WatchCreateRequest): void {
     const key = request.keyStart === request.keyEnd ? smallestKey : request.key;
     const { rangeEnd, startRevision } = request;
-    const reason = this.#reasonAgainst(client, key, request);
+    const reason = this.#validateCreate(client, key, request);
     if (reason !== undefined) {
-      if (!client.call.ended) this.#refuse(client, reason);
+      if (!client.call.ended) this.#rejectCreate(client, reason);
       return;
     }
-    const watched = this.#hub.watch(client.stream, {
+    const result = this.#hub.watch(client.stream, {
       id: request.watchId,
       key,
       end: rangeEnd.length === 0 ? endOfKey(key) : isOpenEnd(rangeEnd) ? undefined : rangeEnd,
@@ -295,23 +294,23 @@ export class WatchMethod implements Method {
       progressNotify: request.progressNotify,
       fragment: request.fragment,
     });
-    if (watched.ok) {
-      const { id } = watched.watcher;
+    if (result.ok) {
+      const { id } = result.watcher;
       const { span } = client.call;
       if (span !== undefined) client.spans.set(id, span.child('watch', watchAttributes(key, request)));
-      this.#answers.control(client.call, this.#member.revision, id, { created: true });
+      this.#responder.control(client.call, this.#member.revision, id, { created: true });
     } else {
-      this.#refuse(client, errors[watched.error].text);
+      this.#rejectCreate(client, errors[result.error].text);
     }
   }
 
-  #reasonAgainst(client: ClientWatch, key: Bytes, request: WatchCreateRequest): string | undefined {
+  #validateCreate(client: ClientWatch, key: Bytes, request: WatchCreateRequest): string | undefined {
     const { startRevision, rangeEnd } = request;
     if (startRevision < 0) return errors.compacted.text;
-    const { guard } = this.#parts.answers;
+    const { guard } = this.#deps.answers;
     const caller = guard.identify(client.call);
-    const forbidden = typeof caller === 'string' ? caller : guard.read(caller, key, rangeEnd);
-    if (forbidden !== undefined) return reasonOf(forbidden);
+    const authError = typeof caller === 'string' ? caller : guard.read(caller, key, rangeEnd);
+    if (authError !== undefined) return reasonOf(authError);
     client.caller = typeof caller === 'string' ? undefined : caller;
     const overQuota = client.caller && this.#checkQuota(client, client.caller);
     if (overQuota !== undefined) return overQuota;
@@ -320,9 +319,9 @@ export class WatchMethod implements Method {
     return isEmpty ? errors.watchRangeEmpty.text : undefined;
   }
 
-  #refuse(client: ClientWatch, cancelReason: string): void {
+  #rejectCreate(client: ClientWatch, cancelReason: string): void {
     const flags = { created: true, canceled: true, cancelReason };
-    this.#answers.control(client.call, this.#member.revision, invalidWatchId, flags);
+    this.#responder.control(client.call, this.#member.revision, invalidWatchId, flags);
   }
 }
 

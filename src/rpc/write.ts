@@ -8,7 +8,7 @@ import type { Outcome } from '../apply/outcome.js';
 import type { RequestField } from '../apply/request-field.js';
 import type { CallPermission } from '../auth/call-permission.js';
 import type { Caller } from '../auth/caller.js';
-import type { Refusal } from '../auth/guard.js';
+import type { AuthError } from '../auth/guard.js';
 import { type Bytes, noBytes } from '../base/bytes.js';
 import type { TaskQueue } from '../base/task-queue.js';
 import type { MemberApi, ProposalWaiter } from '../member/ports/member-api.js';
@@ -19,13 +19,13 @@ import type { Call, Method } from '../wire/grpc/service.js';
 import { writePutResponse } from '../wire/messages/kv-responses.js';
 import type { RequestOp } from '../wire/messages/txn-request.js';
 import { type DecodeFailure, decodeFailure } from '../wire/proto/failure.js';
-import { type Answers, refuse, refuseMalformed, refuseTooLarge, refuseUnproposed } from './answers.js';
+import { type Responder, reject, rejectMalformed, rejectTooLarge, rejectUnproposed } from './answers.js';
 import { CallContext } from './call-context.js';
-import { sendLargeAnswer } from './large-answer.js';
+import { sendLargeBody } from './large-answer.js';
 import { LargeResponseMethod } from './large-response.js';
 
-export interface WriteParts {
-  readonly answers: Answers;
+export interface WriteDeps {
+  readonly responder: Responder;
   readonly store: Store;
   readonly kv: KvApplier;
   readonly taskQueue: TaskQueue;
@@ -35,7 +35,7 @@ export interface WriteParts {
 /** Waits for a write, and answers the call with its outcome. */
 export class WriteReply extends CallContext implements ProposalWaiter {
   constructor(
-    private readonly parts: WriteParts,
+    private readonly deps: WriteDeps,
     call: Call,
     private readonly physical: boolean,
     caller?: Caller,
@@ -46,61 +46,61 @@ export class WriteReply extends CallContext implements ProposalWaiter {
   /** `permission` is that of a transaction that only reads. */
   applied(outcome: Outcome, permission?: CallPermission): void {
     const { call } = this;
-    const { answers, store } = this.parts;
+    const { responder, store } = this.deps;
     switch (outcome.kind) {
       case 'put': {
-        const writer = answers.begin(outcome.revision);
-        writePutResponse(writer, answers.header, outcome.prevKv);
+        const writer = responder.startResponse(outcome.revision);
+        writePutResponse(writer, responder.header, outcome.prevKv);
         return call.reply(writer.bytes, 0, writer.at);
       }
       case 'deleteRange':
       case 'txn': {
-        const writer = answers.begin(outcome.revision);
-        answers.header.write(writer);
+        const writer = responder.startResponse(outcome.revision);
+        responder.header.write(writer);
         const body = outcome.body[0] ?? noBytes;
         if (outcome.body.length > 1) {
           call.observer?.replied(writer.bytes, 0, writer.at);
           call.observer?.replied(body, 0, body.length);
-          return sendLargeAnswer(call, [writer.copy(), ...outcome.body], this.parts, permission);
+          return sendLargeBody(call, [writer.copy(), ...outcome.body], this.deps, permission);
         }
         writer.raw(body, 0, body.length);
         return call.reply(writer.bytes, 0, writer.at);
       }
       case 'largeRead': {
-        const writer = answers.begin(outcome.revision);
-        answers.header.write(writer);
-        return sendLargeAnswer(call, [writer.copy(), ...outcome.body], this.parts, permission);
+        const writer = responder.startResponse(outcome.revision);
+        responder.header.write(writer);
+        return sendLargeBody(call, [writer.copy(), ...outcome.body], this.deps, permission);
       }
       case 'compaction':
-        if (!this.physical) return answers.headerOnly(call, outcome.revision);
-        return store.compactor.whenDone({ compacted: () => answers.headerOnly(call, store.revision) });
+        if (!this.physical) return responder.replyHeader(call, outcome.revision);
+        return store.compactor.whenDone({ compacted: () => responder.replyHeader(call, store.revision) });
       case 'tooLarge':
-        return refuseTooLarge(call, outcome.bytes);
-      case 'refused':
-        return refuse(call, outcome.error);
+        return rejectTooLarge(call, outcome.bytes);
+      case 'rejected':
+        return reject(call, outcome.error);
       default:
-        return answers.headerOnly(call, outcome.revision);
+        return responder.replyHeader(call, outcome.revision);
     }
   }
 
   failed(error: ErrorName): void {
-    refuse(this.call, error);
+    reject(this.call, error);
   }
 }
 
 /** A write method. Subclasses decode and validate the request and compute its cost. */
 export abstract class WriteMethod extends LargeResponseMethod implements Method {
   readonly kind = 'unary';
-  protected readonly parts: WriteParts;
-  protected readonly answers: Answers;
+  protected readonly deps: WriteDeps;
+  protected readonly responder: Responder;
   readonly #member: MemberApi;
   protected abstract readonly field: RequestField;
 
-  constructor(parts: WriteParts) {
+  constructor(deps: WriteDeps) {
     super();
-    this.parts = parts;
-    this.answers = parts.answers;
-    this.#member = parts.answers.member;
+    this.deps = deps;
+    this.responder = deps.responder;
+    this.#member = deps.responder.member;
   }
 
   protected abstract decode(bytes: Bytes, start: number, end: number): DecodeFailure;
@@ -116,49 +116,49 @@ export abstract class WriteMethod extends LargeResponseMethod implements Method 
   }
 
   /** Why the caller may not make the request. */
-  protected permissionRefusal(_caller: Caller): Refusal {
+  protected authorize(_caller: Caller): AuthError {
     return undefined;
   }
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {
-    if (this.answers.refusedWithoutLeader(call)) return;
+    if (this.responder.rejectIfNoLeader(call)) return;
     const failure = this.decode(bytes, start, end);
-    if (failure !== decodeFailure.none) return refuseMalformed(call, failure);
+    if (failure !== decodeFailure.none) return rejectMalformed(call, failure);
     const invalid = this.validate();
     const write = invalid === undefined ? this.operation : 'invalid';
-    const reason = this.parts.admission.admit(write, this.cost(), call.usage);
+    const reason = this.deps.admission.admit(write, this.cost(), call.usage);
     if (reason === 'alarmCheck') return this.#awaitAlarmCheck(call, bytes.slice(start, end));
-    if (reason === 'lowResources') return this.#refuseNewKey(call);
+    if (reason === 'lowResources') return this.#rejectNewKey(call);
     const error = reason === undefined ? invalid : reasons[reason];
-    if (error === undefined) this.accepted(call, bytes, start, end);
-    else refuse(call, error);
+    if (error === undefined) this.handle(call, bytes, start, end);
+    else reject(call, error);
   }
 
   /** Only who may write a key learns whether it exists. */
-  #refuseNewKey(call: Call): void {
-    const caller = this.answers.callerOf(call);
-    if (caller !== undefined) refuse(call, this.permissionRefusal(caller) ?? reasons.lowResources);
+  #rejectNewKey(call: Call): void {
+    const caller = this.responder.callerOf(call);
+    if (caller !== undefined) reject(call, this.authorize(caller) ?? reasons.lowResources);
   }
 
   #awaitAlarmCheck(call: Call, bytes: Bytes): void {
-    if (this.answers.callerOf(call) === undefined) return;
+    if (this.responder.callerOf(call) === undefined) return;
     const context = new CallContext(call);
     const decide = () => {
-      const error = this.parts.admission.afterAlarmCheck(call.usage);
+      const error = this.deps.admission.afterAlarmCheck(call.usage);
       if (error === undefined) this.message(call, bytes, 0, bytes.length);
-      else refuse(call, error);
+      else reject(call, error);
     };
-    this.#member.readIndex({ context, confirmed: decide, failed: (error) => refuseUnproposed(call, error) });
+    this.#member.readIndex({ context, confirmed: decide, failed: (error) => rejectUnproposed(call, error) });
   }
 
-  protected accepted(call: Call, bytes: Bytes, start: number, end: number): void {
+  protected handle(call: Call, bytes: Bytes, start: number, end: number): void {
     this.propose(call, bytes, start, end, false);
   }
 
   /** The caller's permissions are checked when the entry is applied. */
   protected propose(call: Call, bytes: Bytes, start: number, end: number, physical: boolean): void {
-    const caller = this.answers.callerOf(call);
+    const caller = this.responder.callerOf(call);
     if (caller === undefined) return;
-    this.#member.propose(this.field, bytes, start, end, new WriteReply(this.parts, call, physical, caller));
+    this.#member.propose(this.field, bytes, start, end, new WriteReply(this.deps, call, physical, caller));
   }
 }

@@ -71,28 +71,28 @@ for (const { keys, valueBytes, putsPerTurn } of [
 }
 
 test('requests that wait are merged, and each is answered and logged', () => {
-  const [merging, patient] = [stage(), stage()];
-  const answered: number[] = [];
-  for (const { put } of [merging, patient]) for (let i = 0; i < 20; i++) put(i % 3, utf8(`${i}`));
+  const [merging, sequential] = [stage(), stage()];
+  const completed: number[] = [];
+  for (const { put } of [merging, sequential]) for (let i = 0; i < 20; i++) put(i % 3, utf8(`${i}`));
   for (const revision of [4, 8, 12, 16]) {
     merging.store.compactor.schedule(revision);
-    merging.store.compactor.whenDone({ compacted: () => answered.push(revision) });
-    patient.store.compactor.schedule(revision);
-    patient.finish();
+    merging.store.compactor.whenDone({ compacted: () => completed.push(revision) });
+    sequential.store.compactor.schedule(revision);
+    sequential.finish();
   }
   merging.finish();
-  deepEqual(answered, [4, 8, 12, 16]);
-  deepEqual(merging.finished, answered);
+  deepEqual(completed, [4, 8, 12, 16]);
+  deepEqual(merging.finished, completed);
   equal(merging.store.compactor.slices, 2);
-  equal(merging.store.values.sizeBytes(), patient.store.values.sizeBytes());
-  deepEqual(merging.store.hashes.all, patient.store.hashes.all.slice(0, 1));
+  equal(merging.store.values.sizeBytes(), sequential.store.values.sizeBytes());
+  deepEqual(merging.store.hashes.all, sequential.store.hashes.all.slice(0, 1));
 
   // A member that has forgotten its hashes, as after a restart, computes the same one.
-  patient.store.hashes.clear();
-  for (const revision of [16, 18, 0]) deepEqual(merging.hash(revision), patient.hash(revision));
-  for (const { store, finish } of [merging, patient]) {
+  sequential.store.hashes.clear();
+  for (const revision of [16, 18, 0]) deepEqual(merging.hash(revision), sequential.hash(revision));
+  for (const { store, finish } of [merging, sequential]) {
     store.compactor.schedule(19);
     finish();
   }
-  deepEqual(merging.store.hashes.at(19), patient.store.hashes.all[0]);
+  deepEqual(merging.store.hashes.at(19), sequential.store.hashes.all[0]);
 });

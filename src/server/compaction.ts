@@ -10,22 +10,22 @@ type Clock = Pick<World, 'nowMs' | 'wallMs'>;
 /** Must be woken when a compaction is scheduled, and when it falls behind. */
 export function* compactions({ compactor }: Store, counters: MvccCounters, clock: Clock): Slices {
   /** Start of the running compaction. Undefined if there is none. */
-  let sinceMs: number | undefined;
-  const slice = (nowMs: number) => {
-    sinceMs ??= nowMs;
+  let startedMs: number | undefined;
+  const runSlice = (nowMs: number) => {
+    startedMs ??= nowMs;
     // Read before the step, because the step may end this phase of the compaction.
     const pauseMs = compactor.isInIndex ? counters.indexCompactionPauseMs : counters.compactionPauseMs;
     compactor.step(nowMs);
     pauseMs.observe(clock.nowMs() - nowMs);
     if (!compactor.idle) return;
-    counters.compactionTotalMs.observe(clock.nowMs() - sinceMs);
+    counters.compactionTotalMs.observe(clock.nowMs() - startedMs);
     counters.lastCompactionSeconds = Math.floor(clock.wallMs() / 1000);
-    sinceMs = undefined;
+    startedMs = undefined;
   };
-  for (let restMs = untilWoken; ; ) {
-    const nowMs: number = yield restMs;
-    if (compactor.nextStepAtMs <= nowMs || compactor.isBehind) slice(nowMs);
-    if (compactor.isBehind) restMs = 0;
-    else restMs = compactor.idle ? untilWoken : Math.max(0, compactor.nextStepAtMs - nowMs);
+  for (let sleepMs = untilWoken; ; ) {
+    const nowMs: number = yield sleepMs;
+    if (compactor.nextStepAtMs <= nowMs || compactor.isBehind) runSlice(nowMs);
+    if (compactor.isBehind) sleepMs = 0;
+    else sleepMs = compactor.idle ? untilWoken : Math.max(0, compactor.nextStepAtMs - nowMs);
   }
 }

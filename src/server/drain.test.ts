@@ -10,5 +10,5 @@ for (const isStopping of [true, false])
     servers.request(1, Lease.method.leaseGrant, { ID: 1n, TTL: 3n });
     if (isStopping) servers.member(1).server.drain(() => {});
     servers.pass(5000);
-    equal(servers.request(1, Lease.method.leaseLeases, {}).answers[0]?.leases.length, isStopping ? 1 : 0);
+    equal(servers.request(1, Lease.method.leaseLeases, {}).responses[0]?.leases.length, isStopping ? 1 : 0);
   });

@@ -10,7 +10,7 @@ import { workSizes } from '../base/work-sizes.js';
 import { KV, Lease, Watch } from '../gen/etcdserverpb/rpc_pb.js';
 import { grpcCode } from '../wire/grpc/service.js';
 import { MemoryServers } from './fixtures/memory-servers.js';
-import { readMetrics } from './member-metrics.js';
+import { updateMetrics } from './member-metrics.js';
 
 const leases = 100;
 const everything = { key: utf8('k'), rangeEnd: utf8('l'), serializable: true };
@@ -21,7 +21,7 @@ function install<T>(
   during?: (servers: MemoryServers, number: number) => void,
 ) {
   const usual = { ...workSizes };
-  Object.assign(workSizes, { readCost: 10, wholeRangeKeys: 5, loadedRevisions: 1, smallTxnCost: 1 });
+  Object.assign(workSizes, { readCost: 10, inlineRangeKeys: 5, loadedRevisions: 1, smallTxnCost: 1 });
   try {
     const servers = new MemoryServers(3, { snapshotCount: 20, catchUpEntries: 1, sliceCost: 100 });
     const leader = Number(servers.leader?.id);
@@ -36,10 +36,10 @@ function install<T>(
     for (let i = 0; i < 100; i++, servers.turn()) servers.member(leader).put('k0');
     servers.pass(500);
     servers.heal();
-    servers.until(() => member.parts.logWriter.isReceiving, 'a snapshot');
+    servers.until(() => member.assembled.logWriter.isReceiving, 'a snapshot');
     const result = interrupted(servers, number);
-    servers.until(() => member.parts.mode.current === 'restoring', 'an install');
-    for (; member.parts.mode.current === 'restoring'; servers.turn()) during?.(servers, number);
+    servers.until(() => member.assembled.mode.current === 'restoring', 'an install');
+    for (; member.assembled.mode.current === 'restoring'; servers.turn()) during?.(servers, number);
     servers.pass(3000);
     return result;
   } finally {
@@ -48,13 +48,13 @@ function install<T>(
 }
 
 test('a list of leases begins again', () => {
-  const { answers } = install((servers, number) => {
+  const { responses } = install((servers, number) => {
     const call = servers.call(number, Lease.method.leaseLeases, {});
     for (let i = 0; i < 12; i++) runTasks(servers.taskQueue(number), servers.nowMs);
     equal(call.ended, false);
     return call;
   });
-  equal(new Set(answers[0]?.leases.map(({ ID }) => ID)).size, leases);
+  equal(new Set(responses[0]?.leases.map(({ ID }) => ID)).size, leases);
 });
 
 test('a read-only transaction begins again', () => {
@@ -64,8 +64,8 @@ test('a read-only transaction begins again', () => {
       value: { ...everything, countOnly: true, minModRevision: 1n, revision: 100n },
     } as const,
   }));
-  const { answers } = install((servers, number) => servers.call(number, KV.method.txn, { success }));
-  equal(answers[0]?.header?.revision, 201n);
+  const { responses } = install((servers, number) => servers.call(number, KV.method.txn, { success }));
+  equal(responses[0]?.header?.revision, 201n);
 });
 
 test('a large range is unavailable, and not compacted', () => {
@@ -83,16 +83,16 @@ test('headers and metrics keep the revision from before', () => {
   install(
     () => {},
     (servers, number) => {
-      const [{ parts }, counters] = [servers.member(number), new Counters()];
-      readMetrics(parts, counters);
-      seen.add([parts.member.revision, counters.mvcc.currentRevision, counters.mvcc.keys].join());
+      const [{ assembled }, counters] = [servers.member(number), new Counters()];
+      updateMetrics(assembled, counters);
+      seen.add([assembled.member.revision, counters.mvcc.currentRevision, counters.mvcc.keys].join());
     },
   );
   deepEqual([...seen], ['101,101,100']);
 });
 
 test('progress never goes back, and never passes an event', () => {
-  const { answers } = install(
+  const { responses } = install(
     (servers, number) =>
       servers.call(number, Watch.method.watch, {
         requestUnion: { case: 'createRequest', value: { key: utf8('k0'), progressNotify: true } },
@@ -103,11 +103,11 @@ test('progress never goes back, and never passes an event', () => {
         Object.assign(sink, { progressDueMs: 0 });
     },
   );
-  let told = 0n;
-  for (const { header, events } of answers) {
-    ok(events.every(({ kv }) => (kv?.modRevision ?? 0n) > told));
-    ok((header?.revision ?? 0n) >= told);
-    told = header?.revision ?? 0n;
+  let reported = 0n;
+  for (const { header, events } of responses) {
+    ok(events.every(({ kv }) => (kv?.modRevision ?? 0n) > reported));
+    ok((header?.revision ?? 0n) >= reported);
+    reported = header?.revision ?? 0n;
   }
-  equal(answers.flatMap(({ events }) => events).length, 100);
+  equal(responses.flatMap(({ events }) => events).length, 100);
 });

@@ -3,13 +3,13 @@
 import type { Counters } from '../base/counters.js';
 import { noMember } from '../base/ids.js';
 import { leaseBytes } from '../lease/store.js';
-import type { Assembled } from '../member/assembly.js';
+import type { AssembledMember } from '../member/assembly.js';
 
-export function readMetrics(assembled: Assembled, counters: Counters): void {
+export function updateMetrics(assembled: AssembledMember, counters: Counters): void {
   const { member, logWriter, events, store, hub, background, summary, deadlines, leaseTasks } = assembled;
   const { repair, options, resources } = assembled;
   const { server, mvcc, lease } = counters;
-  const state = summary.figures;
+  const state = summary.stats;
   server.hasLeader = member.leader === noMember ? 0 : 1;
   server.isLeader = member.isLeader ? 1 : 0;
   server.isLearner = events.isLearner ? 1 : 0;
@@ -23,7 +23,7 @@ export function readMetrics(assembled: Assembled, counters: Counters): void {
   server.proposalsPending = member.pendingProposals;
   server.proposalsFailed = member.failedProposals;
   server.isCopy = repair.isCopy ? 1 : 0;
-  server.diskWaitSeconds = Math.max(0, member.nowMs() - logWriter.waitsSinceMs) / 1000;
+  server.diskWaitSeconds = Math.max(0, member.nowMs() - logWriter.pendingSinceMs) / 1000;
   server.leaseBytes = state.leases * leaseBytes;
   server.watchBytes = hub.memoryBytes;
   server.watchBudgetBytes = Number.isFinite(resources.watcherBytes) ? Math.floor(resources.watcherBytes) : 0;

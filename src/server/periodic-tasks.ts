@@ -14,11 +14,11 @@
  * The other timers belong to the host, because they need files, sockets or the process, or must outlive a server. Most
  * of them share the heartbeat's wake-ups (net/wake-ups.ts):
  *
- *     each heartbeat       the lifecycle begins a repair's step if it is due   member/supervisor.ts
- *     five times a second  the event loop's delay and the garbage are checked  host/process/
+ *     each heartbeat       the lifecycle starts a repair step if one is due    member/supervisor.ts
+ *     five times a second  event loop delay and garbage are checked            host/process/
  *     twice a second       connections check deadlines and keepalives          net/listener.ts
- *     twice a second       the key index is saved, if enough has changed       disk/saved-index.ts
- *     each second          the file system is asked for its free space         disk/space/member-space.ts
+ *     twice a second       the key index is saved, if enough has changed       disk/values/saved-index.ts
+ *     each second          the free disk space is polled                       disk/space/member-space.ts
  *     every few seconds    peers are probed, and their streams checked         net/peers/
  *     every 30 s           log files that are no longer needed are deleted     disk/
  *     --scrub-interval     the scrub reads the files                           disk/scrub/
@@ -30,23 +30,23 @@ import { RecentShares } from '../base/thread-time.js';
 import type { Gateway } from '../http/json/gateway.js';
 import type { Recorder } from '../http/ui-api/recorder.js';
 import type { Writes } from '../http/v2/writes.js';
-import type { Assembled } from '../member/assembly.js';
+import type { AssembledMember } from '../member/assembly.js';
 import type { MemberProbe } from './member-probe.js';
 import type { PeriodicTask } from './scheduler.js';
 import type { MemberServices } from './services.js';
 
 /** The parts of the HTTP endpoints that keep time. */
-export interface TimedEndpoints {
+export interface HttpTickers {
   readonly gateway: Gateway;
   readonly recorder: Recorder;
   readonly probe: MemberProbe;
   readonly v2Writes: Writes | undefined;
 }
 
-export function periodicTasks(parts: Assembled, services: MemberServices, http: TimedEndpoints): PeriodicTask[] {
-  const { member, committer, repair, resources, disk, background, store, tokens, options } = parts;
-  const { reconfiguration, transfer, departure, leaseTasks, fullDiskExit } = parts;
-  const recentShares = new RecentShares(parts.counters.server);
+export function periodicTasks(assembled: AssembledMember, services: MemberServices, http: HttpTickers): PeriodicTask[] {
+  const { member, committer, repair, resources, disk, background, store, tokens, options } = assembled;
+  const { reconfiguration, transfer, permanentStop, leaseTasks, fullDiskExit } = assembled;
+  const recentShares = new RecentShares(assembled.counters.server);
   return [
     // Raft sends a heartbeat, or campaigns after 1 to 2 election timeouts. Proposals and reads fail after the request timeout.
     { duringInstall: true, run: () => member.tick() },
@@ -56,7 +56,7 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
     { run: (nowMs) => committer.tick(nowMs) },
 
     // Asks a new or reconnected leader whether it has this member's history, for up to 30 s.
-    { duringInstall: true, run: () => parts.inbox.historyGuard?.tick() },
+    { duringInstall: true, run: () => assembled.inbox.historyGuard?.tick() },
     // Keeps the list of peers in the data directory current, for a repair that has nothing else to go by.
     { run: () => repair.recordMembers() },
     // Notices after three heartbeats that the leader counts on entries that this member's log has lost.
@@ -104,7 +104,7 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
     // Ends the transfers of leadership that have succeeded, or have reached the deadline that their caller gave.
     { duringInstall: true, run: (nowMs) => transfer.tick(nowMs) },
     // Stops this member a second after it has applied its own removal.
-    { duringInstall: true, run: (nowMs) => departure.tick(nowMs) },
+    { duringInstall: true, run: (nowMs) => permanentStop.tick(nowMs) },
     // Every 500 ms, the leader revokes expired leases, and writes checkpoints of the others if that feature is on.
     { run: (nowMs) => leaseTasks.tick(nowMs) },
     // Says which members keep the v2 store. The leader expires its keys every 500 ms.
@@ -114,7 +114,7 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
     // The leader decides the cluster's version every 4 s, and checks for the end of a downgrade every --downgrade-check-time (5 s).
     { needs: 'leadership', run: (nowMs) => background.versions.tick(nowMs) },
     // After a canceled downgrade, tries every 4 s to restore the cluster's version.
-    { needs: 'leader', run: (nowMs) => parts.downgrades.tick(nowMs) },
+    { needs: 'leader', run: (nowMs) => assembled.downgrades.tick(nowMs) },
     // Disarms the alarms of removed members.
     { needs: 'leader', run: () => background.removedAlarms.check() },
     // With --auto-compaction-retention, every member notes revisions, and the leader compacts: once per period
@@ -132,7 +132,7 @@ export function periodicTasks(parts: Assembled, services: MemberServices, http: 
     // Forgets the simple tokens that were not used for --auth-token-ttl (5 min).
     { run: (nowMs) => tokens.tick(nowMs) },
     // Starts the thread for passwords, once the cluster has had a user or a role.
-    { run: () => parts.auth.revision > 1 && services.passwords.prepare?.() },
+    { run: () => assembled.auth.revision > 1 && services.passwords.prepare?.() },
     // Ends the calls through the JSON gateway whose deadline has passed.
     { duringInstall: true, run: (nowMs) => http.gateway.tick(nowMs) },
     // Sends progress notifications to the quiet watchers that asked for them, every --watch-progress-notify-interval (10 min).

@@ -21,9 +21,9 @@ function installing(t: TestContext, hasUsers: boolean) {
   const leader = Number(servers.leader?.id);
   const number = leader === 1 ? 2 : 1;
   const member = servers.member(number);
-  servers.answer = ({ server }, { method, path, headers, body }, answered) =>
+  servers.handlePeer = ({ server }, { method, path, headers, body }, respond) =>
     ask(server.http.peer, { method, path, query: '', host: '', headers, body, secure: false }, (response) =>
-      answered({
+      respond({
         ...response,
         body: typeof response.body === 'string' ? utf8(response.body) : (response.body ?? noBytes),
       }),
@@ -37,7 +37,7 @@ function installing(t: TestContext, hasUsers: boolean) {
   for (let i = 0; i < 200; i++) servers.request(leader, KV.method.put, { key: utf8(`k${i}`) }, rootToken);
   servers.pass(500);
   servers.heal();
-  servers.until(() => member.parts.restoring.phase === 'importing', 'an installation');
+  servers.until(() => member.assembled.restorer.phase === 'importing', 'an installation');
   member.isStalled = true;
 
   /** Each caller renews once, as through the JSON gateway. Returns the times to live, or the errors. */
@@ -46,12 +46,12 @@ function installing(t: TestContext, hasUsers: boolean) {
     for (const call of calls) call.method.halfClosed?.(call);
     meanwhile();
     servers.until(() => calls.every(({ ended }) => ended), 'the renewals', 1000);
-    equal(member.parts.mode.current, 'restoring');
-    return calls.map(({ answers, refusal }) => answers[0]?.TTL ?? refusal);
+    equal(member.assembled.mode.current, 'restoring');
+    return calls.map(({ responses, error }) => responses[0]?.TTL ?? error);
   };
   const untilLoading = () => {
     member.isStalled = false;
-    servers.until(() => member.parts.restoring.phase === 'loading', 'the end of the import');
+    servers.until(() => member.assembled.restorer.phase === 'loading', 'the end of the import');
   };
   return { servers, leader, number, renew, untilLoading };
 }
@@ -77,10 +77,10 @@ test('without users, renewals go on throughout the installation', (t) => {
 
 test('a renewal that did not reach the leader is sent again', (t) => {
   const { servers, renew } = installing(t, false);
-  const { answer } = servers;
-  servers.answer = (_member, _request, answered) => answered(undefined);
+  const { handlePeer } = servers;
+  servers.handlePeer = (_member, _request, respond) => respond(undefined);
   deepEqual(
-    renew(() => Object.assign(servers, { answer })),
+    renew(() => Object.assign(servers, { handlePeer })),
     [900n],
   );
 });

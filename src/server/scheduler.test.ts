@@ -4,19 +4,19 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type MemberId, noMember } from '../base/ids.js';
 import { ThreadTime } from '../base/thread-time.js';
-import { Boundary } from '../member/lifecycle/boundary.js';
+import { ErrorBoundary } from '../member/lifecycle/boundary.js';
 import { Mode } from '../member/ports/mode.js';
-import type { RestoringFollower } from '../member/snapshot/restoring.js';
+import type { RestoreListener } from '../member/snapshot/restoring.js';
 import { type PeriodicTask, Scheduler } from './scheduler.js';
 
 function stage(tasks: Record<string, Omit<PeriodicTask, 'run'>>) {
   let nowMs = 0;
-  const followers: RestoringFollower[] = [];
+  const followers: RestoreListener[] = [];
   const member = { leader: noMember, isLeader: false, nowMs: () => nowMs };
-  const restoring = { follow: (follower: RestoringFollower) => followers.push(follower) };
+  const restorer = { addListener: (follower: RestoreListener) => followers.push(follower) };
   const mode = new Mode();
-  const boundary = new Boundary(mode, undefined);
-  const scheduler = new Scheduler({ member, mode, boundary, restoring, thread: new ThreadTime() });
+  const boundary = new ErrorBoundary(mode, undefined);
+  const scheduler = new Scheduler({ member, mode, boundary, restorer, thread: new ThreadTime() });
   const { longTasks } = scheduler;
   scheduler.shares.add({
     name: 'background',
@@ -73,10 +73,10 @@ test('long tasks wait for the end of a restore', () => {
   const { scheduler, followers } = stage({});
   let steps = 0;
   scheduler.longTasks.start(later(() => steps++));
-  followers[0]?.began?.();
+  followers[0]?.restoreStarted?.();
   scheduler.work();
   equal(steps, 0);
-  followers[0]?.ended();
+  followers[0]?.restoreEnded();
   scheduler.work();
   equal(steps, 1);
 });

@@ -11,10 +11,10 @@
 import { noMember } from '../base/ids.js';
 import { TaskQueue } from '../base/task-queue.js';
 import type { ThreadTime } from '../base/thread-time.js';
-import type { Boundary } from '../member/lifecycle/boundary.js';
+import type { ErrorBoundary } from '../member/lifecycle/boundary.js';
 import type { MemberApi } from '../member/ports/member-api.js';
 import type { Mode } from '../member/ports/mode.js';
-import type { Restoring } from '../member/snapshot/restoring.js';
+import type { Restorer } from '../member/snapshot/restoring.js';
 import { TimeShares } from './time-shares.js';
 
 export interface PeriodicTask {
@@ -27,16 +27,16 @@ export interface PeriodicTask {
   readonly run: (nowMs: number) => void;
 }
 
-export interface SchedulerParts {
+export interface SchedulerDeps {
   readonly member: Pick<MemberApi, 'leader' | 'isLeader' | 'nowMs'>;
-  readonly boundary: Pick<Boundary, 'run'>;
+  readonly boundary: Pick<ErrorBoundary, 'run'>;
   readonly mode: Pick<Mode, 'current'>;
-  readonly restoring: Pick<Restoring, 'follow'>;
+  readonly restorer: Pick<Restorer, 'addListener'>;
   readonly thread: ThreadTime;
 }
 
 /** All of these have one shape, unlike the rows of the table, so a tick reads them quickly. */
-interface Scheduled {
+interface ScheduledTask {
   readonly run: (nowMs: number) => void;
   readonly everyMs: number;
   readonly needs: PeriodicTask['needs'];
@@ -47,25 +47,28 @@ interface Scheduled {
 export class Scheduler {
   readonly longTasks: TaskQueue;
   readonly shares: TimeShares;
-  readonly #parts: SchedulerParts;
-  readonly #periodic: Scheduled[] = [];
+  readonly #deps: SchedulerDeps;
+  readonly #periodic: ScheduledTask[] = [];
 
-  constructor(parts: SchedulerParts) {
-    this.#parts = parts;
-    this.longTasks = new TaskQueue(() => parts.member.nowMs());
-    this.shares = new TimeShares(parts.thread, () => parts.mode.current !== 'running');
-    parts.restoring.follow({ began: () => this.longTasks.pause(), ended: () => this.longTasks.resume() });
+  constructor(deps: SchedulerDeps) {
+    this.#deps = deps;
+    this.longTasks = new TaskQueue(() => deps.member.nowMs());
+    this.shares = new TimeShares(deps.thread, () => deps.mode.current !== 'running');
+    deps.restorer.addListener({
+      restoreStarted: () => this.longTasks.pause(),
+      restoreEnded: () => this.longTasks.resume(),
+    });
   }
 
   add({ run, everyMs, needs, duringInstall }: PeriodicTask): void {
     if (everyMs !== undefined && !(everyMs > 0)) return;
-    const dueMs = this.#parts.member.nowMs() + (everyMs ?? 0);
+    const dueMs = this.#deps.member.nowMs() + (everyMs ?? 0);
     this.#periodic.push({ run, everyMs: everyMs ?? 0, needs, duringInstall: duringInstall === true, dueMs });
   }
 
   /** Called once per heartbeat interval. */
   tick(): void {
-    const { member, boundary } = this.#parts;
+    const { member, boundary } = this.#deps;
     const nowMs = member.nowMs();
     for (const task of this.#periodic) {
       if (nowMs < task.dueMs) continue;
@@ -74,8 +77,8 @@ export class Scheduler {
     }
   }
 
-  #mayRun({ needs, duringInstall }: Scheduled): boolean {
-    const { member, mode } = this.#parts;
+  #mayRun({ needs, duringInstall }: ScheduledTask): boolean {
+    const { member, mode } = this.#deps;
     if (mode.current === 'restoring' && !duringInstall) return false;
     return needs === undefined || (needs === 'leader' ? member.leader !== noMember : member.isLeader);
   }
@@ -92,8 +95,8 @@ export class Scheduler {
 
   /** Runs slices, and `endSlice` after each. Returns the milliseconds until one is due again, or `Infinity`. */
   work(endSlice = (): void => {}): number {
-    const { boundary, mode } = this.#parts;
+    const { boundary, mode } = this.#deps;
     if (boundary.run(() => this.shares.run(endSlice)) === true) return 0;
-    return mode.current === 'running' ? this.longTasks.restMs() : Number.POSITIVE_INFINITY;
+    return mode.current === 'running' ? this.longTasks.sleepMs() : Number.POSITIVE_INFINITY;
   }
 }

@@ -30,7 +30,7 @@ const options: ServerOptions = {
   warningUnaryMs: Number.POSITIVE_INFINITY,
   grpc: {},
   endpoints: { rules: { cors: [], hostWhitelist: [] }, extensiveMetrics: false, gateway: false, features: [] },
-  httpApart: false,
+  hasHttpPorts: false,
   bodyBytesMax: 1 << 20,
 };
 
@@ -53,7 +53,7 @@ function stage() {
     log: silentLogger,
     recovered: emptyLog,
     founders: () => [{ id, name: 'm', peerUrls: ['http://m'], clientUrls: [], isLearner: false }],
-    around: noProcess,
+    processView: noProcess,
     defragment: () => fail(),
     passwords: plainPasswords,
   });
@@ -72,7 +72,7 @@ test('a watcher whose stream drains after the end of a turn catches up without a
   const { server, put, work } = stage();
   const call = new TypedCall(server.services.methods, Watch.method.watch, undefined);
   call.say({ requestUnion: { case: 'createRequest', value: { key } } });
-  const revisions = () => call.answers.flatMap(({ events }) => events.map(({ kv }) => kv?.modRevision));
+  const revisions = () => call.responses.flatMap(({ events }) => events.map(({ kv }) => kv?.modRevision));
   call.writable = false;
   put();
   server.endTurn();

@@ -3,7 +3,7 @@
  *
  * It is driven by events. Production (`host/`) and the simulator (`sim/`) run the same code on different machines.
  *
- *     requests, messages of peers, `persisted`  ->  endTurn()  ->  answers go out  ->  work(), while there is any
+ *     requests, peer messages, `persisted`  ->  endTurn()  ->  responses sent  ->  work(), while there is any
  *
  * All events between two calls of `endTurn` form one batch, which needs one write to the log and one read index. `work`
  * runs queued work in slices, until it is the turn of the sockets again.
@@ -16,7 +16,7 @@ import { Gateway } from '../http/json/gateway.js';
 import { countMethods } from '../http/metrics/grpc-metrics.js';
 import { Recorder } from '../http/ui-api/recorder.js';
 import { SlowRequests } from '../http/ui-api/slow-requests.js';
-import { type Assembled, type AssemblyParts, assemble } from '../member/assembly.js';
+import { type AssembledMember, type AssemblyDeps, assemble } from '../member/assembly.js';
 import type { MemberOptions } from '../member/config/options.js';
 import type { Store } from '../mvcc/store.js';
 import type { AuditSink } from '../rpc/clients/audit-log.js';
@@ -49,7 +49,7 @@ export interface ServerOptions {
   readonly grpc: GrpcServerOptions;
   readonly endpoints: EndpointOptions;
   /** HTTP requests have their own ports, so the ports for gRPC serve nothing else. */
-  readonly httpApart: boolean;
+  readonly hasHttpPorts: boolean;
   /** Handlers that need the whole body of an HTTP request refuse longer ones. */
   readonly bodyBytesMax: number;
   readonly audit?: AuditSink | undefined;
@@ -57,15 +57,15 @@ export interface ServerOptions {
 }
 
 /** The environment of a server. */
-export interface ServerParts extends AssemblyParts {
-  readonly around: ProcessView;
-  /** Rewrites the value files without dropped data. `failed` is the reason of a failure, in one line. */
-  defragment(done: (failed: string | undefined) => void): void;
+export interface ServerDeps extends AssemblyDeps {
+  readonly processView: ProcessView;
+  /** Rewrites the value files without dropped data. `error` is the reason of a failure, in one line. */
+  defragment(done: (error: string | undefined) => void): void;
   readonly passwords: Passwords;
 }
 
 export class Server {
-  readonly assembled: Assembled;
+  readonly assembled: AssembledMember;
   readonly services: MemberServices;
   readonly grpc: GrpcServer;
   readonly gateway: Gateway;
@@ -76,14 +76,14 @@ export class Server {
   readonly #compaction: Task;
   readonly #slowRequests: SlowRequests;
 
-  constructor(options: ServerOptions, parts: ServerParts) {
-    const assembled = assemble(options.member, parts);
-    const { world } = parts;
+  constructor(options: ServerOptions, deps: ServerDeps) {
+    const assembled = assemble(options.member, deps);
+    const { world } = deps;
     this.assembled = assembled;
     this.scheduler = new Scheduler(assembled);
     const taskQueue = this.scheduler.longTasks;
-    const passwords = deferredPasswords(parts.passwords, (then) => assembled.restoring.whenWhole(then));
-    const maintenance = storeMaintenance(assembled, taskQueue, (done) => parts.defragment(done));
+    const passwords = deferredPasswords(deps.passwords, (callback) => assembled.restorer.afterInstall(callback));
+    const maintenance = storeMaintenance(assembled, taskQueue, (done) => deps.defragment(done));
     this.services = memberServices(assembled, taskQueue, maintenance, {
       maxTxnOps: options.maxTxnOps,
       progressNotifyMs: options.progressNotifyMs,
@@ -93,10 +93,10 @@ export class Server {
       quotas: options.quotas,
     });
     this.#slowRequests = new SlowRequests(() => world.wallMs());
-    const methods = this.#offered();
-    const calls = this.#callOptions(options, parts, methods);
+    const methods = this.#servedMethods();
+    const callOptions = this.#callOptions(options, deps, methods);
     this.gateway = new Gateway(methods, {
-      ...calls,
+      ...callOptions,
       guard: assembled.guard,
       incompleteBytesMax: assembled.budget.incompleteJsonBytes,
       taskQueue,
@@ -106,7 +106,7 @@ export class Server {
     this.recorder = recorder;
     const probe = new MemberProbe(assembled);
     this.services.health.checkQuorum = (done) => probe.read('linearizable', done);
-    this.http = endpointsOf(assembled, parts.around, options.endpoints, {
+    this.http = endpointsOf(assembled, deps.processView, options.endpoints, {
       services: this.services,
       recorder,
       probe,
@@ -114,13 +114,13 @@ export class Server {
       gateway,
       taskQueue,
     });
-    const { httpApart, bodyBytesMax } = options;
-    const plain = httpApart ? {} : { plain: plainHandler(this.http.client, { bodyBytesMax }) };
-    this.grpc = createGrpcServer(methods, { ...plain, ...calls });
+    const { hasHttpPorts, bodyBytesMax } = options;
+    const plain = hasHttpPorts ? {} : { plain: plainHandler(this.http.client, { bodyBytesMax }) };
+    this.grpc = createGrpcServer(methods, { ...plain, ...callOptions });
     this.#compaction = taskQueue.start(compactions(assembled.store, assembled.counters.mvcc, world));
     for (const queue of workQueues(assembled, this.services, taskQueue)) this.scheduler.shares.add(queue);
-    const timed = { gateway: this.gateway, recorder, probe, v2Writes: this.http.v2Writes };
-    for (const task of periodicTasks(assembled, this.services, timed)) this.scheduler.add(task);
+    const tickers = { gateway: this.gateway, recorder, probe, v2Writes: this.http.v2Writes };
+    for (const task of periodicTasks(assembled, this.services, tickers)) this.scheduler.add(task);
   }
 
   /** Starts the member, which applies what is left in its log. */
@@ -155,14 +155,14 @@ export class Server {
   }
 
   #endTurn(): boolean {
-    const { member, hub, restoring, store, resources } = this.assembled;
+    const { member, hub, restorer, store, resources } = this.assembled;
     member.endTurn();
     resources.endTurn();
     this.services.shares.endTurn();
     hub.endTurn();
     if (store.compactor.isBehind) this.#compaction.wake();
     else if (!store.compactor.idle) this.#compaction.wakeIfIdle();
-    return this.scheduler.endTurn() || restoring.wantsStep;
+    return this.scheduler.endTurn() || restorer.wantsStep;
   }
 
   /** The milliseconds until a turn must end even if nothing happens, or `Infinity`. */
@@ -177,9 +177,9 @@ export class Server {
    * the milliseconds until there is more to do: 0 means in the next turn, and `Infinity` means that nothing is left.
    */
   work(endSlice?: () => void): number {
-    const { mode, restoring } = this.assembled;
-    const restMs = this.scheduler.work(endSlice);
-    return restoring.wantsStep && mode.current !== 'halted' ? 0 : Math.min(restMs, this.dueInMs);
+    const { mode, restorer } = this.assembled;
+    const sleepMs = this.scheduler.work(endSlice);
+    return restorer.wantsStep && mode.current !== 'halted' ? 0 : Math.min(sleepMs, this.dueInMs);
   }
 
   /** Undefined while a snapshot replaces the store, and after a halt. */
@@ -188,30 +188,30 @@ export class Server {
     return mode.current === 'running' ? store : undefined;
   }
 
-  /** Compares this member's history with the other members' before it serves. `fault` is the reason if it must not. */
-  compareAtStart(compared: (fault: string | undefined) => void): void {
-    this.#untilHalt(compared, () => this.services.corruption.checkAtStart(compared));
+  /** Compares this member's history with the other members' before it serves. `reason` is the reason if it must not. */
+  initialCorruptCheck(done: (reason: string | undefined) => void): void {
+    this.#untilHalt(done, () => this.services.corruption.checkAtStart(done));
   }
 
-  /** The first step of a stop: ends the HTTP streams and lease expiry. Calls `leaderless` once no leader is known. */
-  drain(leaderless: () => void): void {
+  /** The first step of a stop: ends the HTTP streams and lease expiry. Calls `onNoLeader` once no leader is known. */
+  drain(onNoLeader: () => void): void {
     this.gateway.drain();
     this.assembled.leaseTasks.stop();
     this.assembled.v2.watchers.stop();
-    this.assembled.loop.leader.whenNone(leaderless);
+    this.assembled.loop.leader.onLost(onNoLeader);
   }
 
   /** Transfers leadership if this member has it and another one can take it. */
-  handOver(done: () => void): void {
+  transferLeadership(done: () => void): void {
     this.#untilHalt(done, () => this.assembled.transfer.beforeStop(done));
   }
 
   /** Begins work that ends with `done`. A halted server finishes nothing, so a halt calls `done` too. */
-  #untilHalt(done: (fault?: undefined) => void, begin: () => void): void {
+  #untilHalt(done: (reason?: undefined) => void, start: () => void): void {
     const { mode, boundary } = this.assembled;
     if (mode.current === 'halted') return done();
     boundary.listeners.add(done);
-    begin();
+    start();
   }
 
   /** Refuses all requests from now on, including those that are waiting. */
@@ -224,12 +224,12 @@ export class Server {
   }
 
   /** Call this after `stop`. It commits the applied state, so that the next start need not apply entries again. */
-  finish(finished: () => void): void {
-    this.#untilHalt(finished, () => this.assembled.committer.finish(finished));
+  finish(done: () => void): void {
+    this.#untilHalt(done, () => this.assembled.committer.finish(done));
   }
 
   /** How calls are counted, limited and logged, over gRPC and through the JSON gateway. */
-  #callOptions({ member, warningUnaryMs, grpc }: ServerOptions, { around, log }: ServerParts, methods: Services) {
+  #callOptions({ member, warningUnaryMs, grpc }: ServerOptions, { processView, log }: ServerDeps, methods: Services) {
     const { assembled } = this;
     const { counters } = assembled;
     const nowMs = () => assembled.member.nowMs();
@@ -238,20 +238,20 @@ export class Server {
     const stats = {
       log,
       warningMs: warningUnaryMs,
-      timeAgo: (agoMs: number) => around.timeAgo(agoMs),
+      timeAgo: (agoMs: number) => processView.timeAgo(agoMs),
       applying: () => assembled.member.applying,
     };
     const traces = new RequestTraces({
       ...stats,
       nowMs,
       applyingMs: () => assembled.member.applyingMs,
-      seen: (trace) => this.#slowRequests.add(trace),
+      onTrace: (trace) => this.#slowRequests.add(trace),
     });
     return {
       ...grpc,
       counters: countMethods(counters, methods),
       traffic: counters.client,
-      verdicts: this.services.admission.verdicts,
+      decisions: this.services.admission.decisions,
       messageBytesMax: member.maxRequestBytes + overheadBytes,
       slow: {
         longerThanMs: log.debugEnabled ? -1 : Math.min(warningUnaryMs, warningApplyMs, traceMs),
@@ -266,13 +266,13 @@ export class Server {
   }
 
   /** The methods that clients can call. The map changes when a learner becomes a voter. */
-  #offered(): ReadonlyMap<string, Method> {
+  #servedMethods(): ReadonlyMap<string, Method> {
     const { methods } = this.services;
-    const ofLearner = this.assembled.options.readReplica ? methods : learnerServices(methods);
-    const offered = new Map<string, Method>();
-    this.assembled.events.whenRole((isLearner) => {
-      for (const [path, method] of isLearner ? ofLearner : methods) offered.set(path, method);
+    const learnerMethods = this.assembled.options.readReplica ? methods : learnerServices(methods);
+    const served = new Map<string, Method>();
+    this.assembled.events.onRoleChange((isLearner) => {
+      for (const [path, method] of isLearner ? learnerMethods : methods) served.set(path, method);
     });
-    return offered;
+    return served;
   }
 }

@@ -9,17 +9,17 @@ import type { LeaseId } from '../base/ids.js';
 import type { TaskQueue } from '../base/task-queue.js';
 import { Lessor } from '../lease/lessor.js';
 import { Renewers } from '../lease/renewers.js';
-import type { Assembled } from '../member/assembly.js';
+import type { AssembledMember } from '../member/assembly.js';
 import { CorruptionChecker } from '../member/hashes/corruption.js';
 import { corruptionChecks } from '../member/hashes/corruption-checks.js';
 import { HashCheck } from '../member/hashes/hash-check.js';
-import type { KvHashing } from '../member/hashes/kv-hashing.js';
+import type { KvHasher } from '../member/hashes/kv-hashing.js';
 import { PeerLessor } from '../member/leases/peer-lessor.js';
 import type { ReadWaiter } from '../member/ports/member-api.js';
-import { Admission, Verdicts } from '../member/proposals/admission.js';
+import { Admission, AdmissionDecisions } from '../member/proposals/admission.js';
 import { Quotas } from '../quotas/quotas.js';
 import type { RulesSource } from '../quotas/rules.js';
-import { Answers } from '../rpc/answers.js';
+import { Responder } from '../rpc/answers.js';
 import { authMethods } from '../rpc/auth.js';
 import { AuditLog, type AuditSink } from '../rpc/clients/audit-log.js';
 import { FairShares, lanes } from '../rpc/clients/fair-shares.js';
@@ -31,7 +31,7 @@ import { clusterMaintenanceMethods } from '../rpc/cluster-maintenance.js';
 import { electionMethods } from '../rpc/election.js';
 import { Health } from '../rpc/health.js';
 import { kvMethods } from '../rpc/kv.js';
-import { LeaderWatch } from '../rpc/leader-watch.js';
+import { LeaderMonitor } from '../rpc/leader-watch.js';
 import { leaseMethods } from '../rpc/lease.js';
 import { lockMethods } from '../rpc/lock.js';
 import { loginMethods } from '../rpc/login.js';
@@ -61,7 +61,7 @@ export type MemberServices = Readonly<ReturnType<typeof memberServices>>;
 
 /** `taskQueue` runs the long tasks of the services in slices. */
 export function memberServices(
-  assembled: Assembled,
+  assembled: AssembledMember,
   taskQueue: TaskQueue,
   maintenance: StoreMaintenance,
   options: ServiceOptions,
@@ -73,41 +73,41 @@ export function memberServices(
   const { maxTxnOps, progressNotifyMs, random, passwords } = options;
   const lifetimeMs = assembled.options.tokenLifetimeMs;
   const localLogins = new LocalLogins({ store: auth, lifetimeMs, nowMs: () => member.nowMs(), random });
-  const answers = new Answers(member, guard, internalLeases(assembled), localLogins);
-  const verdicts = new Verdicts(counters.server, log);
+  const responder = new Responder(member, guard, internalLeases(assembled), localLogins);
+  const decisions = new AdmissionDecisions(counters.server, log);
   const quotas = options.quotas && quotasOf(assembled, taskQueue, options.quotas);
-  const userLimits = quotas && new UserLimits({ quotas, guard, leases, verdicts });
+  const userLimits = quotas && new UserLimits({ quotas, guard, leases, decisions });
   const watch = new WatchMethod(
-    { answers, hub, counters: counters.server, random, userLimits },
+    { answers: responder, hub, counters: counters.server, random, userLimits },
     { maxRequestBytes, progressNotifyMs, watcherBytes: () => resources.watcherBytes },
   );
-  const admission = new Admission({ store, kv, alarms, resources }, verdicts);
+  const admission = new Admission({ store, kv, alarms, resources }, decisions);
   const nextLeaseId = () => ids.nextLeaseId();
   const { lessor, peerLessor } = lessorsOf(assembled, taskQueue);
-  const acquisition = { answers, store, hub, admission, taskQueue, nextLeaseId, userLimits };
+  const lockDeps = { responder, store, hub, admission, taskQueue, nextLeaseId, userLimits };
   const health = new Health(log, assembled.options.stopServingOnDefrag);
   const renewers = new Renewers(leases, () => member.nowMs());
   const meter = new Meter(guard, member.nowMs(), options.audit && new AuditLog(options.audit));
   const shares = new FairShares({
     requestTimeoutMs: member.requestTimeoutMs,
     busyMs: assembled.thread.busyMs,
-    verdicts,
+    decisions,
     writeBytesMax: assembled.budget.writeBytes,
   });
   const mayHaveEtcd = () =>
     members.list().some(({ id }) => id !== member.memberId && !assembled.peers.supports(id, 'pressure'));
   const services = new Map([
     ...authMethods({
-      answers,
+      responder,
       store: auth,
       passwords,
       admission,
       grantedBytes: assembled.budget.grantedBytes,
       mayHaveEtcd,
     }),
-    ...loginMethods({ answers, store: auth, tokens, localLogins, passwords, log, mayHaveEtcd }),
+    ...loginMethods({ responder, store: auth, tokens, localLogins, passwords, log, mayHaveEtcd }),
     ...kvMethods({
-      answers,
+      responder,
       store,
       kv,
       leases,
@@ -120,10 +120,10 @@ export function memberServices(
       counters: counters.server,
     }),
     ...watchMethods(watch),
-    ...clusterMethods({ answers, members, changes: reconfiguration }),
-    ...maintenanceMethods(answers, maintenance, health),
+    ...clusterMethods({ responder, members, changes: reconfiguration }),
+    ...maintenanceMethods(responder, maintenance, health),
     ...snapshotMethods({
-      answers,
+      responder,
       taskQueue,
       log,
       nowMs: () => member.nowMs(),
@@ -131,54 +131,55 @@ export function memberServices(
       beginDump: () => assembled.beginDump(),
       storageVersion: () => maintenance.storageVersion ?? '',
     }),
-    ...clusterMaintenanceMethods({ answers, log, transfer, downgrades, clusterVersion: () => members.version }),
+    ...clusterMaintenanceMethods({ responder, log, transfer, downgrades, clusterVersion: () => members.version }),
     ...leaseMethods({
-      answers,
+      responder,
       store: leases,
       deadlines,
       lessor,
       admission,
       taskQueue,
-      restoring: assembled.restoring,
+      restorer: assembled.restorer,
       renewers,
       nextLeaseId,
       userLimits,
     }),
-    ...lockMethods(acquisition),
-    ...electionMethods(acquisition),
+    ...lockMethods(lockDeps),
+    ...electionMethods(lockDeps),
     ...health.methods(),
   ]);
   const corruption = corruptionChecker(assembled, maintenance);
-  const { mode, restoring, boundary, peers, repair, revisionAt, wallMs } = assembled;
+  const { mode, restorer, boundary, peers, repair, revisionAt, wallMs } = assembled;
   const hashCheck = new HashCheck(
     { member, members, peers, store, alarms, mode, log, repair, revisionAt, wallMs, hashing: maintenance },
     assembled.options.hashCheckMs,
   );
-  const leaders = new LeaderWatch(member);
+  const leaderMonitor = new LeaderMonitor(member);
   const waitingBytesMax = assembled.budget.quotaWaitBytes;
-  const quotaGate = quotas && new QuotaGate({ quotas, answers, verdicts, maxTxnOps, maxRequestBytes, waitingBytesMax });
-  const whole = {
+  const quotaGate =
+    quotas && new QuotaGate({ quotas, responder, decisions, maxTxnOps, maxRequestBytes, waitingBytesMax });
+  const common = {
     quotaGate,
     mode,
-    restoring,
+    restorer,
     boundary,
-    leaders,
-    verdicts,
+    leaderMonitor,
+    decisions,
     waiting: { bytes: 0, bytesMax: assembled.budget.waitingRequestBytes },
     member,
     meter,
     shares,
   };
   const served = [...services].map(([path, method]) => {
-    const demand = methodDemands[path];
-    check(demand !== undefined, `${path} has a row in auth/demands.ts`);
+    const requirement = methodDemands[path];
+    check(requirement !== undefined, `${path} has a row in auth/demands.ts`);
     return [
       path,
-      new ServedMethod(method, { ...whole, guard: demand === 'nothing' ? allowAllGuard : guard }, lanes[path]),
+      new ServedMethod(method, { ...common, guard: requirement === 'nothing' ? allowAllGuard : guard }, lanes[path]),
     ] as const;
   });
   const methods: Services = new Map(served);
-  const hashing: KvHashing = maintenance;
+  const hashing: KvHasher = maintenance;
   return {
     passwords,
     methods,
@@ -187,7 +188,7 @@ export function memberServices(
     lessor,
     hashing,
     peerLessor,
-    leaders,
+    leaders: leaderMonitor,
     corruption,
     corruptionChecks: corruptionChecks(corruption, log, assembled.options),
     hashCheck,
@@ -201,12 +202,12 @@ export function memberServices(
     userLimits,
     quotaGate,
     /** The memory of the messages that wait for a restore or for a login. */
-    waiting: whole.waiting,
+    waiting: common.waiting,
   };
 }
 
 function quotasOf(
-  { store, log, member, restoring, budget, guard, options: { autoCompaction, usersByCertificate } }: Assembled,
+  { store, log, member, restorer, budget, guard, options: { autoCompaction, usersByCertificate } }: AssembledMember,
   taskQueue: TaskQueue,
   options: QuotaOptions,
 ): Quotas {
@@ -217,39 +218,42 @@ function quotasOf(
     log,
     taskQueue,
     autoCompaction,
-    hasUsers: () => usersByCertificate || !guard.isOpen,
+    hasUsers: () => usersByCertificate || !guard.allowsAll,
     nowMs: () => member.nowMs(),
   });
-  restoring.follow({ began: () => quotas.forgetCounts(), ended: () => quotas.recount() });
+  restorer.addListener({ restoreStarted: () => quotas.clearCounts(), restoreEnded: () => quotas.recount() });
   return quotas;
 }
 
-function corruptionChecker({ member, members, peers, log, store }: Assembled, hashing: KvHashing): CorruptionChecker {
+function corruptionChecker(
+  { member, members, peers, log, store }: AssembledMember,
+  hashing: KvHasher,
+): CorruptionChecker {
   const { memberId, clusterId, requestTimeoutMs } = member;
   const compactionHashes = () => store.hashes.all;
   const voters = { list: () => members.list().filter(({ isLearner }) => !isLearner) };
-  const asks = { memberId, clusterId, members: voters, peers, log, requestTimeoutMs };
-  return new CorruptionChecker({ ...asks, member, hashing, compactionHashes });
+  const peerDeps = { memberId, clusterId, members: voters, peers, log, requestTimeoutMs };
+  return new CorruptionChecker({ ...peerDeps, member, hashing, compactionHashes });
 }
 
-function lessorsOf({ member, leases, deadlines, leaseTasks, peers, options }: Assembled, taskQueue: TaskQueue) {
+function lessorsOf({ member, leases, deadlines, leaseTasks, peers, options }: AssembledMember, taskQueue: TaskQueue) {
   const { requestTimeoutMs } = member;
   const leadsHere = () => deadlines.leading;
-  const leader = new PeerLessor({ member, peers, taskQueue, requestTimeoutMs, leadsHere });
+  const peerLessor = new PeerLessor({ member, peers, taskQueue, requestTimeoutMs, isPrimary: leadsHere });
   const lessor = new Lessor({
     taskQueue,
     store: leases,
     deadlines,
     catchUp: member,
     revocations: leaseTasks.revocations,
-    leader,
-    proof: leaseTasks.leadership,
+    leader: peerLessor,
+    leadership: leaseTasks.leadership,
     alwaysCatchUp: !options.fastLeaseKeepAlive,
     ...(leaseTasks.checkpoints && {
-      forgetCheckpoint: (id: LeaseId, waiter: Omit<ReadWaiter, 'context'>) => leaseTasks.forgetCheckpoint(id, waiter),
+      clearCheckpoint: (id: LeaseId, waiter: Omit<ReadWaiter, 'context'>) => leaseTasks.clearCheckpoint(id, waiter),
       hasPendingCheckpoint: (ttlSeconds) => leaseTasks.hasPendingCheckpoint && leaseTasks.isCheckpointed(ttlSeconds),
     }),
   });
-  leader.answerHere(lessor);
-  return { lessor, peerLessor: leader };
+  peerLessor.setLocalLessor(lessor);
+  return { lessor, peerLessor };
 }

@@ -16,16 +16,16 @@ const under = (prefix: string) => ({ key: utf8(prefix), rangeEnd: utf8(`${prefix
 /** Gives the member's thread a clock. A queued slice of applying takes 2 ms. */
 function timed(servers: MemoryServers, { rangeMs = 0, eventMs = 0 }) {
   const member = servers.member(1);
-  const { counters, hub } = member.parts;
+  const { counters, hub } = member.assembled;
   let slices = 0;
-  const { applyMore } = member.replica;
-  member.replica.applyMore = () => {
+  const { applyMore } = member.localMember;
+  member.localMember.applyMore = () => {
     slices++;
-    return applyMore.call(member.replica);
+    return applyMore.call(member.localMember);
   };
   const busyMs = () => 2 * slices + counters.mvcc.ranges * rangeMs + hub.eventsSent * eventMs;
-  const beganMs = busyMs();
-  member.busyMs = () => busyMs() - beganMs;
+  const startedMs = busyMs();
+  member.busyMs = () => busyMs() - startedMs;
   return member;
 }
 
@@ -42,7 +42,7 @@ for (const readers of [10, 1000]) {
       for (const [i, { ended }] of calls.entries())
         if (ended) calls[i] = servers.call(1, KV.method.range, under('read'));
     }
-    const { apply } = member.parts.counters.server.threadMs;
+    const { apply } = member.assembled.counters.server.threadMs;
     ok(apply > 30 && member.busyMs() < 3 * apply, `the deletion took ${apply} of ${member.busyMs()} ms`);
   });
 }
@@ -52,19 +52,19 @@ test('a burst of puts for a crowd of watchers makes no long turn, and each gets 
   const create = { requestUnion: { case: 'createRequest', value: under('k') } } as const;
   const crowd = Array.from({ length: 400 }, () => servers.call(1, Watch.method.watch, create));
   const member = timed(servers, { eventMs: 0.005 });
-  const { hub, store } = member.parts;
+  const { hub, store } = member.assembled;
   const first = store.revision + 1;
   const burst = Array.from({ length: 100 }, (_, i) => servers.call(1, KV.method.put, { key: utf8(`k${i}`) }));
   while (hub.rounds.isBehind || !burst.every(({ ended }) => ended)) {
-    const beganMs = member.busyMs();
+    const startedMs = member.busyMs();
     servers.turn();
-    ok(member.busyMs() - beganMs < 70, `a turn took ${member.busyMs() - beganMs} ms`);
+    ok(member.busyMs() - startedMs < 70, `a turn took ${member.busyMs() - startedMs} ms`);
   }
-  const wanted = burst.map((_, i) => BigInt(first + i));
-  for (const { answers } of crowd)
+  const expected = burst.map((_, i) => BigInt(first + i));
+  for (const { responses } of crowd)
     deepEqual(
-      answers.flatMap(({ events }) => events.map(({ kv }) => kv?.modRevision)),
-      wanted,
+      responses.flatMap(({ events }) => events.map(({ kv }) => kv?.modRevision)),
+      expected,
     );
 });
 
@@ -74,10 +74,10 @@ test('watchers of previous values keep up with a bulk load, and requests for pro
     servers.call(1, Watch.method.watch, { requestUnion: { case: 'createRequest', value: range } });
   const single = watch({ ...under('k'), prevKv: true });
   const crowd = Array.from({ length: 15 }, (_, i) => watch({ ...under('k'), prevKv: i > 0 }));
-  const { hub, store } = timed(servers, { eventMs: 0.004 }).parts;
+  const { hub, store } = timed(servers, { eventMs: 0.004 }).assembled;
   const [watcher] = servers.member(1).server.services.watch.streams[0]?.watchers.values() ?? [];
   const writers = Array.from({ length: 16 }, (_, i) => servers.call(1, KV.method.txn, puts(`k${i}`, 128)));
-  let [lag, asked] = [0, 0];
+  let [lag, requested] = [0, 0];
   while (store.revision < 150) {
     for (const [i, { ended }] of writers.entries())
       if (ended) writers[i] = servers.call(1, KV.method.txn, puts(`k${i}`, 128));
@@ -85,9 +85,9 @@ test('watchers of previous values keep up with a bulk load, and requests for pro
     for (const { sent } of crowd) sent.length = 0;
     if (watcher === undefined || watcher.state === 'synced') continue;
     lag = Math.max(lag, store.revision - watcher.next);
-    if (asked++ === 0) single.say({ requestUnion: { case: 'progressRequest', value: {} } });
+    if (requested++ === 0) single.say({ requestUnion: { case: 'progressRequest', value: {} } });
   }
   servers.until(() => !hub.rounds.isBehind && writers.every(({ ended }) => ended), 'the end of the load');
-  ok(asked > 0 && lag < 32, `${lag} revisions behind`);
-  equal(single.answers.filter(({ watchId }) => watchId === -1n).length, 1);
+  ok(requested > 0 && lag < 32, `${lag} revisions behind`);
+  equal(single.responses.filter(({ watchId }) => watchId === -1n).length, 1);
 });

@@ -5,30 +5,30 @@
 import type { Slices, TaskQueue } from '../base/task-queue.js';
 import { withBudget } from '../base/work.js';
 import { workSizes } from '../base/work-sizes.js';
-import type { Assembled } from '../member/assembly.js';
-import { kvHashing } from '../member/hashes/kv-hashing.js';
+import type { AssembledMember } from '../member/assembly.js';
+import { kvHasher } from '../member/hashes/kv-hashing.js';
 import { hashAll } from '../mvcc/store-hashes.js';
 import type { StoreMaintenance } from '../rpc/maintenance.js';
 import { errors } from '../wire/errors.js';
 
 export function storeMaintenance(
-  assembled: Assembled,
+  assembled: AssembledMember,
   taskQueue: TaskQueue,
-  defragment: (done: (failed: string | undefined) => void) => void,
+  defragment: (done: (error: string | undefined) => void) => void,
 ): StoreMaintenance {
   const { member, members, events, store, storageVersion, alarms, options, committer, counters, log } = assembled;
   const { mode, betweenEntries } = assembled;
   const { disk, mvcc } = counters;
-  const secondsSince = (beganMs: number) => (member.nowMs() - beganMs) / 1000;
+  const secondsSince = (startedMs: number) => (member.nowMs() - startedMs) / 1000;
   function* hash(done: (sum: number) => void): Slices {
-    const beganMs = member.nowMs();
+    const startedMs = member.nowMs();
     yield;
     const sum = yield* withBudget(workSizes.hashedBytes, (budget) => hashAll(store, budget));
-    mvcc.hashSeconds.observe(secondsSince(beganMs));
+    mvcc.hashSeconds.observe(secondsSince(startedMs));
     done(sum);
   }
   return {
-    ...kvHashing(store, taskQueue, () => member.nowMs()),
+    ...kvHasher(store, taskQueue, () => member.nowMs()),
     alarms,
     get raftIndex() {
       return member.committed;
@@ -51,23 +51,23 @@ export function storeMaintenance(
     sizeInUseBytes: () => store.values.sizeInUseBytes(),
     defragment(done) {
       log.info('starting defragment');
-      const beganMs = member.nowMs();
+      const startedMs = member.nowMs();
       disk.defragsRunning++;
-      const ended = (failed: string | undefined) => {
+      const finish = (error: string | undefined) => {
         disk.defragsRunning--;
-        disk.defragSeconds.observe(secondsSince(beganMs));
-        if (failed === undefined) log.info('finished defragment');
-        else log.warn('failed to defragment', { error: failed });
-        done(failed);
+        disk.defragSeconds.observe(secondsSince(startedMs));
+        if (error === undefined) log.info('finished defragment');
+        else log.warn('failed to defragment', { error });
+        done(error);
       };
-      const begin = () => {
-        if (mode.current === 'halted') return ended(errors.stopped.text);
+      const start = () => {
+        if (mode.current === 'halted') return finish(errors.stopped.text);
         committer.record();
-        defragment(ended);
+        defragment(finish);
       };
       // Data that a running compaction will delete occupies space until then, so defragmentation waits for it. It also
       // waits until no entry is partly applied, because the value store commits everything that it was given.
-      store.compactor.whenDone({ compacted: () => betweenEntries.run(begin) });
+      store.compactor.whenDone({ compacted: () => betweenEntries.run(start) });
     },
     hash: (done) => void taskQueue.start(hash(done)),
   };

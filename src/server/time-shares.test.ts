@@ -24,19 +24,19 @@ function stage() {
   /** Returns how long the sockets had to wait. */
   const turn = (inlineMs: number, outputMs = 0) => {
     clock.nowMs += inlineMs;
-    const beganMs = clock.nowMs;
+    const startedMs = clock.nowMs;
     const endSlice = () => {
       clock.nowMs += outputMs;
       shares.endTurn();
     };
     if (shares.endTurn()) shares.run(endSlice);
-    return clock.nowMs - beganMs;
+    return clock.nowMs - startedMs;
   };
   return { clock, totalMs, thread, add, turn };
 }
 
-const near = (found: number, wanted: number) =>
-  ok(Math.abs(found / wanted - 1) < 0.1, `found ${found}, wanted about ${wanted}`);
+const near = (actual: number, expected: number) =>
+  ok(Math.abs(actual / expected - 1) < 0.1, `found ${actual}, wanted about ${expected}`);
 
 test('queued classes get the thread in proportion to their weights, and the sockets wait for 50 ms and a slice', () => {
   forSeeds(50, (random) => {
@@ -104,7 +104,7 @@ test('the classes take turns while the clock stands still', () => {
   const { add, turn } = stage();
   const works = [add('apply', 0), add('long', 0), add('watch', 0, 8)];
   for (let turns = 0; turns < 100; turns++) turn(0);
-  for (const [at, wanted] of [100, 100, 800].entries()) near(works[at]?.slices ?? 0, wanted);
+  for (const [at, expected] of [100, 100, 800].entries()) near(works[at]?.slices ?? 0, expected);
 });
 
 test('nothing runs while the member is paused', () => {

@@ -94,11 +94,11 @@ export class TimeShares {
     this.#chargedMs = nowMs;
   }
 
-  #chargeInline(leastMs: number): void {
+  #chargeInline(minMs: number): void {
     const thread = this.#thread;
     thread.enter('inline');
     const beforeMs = this.#inlineMs;
-    this.#inlineMs += Math.min(Math.max(leastMs, thread.enteredMs - this.#chargedMs), lagMsMax);
+    this.#inlineMs += Math.min(Math.max(minMs, thread.enteredMs - this.#chargedMs), lagMsMax);
     this.#chargedMs = thread.enteredMs;
     for (const share of this.#shares) {
       // A class that was idle gets credit only for the turn that has brought its work.

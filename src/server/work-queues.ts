@@ -1,6 +1,6 @@
 /** The classes of work that wait for the scheduler, and their weights. */
 import type { TaskQueue } from '../base/task-queue.js';
-import type { Assembled } from '../member/assembly.js';
+import type { AssembledMember } from '../member/assembly.js';
 import type { Store } from '../mvcc/store.js';
 import type { MemberServices } from './services.js';
 import type { WorkQueue } from './time-shares.js';
@@ -9,18 +9,18 @@ import type { WorkQueue } from './time-shares.js';
  * The weight of work that has fallen behind the writes. Sending a change to its watchers, or compacting it, can take
  * several times as long as applying it, so with an equal share that work would never catch up.
  */
-const behindWeight = 8;
+const laggingWeight = 8;
 
 export function workQueues(
-  { member, hub, store, thread }: Pick<Assembled, 'member' | 'hub' | 'store' | 'thread'>,
+  { member, hub, store, thread }: Pick<AssembledMember, 'member' | 'hub' | 'store' | 'thread'>,
   { shares, watch }: Pick<MemberServices, 'shares' | 'watch'>,
   longTasks: TaskQueue,
 ): WorkQueue[] {
   const { rounds } = hub;
   const catchUp = () => {
-    const beganMs = thread.enteredMs;
+    const startedMs = thread.enteredMs;
     hub.catchUp();
-    if (rounds.servedClient !== undefined) rounds.servedClient.workMs += thread.busyMs() - beganMs;
+    if (rounds.servedClient !== undefined) rounds.servedClient.workMs += thread.busyMs() - startedMs;
     if (rounds.isBetweenRounds) watch.caughtUp();
   };
   return [
@@ -29,7 +29,7 @@ export function workQueues(
       name: 'watch',
       hasWork: () => rounds.isBehind,
       step: catchUp,
-      weight: () => (rounds.isReplaying ? 1 : behindWeight),
+      weight: () => (rounds.isReplaying ? 1 : laggingWeight),
     },
     { name: 'queued', hasWork: () => shares.hasWork, step: () => shares.step() },
     { name: 'long', hasWork: () => longTasks.isClientTaskDue, step: () => longTasks.stepClientTask() },
@@ -41,5 +41,5 @@ export const backgroundQueue = (longTasks: TaskQueue, { compactor }: Store): Wor
   name: 'background',
   hasWork: () => longTasks.isOwnTaskDue,
   step: () => longTasks.stepOwnTask(),
-  weight: () => (compactor.isBehind ? behindWeight : 1),
+  weight: () => (compactor.isBehind ? laggingWeight : 1),
 });

@@ -6,7 +6,7 @@
 interface Event {
   readonly atMs: number;
   readonly order: number;
-  readonly act: () => void;
+  readonly fn: () => void;
 }
 
 /**
@@ -23,8 +23,8 @@ export class Schedule {
   readonly #heap: Event[] = [];
   #order = 0;
 
-  after(ms: number, act: () => void): void {
-    const event = { atMs: this.nowMs + ms, order: this.#order++, act };
+  after(ms: number, fn: () => void): void {
+    const event = { atMs: this.nowMs + ms, order: this.#order++, fn };
     const heap = this.#heap;
     let at = heap.length;
     heap.push(event);
@@ -58,13 +58,13 @@ export class Schedule {
       return false;
     }
     const last = this.#heap.pop();
-    if (last !== undefined && last !== next) this.#sink(last);
+    if (last !== undefined && last !== next) this.#siftDown(last);
     this.nowMs = next.atMs;
-    next.act();
+    next.fn();
     return true;
   }
 
-  #sink(event: Event): void {
+  #siftDown(event: Event): void {
     const heap = this.#heap;
     let at = 0;
     for (let child = 1; child < heap.length; child = at * 2 + 1) {

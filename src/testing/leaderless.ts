@@ -4,22 +4,22 @@ import type { Server } from '../server/server.js';
 
 export class Leaderless {
   readonly #server: Server;
-  #isWanted = false;
+  #isActive = false;
 
   constructor(server: Server) {
     this.#server = server;
-    server.scheduler.add({ run: () => this.#isWanted && this.#depose() });
+    server.scheduler.add({ run: () => this.#isActive && this.#depose() });
   }
 
-  begin(): void {
-    this.#isWanted = true;
+  start(): void {
+    this.#isActive = true;
     this.#depose();
     // End the turn now, so that the very next request finds no leader.
     this.#server.assembled.member.endTurn();
   }
 
   end(): void {
-    this.#isWanted = false;
+    this.#isActive = false;
     this.#server.assembled.loop.campaign();
   }
 

@@ -8,12 +8,12 @@ export class Relay implements Disposable {
   readonly #server: Server;
   readonly #sockets = new Set<Socket>();
   /** True while new connections are closed immediately. */
-  #isShut = false;
+  #isRejecting = false;
   /** True while nothing is forwarded, as if a cable were unplugged. */
-  #isStuck = false;
+  #isStalled = false;
   /** True while requests are forwarded but responses are not. */
-  #isMute = false;
-  #answerDelayMs = 0;
+  #holdsResponses = false;
+  #responseDelayMs = 0;
   /** Callbacks that forward the data being held back. */
   #waiting: (() => void)[] = [];
 
@@ -21,7 +21,7 @@ export class Relay implements Disposable {
     const { protocol, port } = new URL(memberUrl);
     this.#server = server;
     this.url = `${protocol}//127.0.0.1:${(server.address() as AddressInfo).port}`;
-    server.on('connection', (near) => this.#join(near, connect(Number(port), '127.0.0.1')));
+    server.on('connection', (client) => this.#join(client, connect(Number(port), '127.0.0.1')));
   }
 
   static async to(memberUrl: string): Promise<Relay> {
@@ -32,10 +32,10 @@ export class Relay implements Disposable {
     return new Relay(server, memberUrl);
   }
 
-  #join(near: Socket, far: Socket): void {
+  #join(client: Socket, upstream: Socket): void {
     for (const [socket, other] of [
-      [near, far],
-      [far, near],
+      [client, upstream],
+      [upstream, client],
     ] as const) {
       this.#sockets.add(socket);
       socket.unref().setNoDelay(true);
@@ -44,17 +44,17 @@ export class Relay implements Disposable {
         this.#sockets.delete(socket);
         other.destroy();
       });
-      const isAnswer = socket === far;
-      const passage = new Transform({ transform: (chunk, _, done) => this.#pass(isAnswer, () => done(null, chunk)) });
-      socket.pipe(passage).pipe(other);
+      const isResponse = socket === upstream;
+      const gate = new Transform({ transform: (chunk, _, done) => this.#forward(isResponse, () => done(null, chunk)) });
+      socket.pipe(gate).pipe(other);
     }
-    if (this.#isShut) near.destroy();
+    if (this.#isRejecting) client.destroy();
   }
 
-  #pass(isAnswer: boolean, pass: () => void): void {
-    if (this.#isStuck || (this.#isMute && isAnswer)) this.#waiting.push(pass);
-    else if (isAnswer && this.#answerDelayMs > 0) setTimeout(pass, this.#answerDelayMs);
-    else pass();
+  #forward(isResponse: boolean, forward: () => void): void {
+    if (this.#isStalled || (this.#holdsResponses && isResponse)) this.#waiting.push(forward);
+    else if (isResponse && this.#responseDelayMs > 0) setTimeout(forward, this.#responseDelayMs);
+    else forward();
   }
 
   /** The number of connections that are open. */
@@ -69,34 +69,34 @@ export class Relay implements Disposable {
 
   /** Closes all connections, and rejects new ones until `open`. */
   shut(): void {
-    this.#isShut = true;
+    this.#isRejecting = true;
     this.cut();
   }
 
   open(): void {
-    this.#isShut = false;
+    this.#isRejecting = false;
   }
 
   /** Stops forwarding until `resume` or `unstick`. */
   stick(): void {
-    this.#isStuck = true;
+    this.#isStalled = true;
   }
 
   /** Stops forwarding responses. Requests still reach the member. */
   mute(): void {
-    this.#isMute = true;
+    this.#holdsResponses = true;
   }
 
   /** Delays each response by `ms`. */
-  delayAnswers(ms: number): void {
-    this.#answerDelayMs = ms;
+  delayResponses(ms: number): void {
+    this.#responseDelayMs = ms;
   }
 
   /** Resumes forwarding, starting with the data that was held back. */
   resume(): void {
-    this.#isStuck = false;
-    this.#isMute = false;
-    for (const pass of this.#waiting.splice(0)) pass();
+    this.#isStalled = false;
+    this.#holdsResponses = false;
+    for (const forward of this.#waiting.splice(0)) forward();
   }
 
   /** Closes the existing connections, and resumes forwarding for new ones. */

@@ -22,7 +22,7 @@ const dayMs = 24 * 60 * 60 * 1000;
  */
 export async function testMember(options: TestMemberOptions = {}): Promise<TestMember> {
   const { ca, tls } = options.secure ? certificates() : {};
-  refuseMisplaced(options, { tls });
+  rejectMisplaced(options, { tls });
   const { member, server } = await startEmbedded({ member: timing, isBackground: true, ...(tls && { tls }) });
   return new RunningMember({
     member,
@@ -32,8 +32,8 @@ export async function testMember(options: TestMemberOptions = {}): Promise<TestM
   });
 }
 
-function refuseMisplaced(given: object, effective: object): void {
-  const found = findMisplaced(given, effective);
+function rejectMisplaced(options: object, effective: object): void {
+  const found = findMisplaced(options, effective);
   if (found === undefined) return;
   const advice = found.correctPath ? 'use "secure: true" for TLS, or startMember for other settings' : authAdvice;
   throw new Error(`testMember has no option "${found.name}": ${advice}`);
@@ -47,7 +47,7 @@ function certificates() {
   return { ca: rootCa.cert, tls: { cert, key } };
 }
 
-interface Parts {
+interface RunningMemberDeps {
   readonly member: EmbeddedMember;
   readonly ca: string | undefined;
   readonly network: Relay;
@@ -63,7 +63,7 @@ class RunningMember implements TestMember {
   readonly #leaderless: Leaderless;
   readonly #channel: Channel;
 
-  constructor({ member, ca, network, leaderless }: Parts) {
+  constructor({ member, ca, network, leaderless }: RunningMemberDeps) {
     this.ca = ca;
     this.#member = member;
     this.#network = network;
@@ -88,12 +88,12 @@ class RunningMember implements TestMember {
   }
 
   async slowDown(ms: number): Promise<Fault> {
-    this.#network.delayAnswers(ms);
-    return new Fault(() => this.#network.delayAnswers(0));
+    this.#network.delayResponses(ms);
+    return new Fault(() => this.#network.delayResponses(0));
   }
 
   async loseLeader(): Promise<Fault> {
-    this.#leaderless.begin();
+    this.#leaderless.start();
     return new Fault(() => this.#leaderless.end());
   }
 

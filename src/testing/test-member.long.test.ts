@@ -44,14 +44,14 @@ test('a member that hangs answers later', async () => {
   await using etcd = connect(member.url);
   await etcd.put('a', '1');
   const pause = await member.hang();
-  let isAnswered = false;
+  let hasResponded = false;
   const late = etcd.get('a').then((pair) => {
-    isAnswered = true;
+    hasResponded = true;
     return pair?.text();
   });
   // What the test itself asks later is answered first.
   for (let i = 0; i < 10; i++) await member.client.get('a');
-  equal(isAnswered, false);
+  equal(hasResponded, false);
   await pause.end();
   equal(await late, '1');
 });
@@ -63,9 +63,9 @@ test('answers are slow', async () => {
   await using _slowness = await member.slowDown(200);
   // The end of another fault changes nothing.
   await (await member.disconnect()).end();
-  const began = performance.now();
+  const startedMs = performance.now();
   await etcd.get('a');
-  ok(performance.now() - began > 190);
+  ok(performance.now() - startedMs > 190);
 });
 
 test('a lease expires, and its holder learns it', async () => {

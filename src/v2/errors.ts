@@ -22,7 +22,7 @@ export const v2Errors = {
 export type V2ErrorName = keyof typeof v2Errors;
 
 /** Why a request was refused. */
-export interface Fault {
+export interface V2Error {
   readonly error: V2ErrorName;
   /** May be empty. */
   readonly cause: string;

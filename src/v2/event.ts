@@ -7,11 +7,11 @@ import { Slab } from '../base/slab.js';
 import { AsciiLiteral, writeAscii } from '../wire/ascii.js';
 import { Writer } from '../wire/proto/writer.js';
 import type { Content, Node } from './node.js';
-import { writeGoneNode, writeNode } from './node-json.js';
+import { writeNode, writeRemovedNode } from './node-json.js';
 
 export type Action = 'create' | 'set' | 'update' | 'compareAndSwap' | 'delete' | 'compareAndDelete' | 'expire';
 
-export interface EventFacts {
+export interface V2Event {
   readonly action: Action;
   readonly index: number;
   /** A renewed TTL, of which no watcher is told. */
@@ -19,7 +19,7 @@ export interface EventFacts {
   /** The path of the node; empty for the root. */
   readonly path: string;
   /** The event removed a directory with everything in it. */
-  readonly endsDirectory: boolean;
+  readonly removesDirectory: boolean;
   /** There was no such node before. */
   readonly isCreation: boolean;
   /** One line of JSON. */
@@ -46,14 +46,14 @@ const beforeAction = new AsciiLiteral('{"action":"');
 const beforeNode = new AsciiLiteral('","node":');
 const beforePrevious = new AsciiLiteral(',"prevNode":');
 
-export function eventOf(change: Change): EventFacts {
+export function eventOf(change: Change): V2Event {
   const { action, index, node, before, isRefresh } = change;
   return {
     action,
     index,
     isRefresh,
     path: node.path,
-    endsDirectory: (action === 'delete' || action === 'expire') && node.children !== undefined,
+    removesDirectory: (action === 'delete' || action === 'expire') && node.children !== undefined,
     isCreation: action === 'create' || (action === 'set' && before === undefined),
     line: lineOf(change),
   };
@@ -64,7 +64,7 @@ function lineOf({ action, node, now, before, nowMs, replaced = node }: Change): 
   beforeAction.writeTo(out);
   writeAscii(out, action);
   beforeNode.writeTo(out);
-  if (action === 'delete' || action === 'compareAndDelete' || action === 'expire') writeGoneNode(out, node, now);
+  if (action === 'delete' || action === 'compareAndDelete' || action === 'expire') writeRemovedNode(out, node, now);
   else writeNode(out, node, now, nowMs);
   if (before !== undefined) {
     beforePrevious.writeTo(out);
@@ -75,7 +75,7 @@ function lineOf({ action, node, now, before, nowMs, replaced = node }: Change): 
 }
 
 /** Reads an event that was recorded as `line`. */
-export function recordedEvent(line: Bytes, index: number, isRefresh: boolean): EventFacts {
+export function recordedEvent(line: Bytes, index: number, isRefresh: boolean): V2Event {
   type Recorded = { action: Action; node: { key: string; dir?: true }; prevNode?: object };
   const { action, node, prevNode } = JSON.parse(text(line)) as Recorded;
   return {
@@ -83,7 +83,7 @@ export function recordedEvent(line: Bytes, index: number, isRefresh: boolean): E
     index,
     isRefresh,
     path: node.key,
-    endsDirectory: (action === 'delete' || action === 'expire') && node.dir === true,
+    removesDirectory: (action === 'delete' || action === 'expire') && node.dir === true,
     isCreation: action === 'create' || (action === 'set' && prevNode === undefined),
     line,
   };

@@ -18,7 +18,7 @@ export class Expiries {
   add(node: Node): void {
     check(node.heapAt < 0, 'a node is in the heap once');
     this.#place(node, this.#heap.length);
-    this.#rise(node);
+    this.#siftUp(node);
   }
 
   /** Does nothing if the node does not expire. */
@@ -29,8 +29,8 @@ export class Expiries {
     node.heapAt = -1;
     if (last === node) return;
     this.#place(last, at);
-    this.#rise(last);
-    this.#sink(last);
+    this.#siftUp(last);
+    this.#siftDown(last);
   }
 
   clear(): void {
@@ -42,15 +42,15 @@ export class Expiries {
     node.heapAt = at;
   }
 
-  #rise(node: Node): void {
+  #siftUp(node: Node): void {
     while (node.heapAt > 0) {
-      const above = this.#heap[(node.heapAt - 1) >> 1] as Node;
-      if (!isBefore(node, above)) return;
-      this.#swap(node, above);
+      const parent = this.#heap[(node.heapAt - 1) >> 1] as Node;
+      if (!isBefore(node, parent)) return;
+      this.#swap(node, parent);
     }
   }
 
-  #sink(node: Node): void {
+  #siftDown(node: Node): void {
     for (;;) {
       const left = this.#heap[2 * node.heapAt + 1];
       const right = this.#heap[2 * node.heapAt + 2];

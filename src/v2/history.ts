@@ -3,7 +3,7 @@
  *
  * It depends only on the events, so that all members keep the same ones.
  */
-import type { EventFacts } from './event.js';
+import type { V2Event } from './event.js';
 import { isPrivate } from './node.js';
 
 const eventsMax = 1000;
@@ -13,7 +13,7 @@ export const firstIndex = 3;
 const bytesMax = 32 * 1024 ** 2;
 
 export class History {
-  readonly #events: (EventFacts | undefined)[] = new Array(eventsMax).fill(undefined);
+  readonly #events: (V2Event | undefined)[] = new Array(eventsMax).fill(undefined);
   /** The size of each, because reading it from an old event would miss the processor's cache. */
   readonly #sizes = new Uint32Array(eventsMax);
   #bytes = 0;
@@ -26,7 +26,7 @@ export class History {
   #last = 0;
 
   /** Adds the event of the next index. Old ones may have to go. */
-  add(event: EventFacts): void {
+  add(event: V2Event): void {
     const { index } = event;
     // Recorded events may begin anywhere.
     if (this.#last === 0 && index > firstIndex + 1) this.start = index;
@@ -51,8 +51,8 @@ export class History {
   }
 
   /** The known events after an index, in their order. */
-  after(index: number): EventFacts[] {
-    const events: EventFacts[] = [];
+  after(index: number): V2Event[] {
+    const events: V2Event[] = [];
     for (let next = Math.max(index + 1, this.start); next <= this.#last; next++) {
       const event = this.#at(next);
       if (event !== undefined) events.push(event);
@@ -61,23 +61,23 @@ export class History {
   }
 
   /** The first event from `since` on that concerns `path`. Everything from `since` on must be known. */
-  find(path: string, recursive: boolean, since: number): EventFacts | undefined {
+  find(path: string, recursive: boolean, since: number): V2Event | undefined {
     for (let index = since; index <= this.#last; index++) {
       const event = this.#at(index);
-      if (event !== undefined && !event.isRefresh && concerns(event, path, recursive)) return event;
+      if (event !== undefined && !event.isRefresh && affects(event, path, recursive)) return event;
     }
     return undefined;
   }
 
-  #at(index: number): EventFacts | undefined {
+  #at(index: number): V2Event | undefined {
     return this.#events[index % eventsMax];
   }
 }
 
 /** As in etcd, the end of the directory `/a` also concerns `/ab`. */
-function concerns(event: EventFacts, path: string, recursive: boolean): boolean {
+function affects(event: V2Event, path: string, recursive: boolean): boolean {
   if (isPrivate(event.path)) return false;
   if (event.path === path) return true;
   if (recursive && event.path.startsWith(`${path}/`)) return true;
-  return event.endsDirectory && path.startsWith(event.path);
+  return event.removesDirectory && path.startsWith(event.path);
 }

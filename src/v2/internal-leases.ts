@@ -33,19 +33,19 @@ interface Stores {
   readonly v2: Pick<V2Store, 'state'>;
 }
 
-const lastMarked = storeLease + (1n << 48n) - 1n;
-const isMarked = (id: LeaseId): boolean => id >= storeLease && id <= lastMarked;
+const lastMarkerId = storeLease + (1n << 48n) - 1n;
+const isMarker = (id: LeaseId): boolean => id >= storeLease && id <= lastMarkerId;
 
 export function internalLeases({ members, leases, v2 }: Stores): InternalLeases {
-  const isNamed = (id: LeaseId) => id === storeLease || members.list().some((each) => memberMarker(each.id) === id);
+  const isInUse = (id: LeaseId) => id === storeLease || members.list().some((each) => memberMarker(each.id) === id);
   // The lease of a removed member stays. Only its mark and its lifetime tell what it is.
-  const isEndless = (id: LeaseId) => leases.has(id) && leases.ttlSecondsOf(leases.slotOf(id)) === ttlSecondsMax;
-  const isKept = () => members.list().some(({ id }) => leases.has(memberMarker(id)));
-  const has = (id: LeaseId) => isMarked(id) && (isNamed(id) || isEndless(id));
+  const hasMaxTtl = (id: LeaseId) => leases.has(id) && leases.ttlSecondsOf(leases.slotOf(id)) === ttlSecondsMax;
+  const anyMemberHasStore = () => members.list().some(({ id }) => leases.has(memberMarker(id)));
+  const has = (id: LeaseId) => isMarker(id) && (isInUse(id) || hasMaxTtl(id));
   return {
     has,
     visible: (id) => (has(id) ? noLease : id),
-    isReserved: (id, ttlSeconds) => isMarked(id) && (isNamed(id) || ttlSeconds === BigInt(ttlSecondsMax)),
-    isAbandoned: (id) => id === storeLease && v2.state === 'lost' && !isKept(),
+    isReserved: (id, ttlSeconds) => isMarker(id) && (isInUse(id) || ttlSeconds === BigInt(ttlSecondsMax)),
+    isAbandoned: (id) => id === storeLease && v2.state === 'lost' && !anyMemberHasStore(),
   };
 }

@@ -20,13 +20,13 @@ import { type Node, nodeBytes, noPage } from './node.js';
 import { type Change, readRows, readSingleRow, rowBytesMax, writeRow } from './page-rows.js';
 
 /** The key of a page is this and its number. */
-export const pageMark = utf8('n~');
+export const pagePrefix = utf8('n~');
 /** Sizes here are those of `Node.bytes`. */
 const pageBytesMax = 128 * 1024;
 /** One commit moves this much, in addition to twice what has changed. So it stays short, and still keeps up. */
 const movedBytesMin = 1024 * 1024;
 /** Pages follow each other in pieces of memory of this size. */
-const memoryBytes = 256 * 1024;
+const bufferBytes = 256 * 1024;
 
 interface Page {
   /** The page has the latest row of those nodes whose `page` is this. */
@@ -82,7 +82,7 @@ export class Journal {
     const out = this.#out;
     if (out.at + bytesMax > out.bytes.length) {
       this.#close();
-      out.bytes = new Uint8Array(Math.max(bytesMax, memoryBytes));
+      out.bytes = new Uint8Array(Math.max(bytesMax, bufferBytes));
       out.reset();
     }
     if (this.#open === undefined) this.#openAt = out.at;
@@ -105,16 +105,16 @@ export class Journal {
     this.#close();
     this.#writtenBytes = this.#bytes;
     for (const page of this.#pages.slice(this.#pages.findLastIndex(({ key }) => key !== undefined) + 1)) {
-      page.key = concatBytes([pageMark, uint64Bytes(++this.#lastNumber)]);
+      page.key = concatBytes([pagePrefix, uint64Bytes(++this.#lastNumber)]);
       this.#values.setRecord(buckets.v2, page.key, page.rows);
       page.rows = noBytes;
     }
   }
 
-  #dropOldest(keptBytesMax: number, movedBytesMax: number): void {
+  #dropOldest(totalBytesMax: number, movedBytesMax: number): void {
     const count = this.#pages.length;
     let dropped = 0;
-    for (let movedBytes = 0; dropped < count && this.#bytes > keptBytesMax && movedBytes < movedBytesMax; dropped++) {
+    for (let movedBytes = 0; dropped < count && this.#bytes > totalBytesMax && movedBytes < movedBytesMax; dropped++) {
       const { key, id, nodes, bytes } = this.#pages[dropped] as Page;
       for (const node of nodes) {
         if (node.page !== id) continue;
@@ -132,8 +132,8 @@ export class Journal {
    * the tree has it.
    */
   load(key: Bytes, value: Bytes, replay: (change: Change) => Change): number {
-    const isPage = key[1] === pageMark[1];
-    if (isPage) this.#lastNumber = uint64Of(key.subarray(pageMark.length));
+    const isPage = key[1] === pagePrefix[1];
+    if (isPage) this.#lastNumber = uint64Of(key.subarray(pagePrefix.length));
     const rows = isPage ? readRows(value.slice()) : [readSingleRow(key, value)];
     const page = this.#addPage(key.slice());
     for (const row of rows) this.#count(page, replay(row));

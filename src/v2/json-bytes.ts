@@ -23,9 +23,9 @@ const scratch = new Writer();
 
 /** The result is valid until the next call, and for as long as `value` is. What is not UTF-8 becomes U+FFFD. */
 export function escaped(value: Bytes): Escaped {
-  let marks = 0;
-  for (let at = 0; at < value.length; at++) marks |= special[value[at] as number] as number;
-  if (marks === 0) return { bytes: value, start: 0, end: value.length };
+  let hasSpecial = 0;
+  for (let at = 0; at < value.length; at++) hasSpecial |= special[value[at] as number] as number;
+  if (hasSpecial === 0) return { bytes: value, start: 0, end: value.length };
   scratch.reset();
   writeEscaped(scratch, isUtf8(value, 0, value.length) ? value : utf8(text(value)));
   return { bytes: scratch.bytes, start: 0, end: scratch.at };

@@ -14,52 +14,52 @@ export interface Scope {
 }
 
 /** The moment that a listing shows. */
-export interface Moment {
+export interface ReadPoint {
   readonly listings: Listings;
   readonly index: number;
   readonly nowMs: number;
 }
 
 /** A directory whose children are being written. */
-interface Open {
+interface OpenDirectory {
   readonly content: Content;
   readonly children: readonly Node[];
   next: number;
 }
 
-const usualNodeBytes = 128;
+const typicalNodeBytes = 128;
 const out = new Writer();
 const beforeNode = new AsciiLiteral('{"action":"get","node":');
 
 export class Listing {
   readonly path: string;
   readonly #scope: Scope;
-  readonly #moment: Moment;
-  readonly #open: Open[] = [];
+  readonly #readPoint: ReadPoint;
+  readonly #open: OpenDirectory[] = [];
   /** The node that was asked for, until it is begun. */
   #top: Node | undefined;
   /** The file whose value is too long for one piece, and the part of the value that is left. */
   #file: Content | undefined;
   #rest = noBytes;
 
-  constructor(node: Node, scope: Scope, moment: Moment) {
+  constructor(node: Node, scope: Scope, readPoint: ReadPoint) {
     this.path = node.path;
     this.#scope = scope;
-    this.#moment = moment;
+    this.#readPoint = readPoint;
     this.#top = node;
   }
 
   get index(): number {
-    return this.#moment.index;
+    return this.#readPoint.index;
   }
 
-  get isWhole(): boolean {
+  get isComplete(): boolean {
     return this.#top === undefined && this.#file === undefined && this.#open.length === 0;
   }
 
   /** Writes up to `max` more nodes, or fewer if they are large. The next call of any listing reuses the memory. */
   take(max: number): Bytes {
-    const bytesMax = max * usualNodeBytes;
+    const bytesMax = max * typicalNodeBytes;
     out.reset();
     if (this.#top !== undefined) {
       beforeNode.writeTo(out);
@@ -80,12 +80,12 @@ export class Listing {
         this.#begin(child, this.#scope.recursive, bytesMax);
       }
     }
-    if (this.isWhole) writeAscii(out, '}\n');
+    if (this.isComplete) writeAscii(out, '}\n');
     return out.bytes.subarray(0, out.at);
   }
 
   #begin(node: Node, isListed: boolean, bytesMax: number): void {
-    const { listings, index, nowMs } = this.#moment;
+    const { listings, index, nowMs } = this.#readPoint;
     const content = listings.contentAt(node, index);
     const { bytes, start, end } = content.value;
     if (end - start > bytesMax) {
@@ -102,17 +102,17 @@ export class Listing {
     this.#open.push({ content, children, next: 0 });
   }
 
-  #continueValue(file: Content, room: number): void {
-    const length = Math.min(room, this.#rest.length);
+  #continueValue(file: Content, freeBytes: number): void {
+    const length = Math.min(freeBytes, this.#rest.length);
     out.raw(this.#rest, 0, length);
     this.#rest = length === this.#rest.length ? noBytes : this.#rest.subarray(length);
     if (this.#rest.length > 0) return;
-    writeAfterValue(out, file, this.#moment.nowMs);
+    writeAfterValue(out, file, this.#readPoint.nowMs);
     writeTail(out, file);
     this.#file = undefined;
   }
 
-  #end({ content }: Open): void {
+  #end({ content }: OpenDirectory): void {
     writeAscii(out, ']');
     writeTail(out, content);
     this.#open.pop();

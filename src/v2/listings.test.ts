@@ -7,8 +7,8 @@ import { forSeeds } from '../base/fixtures/seeds.js';
 import type { Random } from '../base/random.js';
 import { Budget, finish } from '../base/work.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
-import { keptBytesMax } from './listings.js';
-import { isFault, V2Store } from './store.js';
+import { retainedBytesMax } from './listings.js';
+import { isV2Error, V2Store } from './store.js';
 
 const plain = { value: noBytes, isDirectory: false, isRefresh: false, nowMs: 0, expiresMs: 0 };
 const somePath = (random: Random) =>
@@ -27,17 +27,17 @@ function change(store: V2Store, random: Random): void {
 }
 
 function begin(store: V2Store, path: string, scope = { recursive: true, sorted: true }) {
-  const [whole, listing] = [store.read(path, scope, 0), store.read(path, scope, 0)];
-  if (isFault(whole) || isFault(listing)) return undefined;
+  const [reference, listing] = [store.read(path, scope, 0), store.read(path, scope, 0)];
+  if (isV2Error(reference) || isV2Error(listing)) return undefined;
   const reader = {
     index: listing.index,
     path,
     listing,
-    whole,
-    wanted: '',
+    reference,
+    expected: '',
     got: '',
     isCutOff: false,
-    cutOff() {
+    abort() {
       reader.isCutOff = true;
     },
   };
@@ -53,18 +53,18 @@ test('a listing shows the store as it was when it began', () => {
     for (let step = 0; step < 300 || readers.size > 0; step++) {
       if (random.oneIn(2)) change(store, random);
       const scope = { recursive: !random.oneIn(4), sorted: random.oneIn(2) };
-      const begun = step < 300 && random.oneIn(8) && begin(store, random.pick(['', somePath(random)]), scope);
-      if (begun) readers.add(begun);
-      if (begun) begun.wanted = text(begun.whole.take(Number.POSITIVE_INFINITY));
+      const started = step < 300 && random.oneIn(8) && begin(store, random.pick(['', somePath(random)]), scope);
+      if (started) readers.add(started);
+      if (started) started.expected = text(started.reference.take(Number.POSITIVE_INFINITY));
       for (const reader of readers) {
         if (random.oneIn(2)) reader.got += text(reader.listing.take(1 + random.below(4)));
-        if (reader.listing.isWhole) equal(reader.got, reader.wanted);
+        if (reader.listing.isComplete) equal(reader.got, reader.expected);
         else if (!random.oneIn(200)) continue;
         store.listings.close(reader);
         readers.delete(reader);
       }
     }
-    equal(store.listings.keptBytes, 0);
+    equal(store.listings.retainedBytes, 0);
   });
 });
 
@@ -74,8 +74,8 @@ test('only the first change of a listed node is kept, once for all listings', ()
   for (const path of ['/d/a', '/da']) set(path);
   for (let i = 0; i < 5; i++) begin(store, '/d');
   for (let i = 0; i < 5; i++) for (const path of ['/d/a', '/d/new', '/da']) set(path);
-  const { keptBytes } = store.listings;
-  ok(keptBytes > 10_000 && keptBytes < 12_000, `${keptBytes} bytes`);
+  const { retainedBytes } = store.listings;
+  ok(retainedBytes > 10_000 && retainedBytes < 12_000, `${retainedBytes} bytes`);
 });
 
 test('the oldest listing is cut off at the limit, and all when the store is replaced', () => {
@@ -85,7 +85,7 @@ test('the oldest listing is cut off at the limit, and all when the store is repl
   const older = begin(store, '');
   set(1);
   const newer = begin(store, '');
-  store.listings.keptBytes = keptBytesMax;
+  store.listings.retainedBytes = retainedBytesMax;
   set(2);
   equal(older?.isCutOff, true);
   equal(newer?.isCutOff, false);

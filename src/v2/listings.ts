@@ -11,9 +11,9 @@ import { emptyString } from './json-bytes.js';
 import { byPath, type Content, type Node } from './node.js';
 
 /** If old versions take more memory than this, listings whose clients have stopped reading are cut off. */
-export const keptBytesHigh = 32 << 20;
+export const retainedBytesHigh = 32 << 20;
 /** If they take more than this, the oldest listings are cut off, whatever their clients do. */
-export const keptBytesMax = 128 << 20;
+export const retainedBytesMax = 128 << 20;
 /** A place in each of the two arrays of `Children`. */
 const childBytes = 16;
 /** Listings share the children of directories that have more than this. */
@@ -51,7 +51,7 @@ export interface OpenListing {
   readonly index: number;
   readonly path: string;
   /** It cannot be completed, and was closed. */
-  cutOff(): void;
+  abort(): void;
 }
 
 export class Listings {
@@ -62,7 +62,7 @@ export class Listings {
   /** Large directories that have not changed since a listing entered them. */
   readonly #shared = new Map<Node, Children>();
   /** The memory of all versions, roughly. */
-  keptBytes = 0;
+  retainedBytes = 0;
 
   /** The store must not have changed since the listing began. */
   open(listing: OpenListing): void {
@@ -74,17 +74,17 @@ export class Listings {
     const at = this.#open.findIndex((open) => open.listing === listing);
     if (at < 0) return;
     const [closed] = this.#open.splice(at, 1);
-    const heir = this.#open[at - 1];
+    const older = this.#open[at - 1];
     for (const version of closed?.versions ?? []) {
-      if (heir !== undefined && heir.listing.index >= version.since) heir.versions.push(version);
-      else this.#forget(version);
+      if (older !== undefined && older.listing.index >= version.since) older.versions.push(version);
+      else this.#drop(version);
     }
     if (this.#open.length === 0) this.#shared.clear();
   }
 
   /** The store is replaced. */
-  cutOffAll(): void {
-    while (this.#open.length > 0) this.#cutOffOldest();
+  abortAll(): void {
+    while (this.#open.length > 0) this.#abortOldest();
   }
 
   contentAt(node: Node, index: number): Content {
@@ -92,8 +92,8 @@ export class Listings {
   }
 
   childrenAt(directory: Node, index: number): Children {
-    const known = this.#versionAt(directory, index)?.children ?? this.#shared.get(directory);
-    if (known !== undefined) return known;
+    const cached = this.#versionAt(directory, index)?.children ?? this.#shared.get(directory);
+    if (cached !== undefined) return cached;
     const children = new Children(directory);
     const isShared = this.#open.length > 0 && (directory.children?.size ?? 0) > sharedChildrenMin;
     if (isShared) this.#shared.set(directory, children);
@@ -116,8 +116,8 @@ export class Listings {
     versions.push(version);
     this.#versions.set(node, versions);
     newest.versions.push(version);
-    this.keptBytes += bytes;
-    while (this.keptBytes > keptBytesMax) this.#cutOffOldest();
+    this.retainedBytes += bytes;
+    while (this.retainedBytes > retainedBytesMax) this.#abortOldest();
   }
 
   /** Must be called when a node leaves the tree. Listings may still refer to it, so it lets go of its value. */
@@ -136,18 +136,18 @@ export class Listings {
     return this.#versions.size === 0 ? undefined : this.#versions.get(node)?.find(({ until }) => until >= index);
   }
 
-  #forget(version: Version): void {
+  #drop(version: Version): void {
     const others = this.#versions.get(version.node)?.filter((other) => other !== version) ?? [];
     if (others.length === 0) this.#versions.delete(version.node);
     else this.#versions.set(version.node, others);
-    this.keptBytes -= version.bytes;
+    this.retainedBytes -= version.bytes;
   }
 
-  #cutOffOldest(): void {
+  #abortOldest(): void {
     const oldest = this.#open[0]?.listing;
     if (oldest === undefined) return;
     this.close(oldest);
-    oldest.cutOff();
+    oldest.abort();
   }
 }
 

@@ -12,18 +12,18 @@ import type { MembershipStore } from '../cluster/store.js';
 import type { LeaseStore } from '../lease/store.js';
 
 /** The ids of these leases begin with the letters "v2", where others have the id of a member. */
-export const markBits = 0x7632;
-const mark = BigInt(markBits) << 48n;
+export const markerBits = 0x7632;
+const markerPrefix = BigInt(markerBits) << 48n;
 
 /** The lease that says that the cluster has a v2 store. */
-export const storeLease = mark as LeaseId;
+export const storeLease = markerPrefix as LeaseId;
 const memberMarkers = new Map<MemberId, LeaseId>();
 
 /** The lease of a member that keeps the store. */
 export function memberMarker(id: MemberId): LeaseId {
   let lease = memberMarkers.get(id);
   if (lease === undefined) {
-    lease = (mark | BigInt.asUintN(48, id)) as LeaseId;
+    lease = (markerPrefix | BigInt.asUintN(48, id)) as LeaseId;
     memberMarkers.set(id, lease);
   }
   return lease;
@@ -48,7 +48,7 @@ export function withoutStore({ members, leases }: MarkerStores): readonly Member
 }
 
 /** Why nothing may be written to the store now; undefined if it may. */
-export function writeRefusal(stores: MarkerStores): string | undefined {
+export function checkWritable(stores: MarkerStores): string | undefined {
   const without = withoutStore(stores);
   if (without.length > 0) return `etcdserver: not all members keep the v2 store: ${without.map(idToHex).join(', ')}`;
   return stores.leases.has(storeLease) ? undefined : 'etcdserver: the v2 store is not open yet';

@@ -19,7 +19,7 @@ export function writeNode(out: Writer, node: Node, content: Content, nowMs: numb
 }
 
 /** A node that is gone has neither value nor TTL. */
-export function writeGoneNode(out: Writer, node: Node, content: Content): void {
+export function writeRemovedNode(out: Writer, node: Node, content: Content): void {
   writeKey(out, node);
   writeTail(out, content);
 }

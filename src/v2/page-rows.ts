@@ -84,9 +84,9 @@ class RowReader {
 
   /** Reads the comma before the next element of an array, or its end. */
   hasMore(): boolean {
-    const sign = this.#page[this.#at++];
-    check(sign === comma || sign === closeBracket, 'an array goes on or ends after each element');
-    return sign === comma;
+    const delimiter = this.#page[this.#at++];
+    check(delimiter === comma || delimiter === closeBracket, 'an array goes on or ends after each element');
+    return delimiter === comma;
   }
 
   #string(): Escaped {
@@ -114,8 +114,8 @@ const isDigit = (byte = 0): boolean => byte >= 0x30 && byte <= 0x39;
 /** Earlier versions wrote a record for each node, under "n" and its path. These come before all pages. */
 export function readSingleRow(key: Bytes, json: Bytes): Node {
   type Single = { created: number; modified: number; expires?: number; value?: string };
-  const { created, modified, expires: expiresMs = permanent, value: given } = JSON.parse(text(json)) as Single;
-  const { bytes, start, end } = escaped(utf8(given ?? ''));
+  const { created, modified, expires: expiresMs = permanent, value: raw } = JSON.parse(text(json)) as Single;
+  const { bytes, start, end } = escaped(utf8(raw ?? ''));
   const value = { bytes: bytes.slice(start, end), start: 0, end: end - start };
-  return new Node(text(key.subarray(1)), given === undefined, { created, modified, expiresMs, value });
+  return new Node(text(key.subarray(1)), raw === undefined, { created, modified, expiresMs, value });
 }

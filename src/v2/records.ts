@@ -13,21 +13,21 @@ import { type Bytes, concatBytes, noBytes, uint64Bytes, uint64Of, utf8 } from '.
 import { check } from '../base/check.js';
 import { buckets, readRecordedNumber, v2OpenKey, v2TakenKey } from '../mvcc/buckets.js';
 import type { ValueStore } from '../mvcc/value-store.js';
-import { type EventFacts, recordedEvent } from './event.js';
+import { recordedEvent, type V2Event } from './event.js';
 import type { History } from './history.js';
-import { Journal, pageMark } from './journal.js';
+import { Journal, pagePrefix } from './journal.js';
 import type { Change } from './page-rows.js';
 
-const eventMark = utf8('e');
-const told = new Uint8Array([0]);
-const untold = new Uint8Array([1]);
+const eventPrefix = utf8('e');
+const changeFlag = new Uint8Array([0]);
+const refreshFlag = new Uint8Array([1]);
 const lineEnd = 10;
 /** One record of events has at most about this many. */
 const blockBytesMax = 256 * 1024;
 
 /** Receives what `load` reads. */
 export interface RecordSink {
-  event(event: EventFacts): void;
+  event(event: V2Event): void;
   readonly change: (change: Change) => Change;
 }
 
@@ -41,7 +41,7 @@ export class Records {
   readonly #values: ValueStore;
   readonly journal: Journal;
   /** The key of the first record that `load` has not read yet. */
-  #unloaded: Bytes = noBytes;
+  #nextKey: Bytes = noBytes;
   /** The records of events, oldest first. */
   #blocks: Block[] = [];
 
@@ -60,7 +60,7 @@ export class Records {
    * Members of etcd neither write these records nor delete them. So records from a snapshot may be old if other data in
    * it is newer than they are. The mark that tells is needed only once.
    */
-  settle(applied: number): boolean {
+  checkUsable(applied: number): boolean {
     const takenAt = readRecordedNumber(this.#values, v2TakenKey, buckets.v2);
     if (takenAt > 0) {
       this.#values.deleteRecord(buckets.v2, v2TakenKey);
@@ -73,18 +73,18 @@ export class Records {
   write(history: History, liveBytes: number): void {
     this.journal.write(liveBytes);
     this.#writeEvents(history.after(this.#blocks.at(-1)?.last ?? 0));
-    const kept = this.#blocks.findIndex(({ last }) => last >= history.start);
-    const forgotten = this.#blocks.splice(0, kept < 0 ? this.#blocks.length : kept);
-    for (const { first } of forgotten) this.#values.deleteRecord(buckets.v2, eventKey(first));
+    const firstLive = this.#blocks.findIndex(({ last }) => last >= history.start);
+    const evicted = this.#blocks.splice(0, firstLive < 0 ? this.#blocks.length : firstLive);
+    for (const { first } of evicted) this.#values.deleteRecord(buckets.v2, eventKey(first));
   }
 
-  #writeEvents(events: readonly EventFacts[]): void {
+  #writeEvents(events: readonly V2Event[]): void {
     let lines: Bytes[] = [];
     let bytes = 0;
     let first = 0;
     for (const { index, isRefresh, line } of events) {
       if (lines.length === 0) first = index;
-      lines.push(isRefresh ? untold : told, line);
+      lines.push(isRefresh ? refreshFlag : changeFlag, line);
       bytes += line.length;
       if (bytes < blockBytesMax && index !== events.at(-1)?.index) continue;
       this.#values.setRecord(buckets.v2, eventKey(first), concatBytes(lines));
@@ -105,7 +105,7 @@ export class Records {
 
   /** Makes `load` begin again. What was not written is forgotten. */
   rewind(): void {
-    this.#unloaded = noBytes;
+    this.#nextKey = noBytes;
     this.journal.clear();
     this.#blocks = [];
   }
@@ -119,12 +119,12 @@ export class Records {
         next = key.slice();
         return false;
       }
-      if (key[0] === eventMark[0]) this.#loadEvents(uint64Of(key.subarray(1)), value, sink);
-      else if (key[0] === pageMark[0]) left -= this.journal.load(key, value, sink.change);
+      if (key[0] === eventPrefix[0]) this.#loadEvents(uint64Of(key.subarray(1)), value, sink);
+      else if (key[0] === pagePrefix[0]) left -= this.journal.load(key, value, sink.change);
       return true;
     };
-    this.#values.scanRecords(buckets.v2, take, this.#unloaded);
-    if (next !== undefined) this.#unloaded = next;
+    this.#values.scanRecords(buckets.v2, take, this.#nextKey);
+    if (next !== undefined) this.#nextKey = next;
     return next === undefined;
   }
 
@@ -133,11 +133,11 @@ export class Records {
     for (let at = 0; at < block.length; index++) {
       const end = block.indexOf(lineEnd, at + 1) + 1;
       check(end > 0, 'each event in a record ends with a line end');
-      sink.event(recordedEvent(block.slice(at + 1, end), index, block[at] === untold[0]));
+      sink.event(recordedEvent(block.slice(at + 1, end), index, block[at] === refreshFlag[0]));
       at = end;
     }
     this.#blocks.push({ first, last: index - 1 });
   }
 }
 
-const eventKey = (index: number): Bytes => concatBytes([eventMark, uint64Bytes(index)]);
+const eventKey = (index: number): Bytes => concatBytes([eventPrefix, uint64Bytes(index)]);

@@ -2,9 +2,9 @@
 import type { JsonOut } from '../base/json.js';
 
 const kinds = ['gets', 'sets', 'delete', 'update', 'create', 'compareAndSwap', 'compareAndDelete'] as const;
-export type Counted = (typeof kinds)[number];
+export type RequestKind = (typeof kinds)[number];
 
-type Counts = Readonly<Record<Counted, { successes: number; failures: number }>>;
+type Counts = Readonly<Record<RequestKind, { successes: number; failures: number }>>;
 
 export class StoreStats {
   readonly #counts = Object.fromEntries(kinds.map((kind) => [kind, { successes: 0, failures: 0 }])) as Counts;
@@ -15,13 +15,13 @@ export class StoreStats {
   watchRequests = 0;
 
   /** Counts the answer, and returns it. */
-  counted<Answer extends object>(kind: Counted, answer: Answer): Answer {
-    if ('error' in answer) this.#counts[kind].failures++;
+  count<Result extends object>(kind: RequestKind, result: Result): Result {
+    if ('error' in result) this.#counts[kind].failures++;
     else this.#counts[kind].successes++;
-    return answer;
+    return result;
   }
 
-  total(kind: Counted): number {
+  total(kind: RequestKind): number {
     return this.#counts[kind].successes + this.#counts[kind].failures;
   }
 

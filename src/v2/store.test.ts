@@ -8,9 +8,9 @@ import type { Random } from '../base/random.js';
 import { Budget, finish } from '../base/work.js';
 import { buckets } from '../mvcc/buckets.js';
 import { MemoryValues } from '../mvcc/memory-values.js';
-import type { EventFacts } from './event.js';
+import type { V2Event } from './event.js';
 import { Records } from './records.js';
-import { type Answer, isFault, V2Store, type Write } from './store.js';
+import { isV2Error, type V2Result, V2Store, type Write } from './store.js';
 
 const loading = { opened: true, applied: 0 };
 
@@ -26,8 +26,8 @@ function loaded(values: MemoryValues, max = Number.POSITIVE_INFINITY): V2Store {
   return store;
 }
 
-const shown = (answer: Answer | undefined) =>
-  answer === undefined ? 'nothing' : isFault(answer) ? answer : `${answer.index} ${text(answer.line)}`;
+const shown = (result: V2Result | undefined) =>
+  result === undefined ? 'nothing' : isV2Error(result) ? result : `${result.index} ${text(result.line)}`;
 const write = (
   path: string,
   { value = '', ...fields }: Partial<Omit<Write, 'value'>> & { value?: string } = {},
@@ -63,7 +63,7 @@ function journalBytes(values: MemoryValues): number {
 
 function listing(store: V2Store): string {
   const root = store.read('', { recursive: true, sorted: true }, 0);
-  return isFault(root) ? root.cause : text(root.take(Number.POSITIVE_INFINITY));
+  return isV2Error(root) ? root.cause : text(root.take(Number.POSITIVE_INFINITY));
 }
 
 const paths = ['/a', '/a/b', '/a/b/c', '/a/d', '/e', '/e/f', '/_h', '/_h/i', '/a-b', '/\u{1f600}', '/\uffee'];
@@ -78,7 +78,7 @@ function draw(random: Random, nowMs: number): (store: V2Store) => string | objec
   const how = { isDirectory: true, recursive: random.below(2) === 0 };
   const kind = random.below(9);
   return (store) => {
-    const answers = [
+    const results = [
       () => store.set(change),
       () => store.set(change),
       () => store.set({ ...change, isRefresh: true }),
@@ -89,9 +89,9 @@ function draw(random: Random, nowMs: number): (store: V2Store) => string | objec
       () => store.delete(path, how, nowMs),
       () => store.compareAndDelete(path, comparison, nowMs),
     ];
-    const answer = shown((answers[kind] as () => Answer)());
+    const result = shown((results[kind] as () => V2Result)());
     finish(store.sweep(new Budget()) ?? none());
-    return answer;
+    return result;
   };
 }
 
@@ -115,7 +115,7 @@ test('a store continues from its records', () => {
         equal(listing(restarted), listing(running));
       }
       const since = 1 + random.below(running.index);
-      deepEqual(shown(restarted.past('/a', true, since)), shown(running.past('/a', true, since)));
+      deepEqual(shown(restarted.pastEvent('/a', true, since)), shown(running.pastEvent('/a', true, since)));
       equal(restarted.nextExpiryMs, running.nextExpiryMs);
     }
     deepEqual(listing(restarted), listing(running));
@@ -151,7 +151,7 @@ test('the journal stays within twice its nodes, under settings that rest, heartb
   const queued: string[] = [];
   for (let i = 0; i < 20_000; i++) {
     store.set(write(`/services/web/10.0.0.${i % 200}`, { value, expiresMs: 1_800_000_030_000 + i }));
-    queued.push((store.createInOrder(write('/queue', { value })) as EventFacts).path);
+    queued.push((store.createInOrder(write('/queue', { value })) as V2Event).path);
     if (queued.length > 100) store.delete(queued.shift() ?? '', { isDirectory: false, recursive: false }, 0);
     if (i % 50 === 0) store.record();
     if (i % 3000 !== 0) continue;
@@ -220,7 +220,7 @@ test('events are written in blocks, until they are forgotten', () => {
   store.record();
   store.record();
   deepEqual(recordNames(values), ['e4', 'e6', 'e8', 'open']);
-  deepEqual(shown(loaded(values).past('', true, 7)), shown(store.past('', true, 7)));
+  deepEqual(shown(loaded(values).pastEvent('', true, 7)), shown(store.pastEvent('', true, 7)));
   // More changes than are remembered.
   for (let i = 0; i < 2000; i++) store.set(write('/small'));
   store.record();
@@ -231,32 +231,32 @@ test('nodes that expire together do so in the order of their paths', () => {
   const store = opened();
   for (const path of ['/c', '/a', '/b']) store.set(write(path, { expiresMs: 1_800_000_000_500 }));
   finish(store.expire(1_800_000_000_500, new Budget()));
-  const ended = [7, 8, 9].map((index) => (store.past('', true, index) as EventFacts).path);
+  const ended = [7, 8, 9].map((index) => (store.pastEvent('', true, index) as V2Event).path);
   deepEqual(ended, ['/a', '/b', '/c']);
 });
 
 test('the history keeps a thousand events, and fewer if they are large', () => {
   const store = opened();
   for (let i = 0; i < 1500; i++) store.set(write('/a', { value: String(i) }));
-  deepEqual(store.past('/a', false, 503), {
+  deepEqual(store.pastEvent('/a', false, 503), {
     error: 'eventIndexCleared',
     cause: 'the requested history has been cleared [504/503]',
     index: 1503,
   });
-  equal((store.past('/a', false, 504) as EventFacts).index, 504);
+  equal((store.pastEvent('/a', false, 504) as V2Event).index, 504);
   const value = 'x'.repeat(1_000_000);
   for (let i = 0; i < 40; i++) store.set(write('/a', { value }));
-  ok(isFault(store.past('/a', false, store.index - 20) ?? {}));
-  equal((store.past('/a', false, store.index) as EventFacts).index, store.index);
+  ok(isV2Error(store.pastEvent('/a', false, store.index - 20) ?? {}));
+  equal((store.pastEvent('/a', false, store.index) as V2Event).index, store.index);
 });
 
 test('a store that is full refuses more, but still shrinks', () => {
   const store = new V2Store(new MemoryValues(), 6000);
   const value = 'x'.repeat(700);
-  const answers = ['/a', '/b', '/c', '/d', '/e', '/f'].map((path) => store.set(write(path, { value })));
-  deepEqual(answers.map(isFault), [false, false, false, false, false, true]);
-  ok(!isFault(store.delete('/a', { isDirectory: false, recursive: false }, 0)));
-  ok(!isFault(store.set(write('/f', { value }))));
+  const results = ['/a', '/b', '/c', '/d', '/e', '/f'].map((path) => store.set(write(path, { value })));
+  deepEqual(results.map(isV2Error), [false, false, false, false, false, true]);
+  ok(!isV2Error(store.delete('/a', { isDirectory: false, recursive: false }, 0)));
+  ok(!isV2Error(store.set(write('/f', { value }))));
 });
 
 test('records that a member of etcd has carried along are not trusted', () => {
@@ -268,7 +268,7 @@ test('records that a member of etcd has carried along are not trusted', () => {
   // A snapshot that was taken at this index is up to date, also if its data go into a new cluster.
   const restored = new MemoryValues();
   values.scanRecords(buckets.v2, (key, value) => restored.setRecord(buckets.v2, key.slice(), value.slice()));
-  ok(new Records(restored).settle(9));
+  ok(new Records(restored).checkUsable(9));
   const fresh = new V2Store(restored);
   ok(fresh.load(100, { opened: true, applied: 10 }));
   equal(fresh.state, 'open');

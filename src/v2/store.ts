@@ -9,8 +9,8 @@
 import type { Bytes } from '../base/bytes.js';
 import type { Budget, Work } from '../base/work.js';
 import type { ValueStore } from '../mvcc/value-store.js';
-import type { Fault } from './errors.js';
-import { type EventFacts, eventOf } from './event.js';
+import type { V2Error } from './errors.js';
+import { eventOf, type V2Event } from './event.js';
 import { firstIndex, History } from './history.js';
 import { type Escaped, emptyString, escaped, lengthOf } from './json-bytes.js';
 import { Listing, type Scope } from './listing.js';
@@ -25,8 +25,8 @@ import { Watchers } from './watchers.js';
 /** The memory that the nodes may take. It must be the same on all members. */
 const defaultBytesMax = 256 * 1024 ** 2;
 
-export type Answer = EventFacts | Fault;
-export const isFault = <Other extends object>(answer: Other | Fault): answer is Fault => 'error' in answer;
+export type V2Result = V2Event | V2Error;
+export const isV2Error = <Other extends object>(result: Other | V2Error): result is V2Error => 'error' in result;
 
 /** When the request was made, and when the node expires: Unix milliseconds, or `permanent`. */
 export interface Times {
@@ -102,12 +102,12 @@ export class V2Store {
    * and `applied` is the index that is recorded with the data.
    */
   load(max: number, { opened, applied }: { readonly opened: boolean; readonly applied: number }): boolean {
-    if (!this.#records.settle(applied)) {
+    if (!this.#records.checkUsable(applied)) {
       this.state = opened ? 'lost' : 'closed';
       return this.#records.dropAll(max);
     }
     const sink = {
-      event: (event: EventFacts) => {
+      event: (event: V2Event) => {
         this.index = event.index;
         this.#history.add(event);
       },
@@ -124,9 +124,9 @@ export class V2Store {
   }
 
   /** Begins to read a node with its children. If that takes several turns, it must be opened in `listings`. */
-  read(path: string, scope: Scope, nowMs: number): Listing | Fault {
+  read(path: string, scope: Scope, nowMs: number): Listing | V2Error {
     const node = this.#tree.find(path, this.index);
-    return isFault(node) ? node : new Listing(node, scope, { listings: this.listings, index: this.index, nowMs });
+    return isV2Error(node) ? node : new Listing(node, scope, { listings: this.listings, index: this.index, nowMs });
   }
 
   /** Whether a user or a role was ever made, or their use turned on. */
@@ -137,19 +137,19 @@ export class V2Store {
   /** The value of a file; undefined if there is none. */
   valueOf(path: string): string | undefined {
     const node = this.#tree.find(path, this.index);
-    return isFault(node) || node.children !== undefined ? undefined : node.valueText;
+    return isV2Error(node) || node.children !== undefined ? undefined : node.valueText;
   }
 
   /** The index of a node's last change; 0 if there is no such node. */
   modifiedOf(path: string): number {
     const node = this.#tree.find(path, this.index);
-    return isFault(node) ? 0 : node.modified;
+    return isV2Error(node) ? 0 : node.modified;
   }
 
   /** The names that a listing of a directory shows. */
   namesIn(path: string): readonly string[] {
     const node = this.#tree.find(path, this.index);
-    if (isFault(node)) return [];
+    if (isV2Error(node)) return [];
     return [...(node.children?.values() ?? [])].filter(({ isHidden }) => !isHidden).map(({ name }) => name);
   }
 
@@ -158,89 +158,89 @@ export class V2Store {
   }
 
   /** Adds a node of another store, with its indexes. Its directory must have been added before. */
-  place(node: Node): void {
+  importNode(node: Node): void {
     this.#tree.add(node, this.#tree.nearest(node.path));
   }
 
   /** Creates a file or a directory that must not exist. */
-  create(write: Write): Answer {
-    return this.stats.counted('create', this.#put('create', write, escaped(write.value)));
+  create(write: Write): V2Result {
+    return this.stats.count('create', this.#put('create', write, escaped(write.value)));
   }
 
   /** Creates a file whose name is the next index, so that names are in the order of their creation. */
-  createInOrder(write: Write): Answer {
+  createInOrder(write: Write): V2Result {
     const name = String(this.index + 1).padStart(20, '0');
     return this.create({ ...write, path: `${write.path}/${name}` });
   }
 
   /** Creates a file or a directory, or replaces a file. */
-  set(write: Write): Answer {
-    if (!write.isRefresh) return this.stats.counted('sets', this.#put('set', write, escaped(write.value)));
+  set(write: Write): V2Result {
+    if (!write.isRefresh) return this.stats.count('sets', this.#put('set', write, escaped(write.value)));
     const node = this.#tree.find(write.path, this.index);
-    return this.stats.counted('sets', isFault(node) ? node : this.#put('set', write, node.value));
+    return this.stats.count('sets', isV2Error(node) ? node : this.#put('set', write, node.value));
   }
 
-  #put(action: 'create' | 'set', write: Write, given: Escaped): Answer {
+  #put(action: 'create' | 'set', write: Write, newValue: Escaped): V2Result {
     const { path, nowMs, isRefresh } = write;
     const { index } = this;
     if (path === '') return { error: 'rootReadOnly', cause: '/', index };
-    const near = this.#tree.nearest(path);
-    const replaced = near.path.length === path.length ? near : undefined;
-    if (replaced === undefined && near.children === undefined)
-      return { error: 'notADirectory', cause: near.path, index };
+    const nearest = this.#tree.nearest(path);
+    const replaced = nearest.path.length === path.length ? nearest : undefined;
+    if (replaced === undefined && nearest.children === undefined)
+      return { error: 'notADirectory', cause: nearest.path, index };
     if (replaced !== undefined && action === 'create') return { error: 'keyExists', cause: path, index };
     if (replaced?.children !== undefined) return { error: 'notAFile', cause: path, index };
-    const value = write.isDirectory ? emptyString : given;
-    if (this.#isFull(nodeBytes(path, lengthOf(value)))) return full(index);
+    const value = write.isDirectory ? emptyString : newValue;
+    if (this.#isFull(nodeBytes(path, lengthOf(value)))) return noSpace(index);
     const before = replaced?.content;
     const now = { created: index + 1, modified: index + 1, expiresMs: expiryAtCreation(write.expiresMs), value };
-    const node = this.#place(write, now, near);
-    return this.#happened(eventOf({ action, index: index + 1, node, now, before, replaced, nowMs, isRefresh }));
+    const node = this.#createNode(write, now, nearest);
+    return this.#emit(eventOf({ action, index: index + 1, node, now, before, replaced, nowMs, isRefresh }));
   }
 
-  /** Makes the node that `write` asks for. `near` is the file that it replaces, or the nearest directory. */
-  #place({ path, isDirectory }: Write, content: Content, near: Node): Node {
-    const replaces = near.children === undefined;
+  /** Makes the node that `write` asks for. `nearest` is the file that it replaces, or the nearest directory. */
+  #createNode({ path, isDirectory }: Write, content: Content, nearest: Node): Node {
+    const replaces = nearest.children === undefined;
     if (replaces && !isDirectory) {
-      this.#tree.change(near, content);
-      return near;
+      this.#tree.change(nearest, content);
+      return nearest;
     }
-    if (replaces) this.#tree.remove(near);
+    if (replaces) this.#tree.remove(nearest);
     const node = new Node(path, isDirectory, content);
-    this.#tree.add(node, replaces ? this.#tree.nearest(path) : near);
+    this.#tree.add(node, replaces ? this.#tree.nearest(path) : nearest);
     return node;
   }
 
   /** Changes the value and the TTL of a file, or the TTL of a directory. */
-  update(write: Write): Answer {
-    return this.stats.counted('update', this.#update(write));
+  update(write: Write): V2Result {
+    return this.stats.count('update', this.#update(write));
   }
 
-  #update(write: Write): Answer {
+  #update(write: Write): V2Result {
     const { path, value } = write;
     const { index } = this;
     if (path === '') return { error: 'rootReadOnly', cause: '/', index };
     const node = this.#tree.find(path, index);
-    if (isFault(node)) return node;
+    if (isV2Error(node)) return node;
     if (node.children !== undefined && value.length > 0) return { error: 'notAFile', cause: path, index };
     return this.#change('update', node, write);
   }
 
   /** Like `update` for a file that is as the client remembers it. */
-  compareAndSwap(write: Write, comparison: Comparison): Answer {
-    return this.stats.counted('compareAndSwap', this.#compareAndSwap(write, comparison));
+  compareAndSwap(write: Write, comparison: Comparison): V2Result {
+    return this.stats.count('compareAndSwap', this.#compareAndSwap(write, comparison));
   }
 
-  #compareAndSwap(write: Write, comparison: Comparison): Answer {
+  #compareAndSwap(write: Write, comparison: Comparison): V2Result {
     if (write.path === '') return { error: 'rootReadOnly', cause: '/', index: this.index };
     const node = this.#findMatching(write.path, comparison);
-    return isFault(node) ? node : this.#change('compareAndSwap', node, write);
+    return isV2Error(node) ? node : this.#change('compareAndSwap', node, write);
   }
 
-  #findMatching(path: string, { prevValue, prevIndex }: Comparison): Node | Fault {
+  #findMatching(path: string, { prevValue, prevIndex }: Comparison): Node | V2Error {
     const { index } = this;
     const node = this.#tree.find(path, index);
-    if (isFault(node)) return node;
+    if (isV2Error(node)) return node;
     if (node.children !== undefined) return { error: 'notAFile', cause: path, index };
     const causes = [
       ...(prevValue === '' || prevValue === node.valueText ? [] : [`[${prevValue} != ${node.valueText}]`]),
@@ -250,27 +250,27 @@ export class V2Store {
   }
 
   /** As in etcd, the event of a directory has a new modified index, but the directory itself keeps its old one. */
-  #change(action: 'update' | 'compareAndSwap', node: Node, write: Write): Answer {
+  #change(action: 'update' | 'compareAndSwap', node: Node, write: Write): V2Result {
     const { expiresMs, nowMs, isRefresh } = write;
     const modified = this.index + 1;
     const before = node.content;
     const isFile = node.children === undefined;
     const value = isFile && !isRefresh ? escaped(write.value) : before.value;
-    if (this.#isFull(lengthOf(value) - node.valueBytes)) return full(this.index);
+    if (this.#isFull(lengthOf(value) - node.valueBytes)) return noSpace(this.index);
     const now = { created: node.created, modified, expiresMs, value };
     this.#tree.change(node, isFile ? now : { ...now, modified: node.modified });
-    return this.#happened(eventOf({ action, index: modified, node, now, before, nowMs, isRefresh }));
+    return this.#emit(eventOf({ action, index: modified, node, now, before, nowMs, isRefresh }));
   }
 
-  delete(path: string, how: { readonly isDirectory: boolean; readonly recursive: boolean }, nowMs: number): Answer {
-    return this.stats.counted('delete', this.#delete(path, how, nowMs));
+  delete(path: string, how: { readonly isDirectory: boolean; readonly recursive: boolean }, nowMs: number): V2Result {
+    return this.stats.count('delete', this.#delete(path, how, nowMs));
   }
 
-  #delete(path: string, how: { readonly isDirectory: boolean; readonly recursive: boolean }, nowMs: number): Answer {
+  #delete(path: string, how: { readonly isDirectory: boolean; readonly recursive: boolean }, nowMs: number): V2Result {
     const { index } = this;
     if (path === '') return { error: 'rootReadOnly', cause: '/', index };
     const node = this.#tree.find(path, index);
-    if (isFault(node)) return node;
+    if (isV2Error(node)) return node;
     if (node.children !== undefined && !how.recursive) {
       if (!how.isDirectory) return { error: 'notAFile', cause: path, index };
       if (node.children.size > 0) return { error: 'directoryNotEmpty', cause: path, index };
@@ -278,10 +278,10 @@ export class V2Store {
     return this.#remove('delete', node, nowMs);
   }
 
-  compareAndDelete(path: string, comparison: Comparison, nowMs: number): Answer {
+  compareAndDelete(path: string, comparison: Comparison, nowMs: number): V2Result {
     const node = this.#findMatching(path, comparison);
-    const answer = isFault(node) ? node : this.#remove('compareAndDelete', node, nowMs);
-    return this.stats.counted('compareAndDelete', answer);
+    const result = isV2Error(node) ? node : this.#remove('compareAndDelete', node, nowMs);
+    return this.stats.count('compareAndDelete', result);
   }
 
   /** Removes the nodes that expire up to this time. Each takes an index. */
@@ -299,17 +299,17 @@ export class V2Store {
     return this.#tree.isSwept ? undefined : this.#tree.sweep(budget);
   }
 
-  #remove(action: 'delete' | 'compareAndDelete' | 'expire', node: Node, nowMs: number): EventFacts {
+  #remove(action: 'delete' | 'compareAndDelete' | 'expire', node: Node, nowMs: number): V2Event {
     const index = this.index + 1;
     const before = node.content;
     const now = { ...before, modified: index };
     this.#tree.remove(node);
     const event = eventOf({ action, index, node, now, before, nowMs, isRefresh: false });
     this.watchers.removed(event, node);
-    return this.#happened(event);
+    return this.#emit(event);
   }
 
-  #happened(event: EventFacts): EventFacts {
+  #emit(event: V2Event): V2Event {
     this.index = event.index;
     this.#history.add(event);
     if (!event.isRefresh) this.watchers.changed(event);
@@ -333,7 +333,7 @@ export class V2Store {
    * The first event since an index that a watcher of `path` would have got. Undefined if it has to wait for one. The
    * index 0 stands for the next one.
    */
-  past(path: string, recursive: boolean, since: number): EventFacts | Fault | undefined {
+  pastEvent(path: string, recursive: boolean, since: number): V2Event | V2Error | undefined {
     if (since === 0 || since > this.index) return undefined;
     const { start } = this.#history;
     if (since >= start) return this.#history.find(path, recursive, since);
@@ -342,7 +342,7 @@ export class V2Store {
   }
 }
 
-const full = (index: number): Fault => ({
+const noSpace = (index: number): V2Error => ({
   error: 'raftInternal',
   cause: 'etcdserver: mvcc: database space exceeded',
   index,

@@ -1,7 +1,7 @@
 /** The nodes of the v2 store, with their journal and the times at which they expire. */
 import { check } from '../base/check.js';
 import { Budget, cost, finish, type Work } from '../base/work.js';
-import type { Fault } from './errors.js';
+import type { V2Error } from './errors.js';
 import { Expiries } from './expiries.js';
 import type { Journal } from './journal.js';
 import { emptyString, lengthOf } from './json-bytes.js';
@@ -24,7 +24,7 @@ export class Tree {
   }
 
   clear(): void {
-    this.listings.cutOffAll();
+    this.listings.abortAll();
     this.root = plainDirectory('', 0);
     this.expiries.clear();
     this.bytes = 0;
@@ -32,7 +32,7 @@ export class Tree {
   }
 
   /** Finds a node, or says what is in the way. */
-  find(path: string, index: number): Node | Fault {
+  find(path: string, index: number): Node | V2Error {
     const node = this.nearest(path);
     if (node.path.length === path.length) return node;
     if (node.children === undefined) return { error: 'notADirectory', cause: node.path, index };
@@ -52,9 +52,9 @@ export class Tree {
     return node;
   }
 
-  /** Adds a node, and the directories that are missing between `near`, the nearest node of its path, and it. */
-  add(node: Node, near: Node): void {
-    for (let parent = near; parent !== node; ) {
+  /** Adds a node, and the directories that are missing between `nearest`, the nearest node of its path, and it. */
+  add(node: Node, nearest: Node): void {
+    for (let parent = nearest; parent !== node; ) {
       parent = this.#insertToward(node, parent);
       this.#journal.append(parent);
     }
@@ -73,15 +73,15 @@ export class Tree {
 
   /** Repeats a change from the journal. The row of a directory may come after those of its nodes. */
   replay(change: Change): Change {
-    let near = this.nearest(typeof change === 'string' ? change : change.path);
+    let nearest = this.nearest(typeof change === 'string' ? change : change.path);
     if (typeof change === 'string') {
-      if (near.path === change) this.#detach(near);
+      if (nearest.path === change) this.#detach(nearest);
       finish(this.sweep(new Budget()));
       return change;
     }
-    if (near.path === change.path) this.#assign(near, change.content);
-    else while (near !== change) near = this.#insertToward(change, near);
-    return near;
+    if (nearest.path === change.path) this.#assign(nearest, change.content);
+    else while (nearest !== change) nearest = this.#insertToward(change, nearest);
+    return nearest;
   }
 
   /** Inserts `node` into `parent`, or the next directory on the way to it. Returns what it has inserted. */

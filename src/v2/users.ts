@@ -21,12 +21,12 @@ export type RoleChange = Role & {
 };
 
 /** Why a request for a user or a role is refused: the status and the text of its response. */
-export interface UserFault {
+export interface UserError {
   readonly status: number;
-  readonly why: string;
+  readonly reason: string;
 }
-export const userFault = (status: number, why: string): UserFault => ({ status, why });
-export const isUserFault = <Other extends object>(answer: Other | UserFault): answer is UserFault => 'why' in answer;
+export const userError = (status: number, reason: string): UserError => ({ status, reason });
+export const isUserError = <Other extends object>(result: Other | UserError): result is UserError => 'reason' in result;
 
 export const enabledPath = `${privateRoot}/enabled`;
 export const isAuthEnabled = (v2: V2Store): boolean => v2.hasPrivateNodes && v2.valueOf(enabledPath) === 'true';
@@ -47,27 +47,27 @@ export function withRootRole<Named extends User>(user: Named): Named {
 }
 
 /** Applies a change to a user. `password` is the hash of a new password, if there is one. */
-export function changedUser(old: User, change: UserChange, password = old.password): User | UserFault {
+export function changedUser(old: User, change: UserChange, password = old.password): User | UserError {
   const { user } = old;
   const roles = new Set(old.roles);
   for (const role of change.grant ?? []) {
-    if (roles.has(role)) return userFault(409, `auth: Granting duplicate role ${role} for user ${user}`);
+    if (roles.has(role)) return userError(409, `auth: Granting duplicate role ${role} for user ${user}`);
     roles.add(role);
   }
   for (const role of change.revoke ?? [])
-    if (!roles.delete(role)) return userFault(409, `auth: Revoking ungranted role ${role} for user ${user}`);
+    if (!roles.delete(role)) return userError(409, `auth: Revoking ungranted role ${role} for user ${user}`);
   const changed = { user, password, roles: [...roles].sort() };
   if (jsonText(changed) !== jsonText({ user, password: old.password, roles: old.roles })) return changed;
-  return userFault(400, 'auth: User not updated. Use grant/revoke/password to update the user.');
+  return userError(400, 'auth: User not updated. Use grant/revoke/password to update the user.');
 }
 
 /** Applies a change to a role. Revoking what was not granted is ignored. */
-export function changedRole(old: Role, { grant, revoke }: RoleChange): Role | UserFault {
+export function changedRole(old: Role, { grant, revoke }: RoleChange): Role | UserError {
   const lists: Record<'read' | 'write', List> = { ...old.permissions.kv };
   for (const kind of ['read', 'write'] as const) {
     const list = new Set(lists[kind]);
     for (const pattern of grant?.kv[kind] ?? []) {
-      if (list.has(pattern)) return userFault(409, `auth: Granting duplicate ${kind} permission ${pattern}`);
+      if (list.has(pattern)) return userError(409, `auth: Granting duplicate ${kind} permission ${pattern}`);
       list.add(pattern);
     }
     for (const pattern of revoke?.kv[kind] ?? []) list.delete(pattern);
@@ -75,10 +75,10 @@ export function changedRole(old: Role, { grant, revoke }: RoleChange): Role | Us
   }
   const changed = { role: old.role, permissions: { kv: { read: lists.read, write: lists.write } } };
   if (jsonText(changed) !== jsonText(old)) return changed;
-  return userFault(400, 'auth: Role not updated. Use grant/revoke to update the role.');
+  return userError(400, 'auth: Role not updated. Use grant/revoke to update the role.');
 }
 
-export interface KeyUse {
+export interface KeyAccess {
   /** As in the request, without `/v2/keys`. */
   readonly path: string;
   readonly writes: boolean;
@@ -86,7 +86,7 @@ export interface KeyUse {
 }
 
 /** A pattern that ends with `*` permits everything that begins with the rest. Only such a one permits recursive requests. */
-export function permits({ role, permissions }: Role, { path, writes, recursive }: KeyUse): boolean {
+export function permits({ role, permissions }: Role, { path, writes, recursive }: KeyAccess): boolean {
   if (role === rootName) return true;
   const patterns = (writes ? permissions.kv.write : permissions.kv.read) ?? [];
   return patterns.some((pattern) =>

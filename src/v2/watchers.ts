@@ -2,7 +2,7 @@
  * The clients that wait for changes, by the path that they watch. A change is looked up once for each directory above
  * it, however many clients wait.
  */
-import type { EventFacts } from './event.js';
+import type { V2Event } from './event.js';
 import type { Node } from './node.js';
 
 export interface Watcher {
@@ -12,7 +12,7 @@ export interface Watcher {
   readonly stream: boolean;
   /** Earlier events do not concern it. */
   readonly since: number;
-  notify(event: EventFacts): void;
+  notify(event: V2Event): void;
   /** The store was replaced. The watcher was removed. */
   cleared(): void;
   /** The member stops. */
@@ -39,7 +39,7 @@ export class Watchers {
   }
 
   /** Tells those who watch the event's path or a directory above it. */
-  changed(event: EventFacts): void {
+  changed(event: V2Event): void {
     if (this.size === 0) return;
     const { path } = event;
     for (let end = 0; end >= 0; end = path.indexOf('/', end + 1)) this.#notify(path.slice(0, end), event, false);
@@ -50,7 +50,7 @@ export class Watchers {
    * Tells those who watch a node that the event has removed, or one inside of it. As in etcd, `changed` follows, so a
    * stream that watches the removed node gets the event twice.
    */
-  removed(event: EventFacts, node: Node): void {
+  removed(event: V2Event, node: Node): void {
     if (this.size === 0) return;
     const inside = `${node.path}/`;
     if (node.children !== undefined)
@@ -70,7 +70,7 @@ export class Watchers {
     for (const watchers of [...this.#byPath.values()]) for (const watcher of [...watchers]) watcher.stopping();
   }
 
-  #notify(path: string, event: EventFacts, isRemoved: boolean): void {
+  #notify(path: string, event: V2Event, isRemoved: boolean): void {
     const watchers = this.#byPath.get(path);
     if (watchers === undefined) return;
     const isSame = path === event.path;

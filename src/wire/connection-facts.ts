@@ -1,5 +1,5 @@
 /** What is known of a connection from the moment it is accepted, the same for every call and every request that it brings. */
-export interface ConnectionFacts {
+export interface ConnectionInfo {
   /** `127.0.0.1:51312`, or `@` for a client of a unix socket. */
   readonly peer: string;
   /** The server's own address. Undefined if it is not known, or a unix socket. */

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { concatBytes, noBytes, utf8 } from '../base/bytes.js';
 import { Random } from '../base/random.js';
 import { finish } from '../base/work.js';
-import { Compressor, Decompressor, viewed } from './lz.js';
+import { byteView, Compressor, Decompressor } from './lz.js';
 
 const digest = (input: string | Uint8Array) => createHash('sha256').update(input).digest();
 const times = (count: number, part: (n: number) => Uint8Array) =>
@@ -95,9 +95,9 @@ for (const [name, dictionary, vectors] of [
     for (const sliceBytes of [1, 7, 1000, 65_536]) {
       const compress = (input: Uint8Array) => {
         const packed = finish(compressor.compressInSlices(input, sliceBytes));
-        const output = viewed(new Uint8Array(input.length));
-        const target = { output, start: 0, end: input.length, dictionary: viewed(dictionary) };
-        ok(finish(new Decompressor().open(viewed(packed), 0, packed.length).fillInSlices(target, sliceBytes)));
+        const output = byteView(new Uint8Array(input.length));
+        const target = { output, start: 0, end: input.length, dictionary: byteView(dictionary) };
+        ok(finish(new Decompressor().open(byteView(packed), 0, packed.length).fillInSlices(target, sliceBytes)));
         deepEqual(output.bytes, new Uint8Array(input));
         return packed;
       };

@@ -36,12 +36,12 @@ const hexPairs = Uint16Array.from(
 );
 
 /** Bytes with a view of the same range. */
-export interface Viewed {
+export interface ByteView {
   readonly bytes: Bytes;
   readonly view: DataView;
 }
 
-export const viewed = (bytes: Bytes): Viewed => ({
+export const byteView = (bytes: Bytes): ByteView => ({
   bytes,
   view: new DataView(bytes.buffer, bytes.byteOffset, bytes.length),
 });
@@ -54,7 +54,7 @@ const stepAfter = (literals: number): number => 1 + Math.min(12, literals >> 5);
 
 export class Compressor {
   /** The dictionary, followed by the input. */
-  #window = viewed(new Uint8Array(0));
+  #window = byteView(new Uint8Array(0));
   #start = 0;
   /** For each hash, a position in the dictionary plus 1, or 0. */
   readonly #inDictionary: Uint16Array | Int32Array;
@@ -63,9 +63,9 @@ export class Compressor {
   /** For each hash, a position in the input plus `#base`, which outdates earlier inputs. */
   readonly #inInput = new Int32Array(1 << inputHashBits);
   /** For each position of the dictionary, the previous one with its hash plus 1, or 0. */
-  readonly #earlier: Uint16Array | Int32Array;
+  readonly #hashChain: Uint16Array | Int32Array;
   #base = 1;
-  #output = viewed(new Uint8Array(0));
+  #output = byteView(new Uint8Array(0));
   #at = 0;
   /** Where the search continues, where the last match ends, and the distance of that match. */
   #searched = 0;
@@ -77,12 +77,12 @@ export class Compressor {
     const Table = dictionary.length <= 1 << 16 ? Uint16Array : Int32Array;
     this.#inDictionary = new Table(1 << dictionaryHashBits);
     this.#start = this.#place(dictionary);
-    this.#earlier = new Table(this.#start);
+    this.#hashChain = new Table(this.#start);
     for (let at = 0; at + hashedBytes <= this.#start; at++) {
       const bit = hashAt(this.#window.view, at) >>> (32 - filterHashBits);
       this.#filter[bit >>> 5] = (this.#filter[bit >>> 5] as number) | (1 << bit);
       const hash = bit >>> (filterHashBits - dictionaryHashBits);
-      this.#earlier[at] = this.#inDictionary[hash] as number;
+      this.#hashChain[at] = this.#inDictionary[hash] as number;
       this.#inDictionary[hash] = at + 1;
     }
   }
@@ -91,9 +91,9 @@ export class Compressor {
     const end = this.#start + input.length;
     if (end > this.#window.bytes.length) {
       const dictionary = this.#window.bytes.subarray(0, this.#start);
-      this.#window = viewed(new Uint8Array(2 * end));
+      this.#window = byteView(new Uint8Array(2 * end));
       this.#window.bytes.set(dictionary);
-      this.#output = viewed(new Uint8Array(3 * end + 16));
+      this.#output = byteView(new Uint8Array(3 * end + 16));
     }
     this.#window.bytes.set(input, this.#start);
     return end;
@@ -101,20 +101,20 @@ export class Compressor {
 
   /** The result is valid until the next call. */
   compress(input: Bytes): Bytes {
-    const end = this.#begin(input);
+    const end = this.#reset(input);
     this.#writeMatches(end, input.length);
     return this.#finish(end);
   }
 
   /** Like `compress`, with a pause after each `sliceBytes` of the input. Nothing else may use the compressor meanwhile. */
   *compressInSlices(input: Bytes, sliceBytes: number): Work<Bytes> {
-    const end = this.#begin(input);
+    const end = this.#reset(input);
     for (this.#writeMatches(end, sliceBytes); this.#searched + hashedBytes <= end; this.#writeMatches(end, sliceBytes))
       yield;
     return this.#finish(end);
   }
 
-  #begin(input: Bytes): number {
+  #reset(input: Bytes): number {
     if (this.#base > 2 ** 29) {
       this.#inInput.fill(0);
       this.#base = 1;
@@ -148,16 +148,20 @@ export class Compressor {
       let from = at - distance;
       let length = distance > 0 && bytes[from] === bytes[at] ? this.#lengthOf(from, at, end) : 0;
       // A new distance takes up to three bytes.
-      let beaten = Math.max(length, 2) + 3;
+      let lengthToBeat = Math.max(length, 2) + 3;
       let other = own >= start ? own : preset;
-      for (let tries = length < goodLength ? candidatesMax : 0; tries > 0 && other >= 0 && at + beaten < end; tries--) {
-        const mayBeLonger = view.getInt32(other + beaten - 3) === view.getInt32(at + beaten - 3);
+      for (
+        let tries = length < goodLength ? candidatesMax : 0;
+        tries > 0 && other >= 0 && at + lengthToBeat < end;
+        tries--
+      ) {
+        const mayBeLonger = view.getInt32(other + lengthToBeat - 3) === view.getInt32(at + lengthToBeat - 3);
         const found = mayBeLonger ? this.#lengthOf(other, at, end) : 0;
-        if (found > beaten) {
+        if (found > lengthToBeat) {
           from = other;
-          length = beaten = found;
+          length = lengthToBeat = found;
         }
-        other = other >= start ? preset : (this.#earlier[other] as number) - 1;
+        other = other >= start ? preset : (this.#hashChain[other] as number) - 1;
       }
       // Where a single byte differs, it is cheaper to go on at the same distance than to jump away and back.
       const isDetour = distance > 0 && at - from !== distance && length < goodLength;
@@ -242,7 +246,7 @@ export class Compressor {
 }
 
 /** The ranges must not overlap. */
-function copy(source: Viewed, from: number, target: Viewed, to: number, length: number): void {
+function copy(source: ByteView, from: number, target: ByteView, to: number, length: number): void {
   if (length > loopBytesMax) target.bytes.set(source.bytes.subarray(from, from + length), to);
   else if (length < 4) for (let i = 0; i < length; i++) target.bytes[to + i] = source.bytes[from + i] as number;
   else {
@@ -254,23 +258,23 @@ function copy(source: Viewed, from: number, target: Viewed, to: number, length: 
 }
 
 /** The range of the output to fill, and the dictionary that the input was compressed with. */
-export interface Unpacking {
-  readonly output: Viewed;
+export interface DecompressTarget {
+  readonly output: ByteView;
   readonly start: number;
   readonly end: number;
-  readonly dictionary: Viewed;
+  readonly dictionary: ByteView;
 }
 
 const invalid = -1;
 
 export class Decompressor {
-  #input = viewed(new Uint8Array(0));
+  #input = byteView(new Uint8Array(0));
   #at = 0;
   #end = 0;
   /** The distance of the last match. */
   #distance = 0;
 
-  open(input: Viewed, start: number, end: number): this {
+  open(input: ByteView, start: number, end: number): this {
     this.#input = input;
     this.#at = start;
     this.#end = end;
@@ -279,12 +283,12 @@ export class Decompressor {
   }
 
   /** Fills `output[start, end)`. Returns false if the input is invalid. */
-  fill(output: Viewed, start: number, end: number, dictionary: Viewed): boolean {
+  fill(output: ByteView, start: number, end: number, dictionary: ByteView): boolean {
     return this.#fillFrom(start, end, { output, start, end, dictionary }) === end;
   }
 
   /** Like `fill`, with a pause after each `sliceBytes` of the output. */
-  *fillInSlices(target: Unpacking, sliceBytes: number): Work<boolean> {
+  *fillInSlices(target: DecompressTarget, sliceBytes: number): Work<boolean> {
     for (let to = target.start; ; yield) {
       to = this.#fillFrom(to, Math.min(to + sliceBytes, target.end), target);
       if (to === invalid || to === target.end) return to === target.end;
@@ -292,7 +296,7 @@ export class Decompressor {
   }
 
   /** Unpacks the sequences that begin in `[from, until)`. Returns where the last one ends, or `invalid`. */
-  #fillFrom(from: number, until: number, { output, start, end, dictionary }: Unpacking): number {
+  #fillFrom(from: number, until: number, { output, start, end, dictionary }: DecompressTarget): number {
     const input = this.#input;
     let distance = this.#distance;
     let to = from;
@@ -336,7 +340,7 @@ export class Decompressor {
 }
 
 /** Fills [to, end) with repetitions of [from, to). */
-function repeat(output: Viewed, from: number, to: number, end: number): void {
+function repeat(output: ByteView, from: number, to: number, end: number): void {
   for (let at = to; at < end; at += at - from) {
     const length = Math.min(at - from, end - at);
     if (length > loopBytesMax) output.bytes.copyWithin(at, from, from + length);

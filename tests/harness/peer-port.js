@@ -1,7 +1,7 @@
 // @ts-check
 /** Tries a certificate at a member's peer port. */
 import { silentLogger } from '../../dist/base/logger.js';
-import { clusterAt } from '../../dist/net/running-cluster.js';
+import { fetchCluster } from '../../dist/net/running-cluster.js';
 import { SecureDialing } from '../../dist/net/tls/secure-dialing.js';
 
 /**
@@ -12,7 +12,7 @@ import { SecureDialing } from '../../dist/net/tls/secure-dialing.js';
  */
 export function peerPortAccepts(url, tls) {
   const dialing = new SecureDialing({ ...tls, isSelfSigned: true }, silentLogger);
-  return clusterAt(url, { timeoutMs: 60_000, dialing }).then(
+  return fetchCluster(url, { timeoutMs: 60_000, dialing }).then(
     ({ ok }) => ok,
     () => false,
   );

@@ -28,7 +28,7 @@ const member = {
   isStarted: true,
   endpoint: '',
   peerUrls: [],
-  answers: true,
+  responds: true,
 };
 /** Findings take a number, which the page shows as `REVISION`. */
 const revision = Number.MAX_SAFE_INTEGER;
@@ -40,7 +40,7 @@ const certificateUse =
 
 /** @type {Record<string, Runbook>} */
 const runbooks = {
-  EtcdMemberDown: { finding: { kind: 'silent', level, member: { ...member, fault: 'refused' }, hasQuorum: true } },
+  EtcdMemberDown: { finding: { kind: 'silent', level, member: { ...member, error: 'refused' }, hasQuorum: true } },
   EtcdQuorumLost: {
     finding: { kind: 'noQuorum', level, up: 1, voters: 3, needed: 2 },
     note: 'The percentage leaves out learners and replicas that Prometheus has scraped within the last day. The alert also fires if the cluster is healthy but Prometheus can reach neither its leader nor most of its voters.',

@@ -65,7 +65,7 @@ const placeholder = /^(\.\.\.|…|[A-Z_]+|\$.*|[[<].*)$/;
 
 /** @type {(tree: Command, args: string[]) => string | undefined} */
 function faultIn(tree, args) {
-  const { path, words, stray } = findCommand(tree, args);
+  const { path, words, firstArg: stray } = findCommand(tree, args);
   const { commands, run } = path.at(-1) ?? tree;
   if (commands && !run && stray !== undefined && !placeholder.test(stray)) return `no command ${stray}`;
   const flags = flagsOf(path);

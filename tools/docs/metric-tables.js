@@ -6,7 +6,7 @@
  * built from the counters of an imaginary member to which everything has happened once.
  */
 import { Counters, MethodCounters } from '../../dist/base/counters.js';
-import { Histogram, HistogramsBy } from '../../dist/base/histogram.js';
+import { Histogram, HistogramVec } from '../../dist/base/histogram.js';
 import { HealthCounters, healthFamilies } from '../../dist/http/health.js';
 import { diagnosisFamilies, peeringFamilies } from '../../dist/http/metrics/diagnosis-metrics.js';
 import { etcdFamilies } from '../../dist/http/metrics/etcd-metrics.js';
@@ -46,8 +46,8 @@ function usedCounters() {
 
 function v2Families() {
   const stats = new StoreStats();
-  stats.counted('gets', {});
-  stats.counted('sets', {});
+  stats.count('gets', {});
+  stats.count('sets', {});
   const requests = new KeyRequests();
   requests.received('PUT');
   for (const status of [200, 412]) requests.ended('PUT', status, 1);
@@ -56,8 +56,8 @@ function v2Families() {
 }
 
 function runtimeFamilies() {
-  /** @type {HistogramsBy<string>} */
-  const collectionSeconds = new HistogramsBy([]);
+  /** @type {HistogramVec<string>} */
+  const collectionSeconds = new HistogramVec([]);
   collectionSeconds.of('minor');
   return processFamilies(/** @type {ProcessStats} */ ({ collectionSeconds, loopDelaySeconds: new Histogram([]) }));
 }

@@ -1,5 +1,5 @@
 /** Sends API requests. They go only to the member that serves this page. */
-import { pageHeader } from '../../src/http/page-requests';
+import { dashboardHeader } from '../../src/http/page-requests';
 import { mustLogIn, token, user, wantsLogin } from '../app/session';
 import { ApiError } from './errors';
 
@@ -15,7 +15,7 @@ export async function send(path: string, body?: unknown, signal?: AbortSignal, m
   const sent = token.value;
   const response = await fetch(new URL(path, base), {
     method: body === undefined ? 'GET' : 'POST',
-    headers: { [pageHeader]: '1', ...(sent !== '' && { Authorization: sent }), ...more },
+    headers: { [dashboardHeader]: '1', ...(sent !== '' && { Authorization: sent }), ...more },
     body: body === undefined ? null : JSON.stringify(body),
     // With 'omit', a browser would present no client certificate.
     credentials: 'same-origin',

@@ -1,6 +1,6 @@
 /** Translates texts and fills in their placeholders. */
 import { signal } from '@preact/signals';
-import { filled } from '../../src/diagnosis/advice';
+import { fillTemplate } from '../../src/diagnosis/advice';
 import type { chinese } from './chinese';
 
 /** The display language. `session.ts` initializes it and persists the user's choice. */
@@ -17,7 +17,7 @@ export async function loadTranslations(): Promise<void> {
 
 export function t(text: Text, values: Readonly<Record<string, string | number>> = {}): string {
   const translated = language.value === 'zh' ? translations.value?.[text] : undefined;
-  return filled(translated ?? inNumber(text, values.n), values);
+  return fillTemplate(translated ?? inNumber(text, values.n), values);
 }
 
 /** Uses the singular if `n` is 1: "1 key", "2 keys". */

@@ -23,7 +23,7 @@ import { running } from './node-shims';
 const commands: Command = {
   use: 'quoratectl',
   short: 'The quoratectl commands that are available in the browser.',
-  wording: { groups: Object.values(groups), helpEnd: 'For other commands, use quoratectl in a shell.' },
+  helpLayout: { groups: Object.values(groups), footer: 'For other commands, use quoratectl in a shell.' },
   flags: globalFlags.map((flag) => (flag.name === 'endpoints' ? { ...flag, fallback: ownEndpoint } : flag)),
   commands: [
     getCommand,
@@ -45,7 +45,7 @@ const commands: Command = {
 export { readScript } from './shell';
 
 export const run = (words: readonly string[], print: (text: string) => void, stopped: AbortSignal): Promise<number> => {
-  const { path, stray } = findCommand(commands, words);
+  const { path, firstArg: stray } = findCommand(commands, words);
   if (path.length === 1 && stray !== undefined)
     throw new Error(
       t('The console does not offer "{name}". Use quoratectl in a shell, or type "help".', { name: stray }),

@@ -1,6 +1,6 @@
 /** The export and import format: one line of JSON per key, as `quoratectl export` writes it. */
 
-import { savedText } from '../../src/base/saved-text';
+import { decodeTextFile } from '../../src/base/saved-text';
 import { visibleJson } from '../../src/base/visible-text';
 import { InvalidRecord, PairReader, type ReadPair } from '../../src/cli/ctl/data/pair-file';
 import { textOf, toBase64 } from '../api/bytes';
@@ -21,7 +21,7 @@ function named(name: string, bytes: Uint8Array): object {
 
 /** Parses the whole file, so that a syntax error is found before any key is written. */
 export function pairsIn(file: Uint8Array): readonly ReadPair[] {
-  const text = savedText(file);
+  const text = decodeTextFile(file);
   if (!text.ok) throw new Error(`${t('The file is not UTF-8. Nothing was imported.')} (${text.why})`);
   const reader = new PairReader();
   try {

@@ -1,7 +1,7 @@
 /** Recognizes values that are Kubernetes objects. The decoder is loaded on first use. */
 import { signal } from '@preact/signals';
 import { encodingOf, isSecretKey } from '../../src/kubernetes/encoding';
-import type { FieldChange, Stored, StoredObject } from '../../src/kubernetes/stored';
+import type { FieldChange, StoredObject, StoredValue } from '../../src/kubernetes/stored';
 import { t } from '../app/texts';
 
 type Decoder = typeof import('./kubernetes-decoder');
@@ -21,9 +21,9 @@ function load(): void {
 }
 
 /** A value is treated as a Secret until the decoder has loaded. */
-export type Recognized = Stored | { readonly state: 'loading'; readonly isSecret: true };
+export type Recognized = StoredValue | { readonly state: 'loading'; readonly isSecret: true };
 const loading: Recognized = { state: 'loading', isSecret: true };
-const known = new WeakMap<Uint8Array, Stored | undefined>();
+const known = new WeakMap<Uint8Array, StoredValue | undefined>();
 
 /**
  * Decodes a Kubernetes value, or returns undefined for any other value. A calling component re-renders once the decoder

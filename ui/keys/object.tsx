@@ -78,7 +78,7 @@ export function RevealButton({ name }: { name: string }) {
 
 function aboutOf(found: Recognized): string {
   if (found.state === 'object') return `${found.apiVersion}, ${found.encoding}`;
-  if (found.state === 'malformed') return found.fault;
+  if (found.state === 'malformed') return found.reason;
   if (found.state === 'loading') return '';
   return t('Provider {provider}, key {key}. Only kube-apiserver can decrypt it.', {
     provider: found.provider,

@@ -1,12 +1,12 @@
 /** Copies or renames through the gateway, with the decisions of `quoratectl cp` and `mv`. It is loaded on first use. */
 import type { Init } from '../../src/base/message-table';
 import {
-  drive,
   type Plan,
   planOf,
   type Relocation,
   RelocationRun,
-  relocationFault,
+  runSteps,
+  validateRelocation,
 } from '../../src/cli/ctl/data/relocation';
 import { TxnRequest, TxnResponse } from '../../src/gen/api';
 import { fetchJson, paced } from '../api/api';
@@ -25,8 +25,8 @@ const send = async (txn: Init<TxnRequest>): Promise<TxnResponse> =>
 
 /** Makes the plan. The user reviews it before anything is written. */
 export async function reviewOf(job: Relocation, { stopped }: Operation, onChanged: () => void): Promise<Review> {
-  if (relocationFault(job) !== undefined) throw new Error(t('The source and the destination must not overlap.'));
-  const plan = await drive(planOf(job), async (txn) => {
+  if (validateRelocation(job) !== undefined) throw new Error(t('The source and the destination must not overlap.'));
+  const plan = await runSteps(planOf(job), async (txn) => {
     stopped.throwIfAborted();
     return paced(() => send(txn), stopped);
   });
@@ -58,7 +58,7 @@ async function carryOut(job: Relocation, plan: Plan, { stopped, setProgress }: O
   const run = new RelocationRun(job, plan);
   const done = () => t('Keys done: {n}.', { n: whole(run.done) });
   // The user has agreed to one transaction if the plan promised that.
-  const outcome = await drive(run.steps(plan.fitsOneTxn), async (txn) => {
+  const outcome = await runSteps(run.steps(plan.fitsOneTxn), async (txn) => {
     stopped.throwIfAborted();
     setProgress(`${whole(run.done)} / ${whole(plan.keys)}`);
     return paced(() => send(txn), stopped);
@@ -67,9 +67,9 @@ async function carryOut(job: Relocation, plan: Plan, { stopped, setProgress }: O
       `${stopped.aborted ? t('Stopped.') : errorMessage(cause)} ${done()} ${t('You can safely do it again.')}`,
     );
   });
-  if (outcome.kind === 'refused')
+  if (outcome.kind === 'rejected')
     throw new Error(
-      outcome.why === 'tooLarge'
+      outcome.reason === 'tooLarge'
         ? t('This does not fit one transaction. Nothing was changed. Use the command instead.')
         : t('Other clients are changing these keys. Nothing was changed.'),
     );

@@ -3,8 +3,8 @@
  */
 import { permitValue } from '../../src/base/lock-keys';
 import { rangeEndOfPrefix } from '../../src/base/range-ends';
-import { type Holder, holdersIn, instanceOf, type ServiceInstance } from '../../src/diagnosis/holders';
-import { type LeasedPair, lockKeyIn, lockKeyOf, type Standing, standingsOf } from '../../src/diagnosis/locks';
+import { holdersIn, instanceOf, type LeaseHolder, type ServiceInstance } from '../../src/diagnosis/holders';
+import { type LeasedPair, type LockState, lockKeyIn, lockKeyOf, lockStatesOf } from '../../src/diagnosis/locks';
 import type { LeaseClient, Locks, MemberReports } from '../../src/http/ui-api/views';
 import { encodingOf } from '../../src/kubernetes/encoding';
 import { isRoot } from '../api/access';
@@ -53,7 +53,7 @@ export interface Coordination {
   readonly lists: readonly WaitList[];
   readonly services: readonly Service[];
   /** The clients behind the contenders, by lease. Only root can see them. */
-  readonly clients: ReadonlyMap<string, Holder>;
+  readonly clients: ReadonlyMap<string, LeaseHolder>;
   readonly isAll: boolean;
 }
 
@@ -75,7 +75,7 @@ export async function readCoordination(): Promise<Coordination> {
   return { lists, services: shownServices, clients, isAll: isAll && !isAnyUnread };
 }
 
-async function clientsOf(lists: readonly WaitList[]): Promise<ReadonlyMap<string, Holder>> {
+async function clientsOf(lists: readonly WaitList[]): Promise<ReadonlyMap<string, LeaseHolder>> {
   const contenders = [...lists.flatMap(({ holders }) => holders), ...lists.flatMap(({ waiting }) => waiting)];
   const ids = [...new Set(contenders.map(({ lease }) => lease))].slice(0, leasesMax);
   if (ids.length === 0 || !isRoot.value) return new Map();
@@ -94,7 +94,7 @@ const pageSizes = [16, 256, ...Array<number>(10).fill(2048)];
 
 async function readLock(name: string): Promise<WaitList> {
   const pairs = new Map<string, LeasedPair>();
-  let [standings, unread, from]: [Standing<LeasedPair>[], number, number] = [[], 0, 0];
+  let [standings, unread, from]: [LockState<LeasedPair>[], number, number] = [[], 0, 0];
   let unrecognized = 0;
   for (const limit of pageSizes) {
     // Any data may lie under the name, so after the first page only the lock's own values are fetched.
@@ -106,7 +106,7 @@ async function readLock(name: string): Promise<WaitList> {
     // A semaphore's keys are recognized only by their values.
     unrecognized += own.slice(contendersMax).filter((pair) => lockKeyIn(pair) === undefined).length;
     for (const pair of [...fresh, ...whole]) pairs.set(toBase64(pair.key), pair);
-    standings = standingsOf(bytesOf(name), [...pairs.values()]);
+    standings = lockStatesOf(bytesOf(name), [...pairs.values()]);
     unread = page.pairs.length < limit ? 0 : Math.max(0, page.count - pairs.size);
     from = page.pairs.at(-1)?.createRevision ?? 0;
     if (unread === 0 || standings.length >= contendersMax) break;
@@ -132,7 +132,7 @@ async function withValue(pair: LeasedPair): Promise<LeasedPair> {
   return { ...pair, value: fromBase64(kvs?.[0]?.value ?? '') };
 }
 
-function contenderOf({ pair, kind = 'lock', state }: Partial<Standing<LeasedPair>> & { pair: LeasedPair }): Contender {
+function contenderOf({ pair, kind = 'lock', state }: Partial<LockState<LeasedPair>> & { pair: LeasedPair }): Contender {
   const lease = hexOf(String(pair.lease));
   // Never show a Kubernetes object as a name, because it may be a Secret.
   const name = encodingOf(pair.value) === undefined ? shownKey(pair.value) : '';

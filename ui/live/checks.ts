@@ -46,7 +46,7 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
   const sync = slowest(state.members.map(({ id, syncMs }) => syncMs ?? lately(rowOf(id, 'syncP99'))));
   const answer = Math.max(
     0,
-    ...state.members.filter((member) => !isReplica(member)).map(({ followerAnswerMs }) => followerAnswerMs ?? 0),
+    ...state.members.filter((member) => !isReplica(member)).map(({ followerAckMs }) => followerAckMs ?? 0),
   );
   const fullest = fullestOf(members);
   const used = fullest?.quotaBytes ? (quotaUsedBytesOf(fullest) / fullest.quotaBytes) * 100 : 0;
@@ -104,7 +104,7 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
     {
       name: t('Follower latency, p99'),
       value: answer === 0 ? '–' : withMs(answer),
-      limit: String(thresholds.followerAnswerMs),
+      limit: String(thresholds.followerAckMs),
       isBad: fails('slowFollower'),
       about: t('The network round trip plus the disk sync of a follower.'),
     },
@@ -145,7 +145,7 @@ export function checksOf(cluster: Cluster, leader: Member | undefined, assessmen
 function presenceChecks({ members }: ClusterState): readonly Check[] {
   const countOf = (ofLearners: boolean) => {
     const group = members.filter(({ isLearner }) => isLearner === ofLearners);
-    const up = group.filter(({ answers }) => answers).length;
+    const up = group.filter(({ responds }) => responds).length;
     return { value: String(up), limit: t('of {n}', { n: group.length }), isBad: up < group.length };
   };
   const voters = {

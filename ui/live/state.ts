@@ -55,8 +55,8 @@ function memberState(member: Member, leader: Member | undefined, isBeside: boole
     peerUrls,
   };
   if (state === 'silent')
-    return { ...known, answers: false, repair, vitals: { certificates: certificates.get(id) ?? {} } };
-  const following = { ...known, ...progressOf(id, leader), answers: true };
+    return { ...known, responds: false, repair, vitals: { certificates: certificates.get(id) ?? {} } };
+  const following = { ...known, ...progressOf(id, leader), responds: true };
   if (view === null) return { ...following, hasLeader: leader !== undefined };
   const { program, revision, sizeBytes, inUseBytes, quotaBytes, vitals } = view;
   certificates.set(id, vitals?.certificates ?? {});
@@ -73,7 +73,7 @@ function memberState(member: Member, leader: Member | undefined, isBeside: boole
   };
 }
 
-type Progress = Pick<MemberState, 'behindEntries' | 'receivesSnapshot' | 'followerAnswerMs'>;
+type Progress = Pick<MemberState, 'behindEntries' | 'receivesSnapshot' | 'followerAckMs'>;
 
 /** A member's replication progress, as reported by the leader. */
 export function progressOf(id: string, leader: Member | undefined): Progress {
@@ -84,6 +84,6 @@ export function progressOf(id: string, leader: Member | undefined): Progress {
   return {
     behindEntries: match === null ? undefined : Math.max(0, committed - match),
     receivesSnapshot: state === 'snapshot',
-    followerAnswerMs: answerP99 ?? undefined,
+    followerAckMs: answerP99 ?? undefined,
   };
 }

@@ -6,8 +6,8 @@ import {
   type Follower,
   type Member,
   type MetricName,
+  metricNames,
   type Row,
-  recorded,
   type View,
 } from '../../src/http/ui-api/views';
 import { leaderAmong } from '../api/membership';
@@ -20,7 +20,7 @@ type Reported = Partial<View> & { readonly rows?: Partial<Record<MetricName, Row
 
 /** A member with ID `n`, named like `m2`. By default it reports m1 as the leader. */
 function up(n: number, { rows, ...reported }: Reported = {}): Member {
-  const none = Object.fromEntries<Row>(recorded.map((name) => [name, []])) as Record<MetricName, Row>;
+  const none = Object.fromEntries<Row>(metricNames.map((name) => [name, []])) as Record<MetricName, Row>;
   const view: View = {
     ...{ program: 'quorate', leader: '1', term: 2, committed: 10_000, applied: 10_000, revision: 77, followers: [] },
     ...{ keys: 0, leases: 0, watchers: 0, sizeBytes: 100, inUseBytes: 100, quotaBytes: 1000 },

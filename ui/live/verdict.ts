@@ -4,7 +4,7 @@
  */
 
 import { diagnose } from '../../src/diagnosis/diagnose';
-import { type Detailed, type Finding, isAdvised } from '../../src/diagnosis/finding';
+import { type DetailedFinding, type Finding, isSimple } from '../../src/diagnosis/finding';
 import type { ClusterState } from '../../src/diagnosis/state';
 import { nameOf, quorumOf, votersAmong } from '../api/membership';
 import { t } from '../app/texts';
@@ -47,11 +47,11 @@ export interface Assessment extends Verdict {
 export function verdictOf(facts: Facts): Assessment {
   const state = stateOf(facts.cluster, facts.leader);
   const findings = diagnose(state).toSorted((a, b) => rankOf(a) - rankOf(b));
-  const verdicts = findings.map((each) => (isAdvised(each) ? advisedVerdict(each) : presentFinding(each, facts)));
+  const verdicts = findings.map((each) => (isSimple(each) ? advisedVerdict(each) : presentFinding(each, facts)));
   const first = verdicts.find((each) => each !== undefined) ?? healthy(facts);
   const notes = findings.flatMap((finding, at): Note[] => {
     const verdict = verdicts[at];
-    if (isAdvised(finding)) return [noteOf(finding)];
+    if (isSimple(finding)) return [noteOf(finding)];
     return verdict === undefined ? [] : [{ ...verdict, steps: verdict.remedy?.steps ?? [] }];
   });
   const isSame = (a: Pick<Note, 'title' | 'text'>, b: Note) => a.title === b.title && a.text === b.text;
@@ -60,7 +60,7 @@ export function verdictOf(facts: Facts): Assessment {
   return { ...first, state, findings, notes: notes.filter(isNew) };
 }
 
-function presentFinding(finding: Detailed, facts: Facts): Verdict | undefined {
+function presentFinding(finding: DetailedFinding, facts: Facts): Verdict | undefined {
   switch (finding.kind) {
     case 'corrupt':
       return corrupt(finding, facts);

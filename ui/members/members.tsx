@@ -3,7 +3,7 @@
 import { useState } from 'preact/hooks';
 import { shellCommand } from '../../src/base/shell-word';
 import { visibleText } from '../../src/base/visible-text';
-import { learnerLimitFault, limitForNewMember, withUnknownLimit } from '../../src/cluster/replica-limit';
+import { checkLearnerLimit, limitForNewMember, withUnknownLimit } from '../../src/cluster/replica-limit';
 import { type ThreadUse, threadUseOf } from '../../src/diagnosis/vitals';
 import type { Member } from '../../src/http/ui-api/views';
 import { canManage } from '../api/access';
@@ -205,7 +205,7 @@ function Adding() {
       ...each,
       learnersMax: each.view?.vitals?.learnersMax,
     }));
-    const fault = learnerLimitFault(limits);
+    const fault = checkLearnerLimit(limits);
     if (fault !== undefined) throw new Error(visibleText(fault));
     const learnersMax = limitForNewMember(limits) ?? 1;
     await fetchJson('v3/cluster/member/add', { peerURLs: [url], isLearner: true });

@@ -15,7 +15,7 @@ import { decodeEntry, entrySize, writeEntry } from '../../wire/raftpb/codec.js';
 import type { Entry } from '../../wire/raftpb/types.js';
 import type { TimedMark } from '../coverage.js';
 import { BackupError, Damage } from '../errors.js';
-import type { Mark } from './names.js';
+import type { HistoryMark } from './names.js';
 
 /** The member options that affect how an entry is applied. */
 export interface ApplySettings {
@@ -56,7 +56,7 @@ const quality = 1;
 
 export function encodeChanges(path: string, { settings, entries, marks }: Changes): Buffer {
   const durations = marks.map(({ timeMs, untilMs }) => Math.max(0, untilMs - timeMs + 1));
-  const header: Header = { path, settings, marks: differencesOf(marks), durations };
+  const header: Header = { path, settings, marks: deltasOf(marks), durations };
   const head = utf8(`${JSON.stringify(header)}\n`);
   const body = new Writer(entries.reduce((bytes, { data }) => bytes + data.length + 32, head.length));
   body.raw(head, 0, head.length);
@@ -76,11 +76,11 @@ export function encodeChanges(path: string, { settings, entries, marks }: Change
 export function decodeChanges(path: string, file: Buffer): Changes {
   const found = /^quorate-changes (\d+)\n/.exec(file.toString('latin1', 0, 32));
   if (found === null) throw new Damage(path, 'is damaged: it has no change file header');
-  const summed = file.subarray(0, -digestBytes);
-  if (!createHash('sha256').update(summed).digest().equals(file.subarray(-digestBytes)))
+  const content = file.subarray(0, -digestBytes);
+  if (!createHash('sha256').update(content).digest().equals(file.subarray(-digestBytes)))
     throw new Damage(path, 'is damaged: checksum mismatch');
   if (Number(found[1]) > version) throw newerFormat(path, Number(found[1]));
-  const body = unpacked(path, summed.subarray(magic.length));
+  const body = unpacked(path, content.subarray(magic.length));
   const headEnd = body.indexOf('\n');
   const header = parseJson(body.toString('utf8', 0, Math.max(headEnd, 0)));
   if (!isHeader(header)) throw new Damage(path, 'is damaged: its header cannot be read');
@@ -125,19 +125,19 @@ function entriesIn(path: string, body: Buffer, start: number): Entry[] {
   return entries;
 }
 
-const origin: Mark = { index: 0, revision: 0, timeMs: 0 };
+const origin: HistoryMark = { index: 0, revision: 0, timeMs: 0 };
 
-function differencesOf(marks: readonly Mark[]): number[] {
+function deltasOf(marks: readonly HistoryMark[]): number[] {
   return marks.flatMap(({ index, revision, timeMs }, i) => {
     const before = marks[i - 1] ?? origin;
     return [index - before.index, revision - before.revision, timeMs - before.timeMs];
   });
 }
 
-function marksOf({ marks: differences, durations = [] }: Header): TimedMark[] {
+function marksOf({ marks: deltas, durations = [] }: Header): TimedMark[] {
   const marks: TimedMark[] = [];
-  for (let at = 0; at < differences.length; at += 3) {
-    const [index = 0, revision = 0, laterMs = 0] = differences.slice(at, at + 3);
+  for (let at = 0; at < deltas.length; at += 3) {
+    const [index = 0, revision = 0, laterMs = 0] = deltas.slice(at, at + 3);
     const before = marks.at(-1) ?? origin;
     const timeMs = before.timeMs + laterMs;
     const untilMs = timeMs + (durations[marks.length] ?? 0) - 1;

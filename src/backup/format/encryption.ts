@@ -45,7 +45,7 @@ export class EncryptionKey {
     let number = 0;
     for await (const chunk of chunksOf(stored, headBytes, chunkBytes + tagBytes)) {
       if (key === undefined) key = this.#keyOf(path, chunk);
-      else yield opened(path, key, number++, chunk);
+      else yield decryptChunk(path, key, number++, chunk);
     }
   }
 
@@ -73,7 +73,7 @@ export function requireKey(chain: string, keyId: string, key: EncryptionKey | un
   );
 }
 
-function opened(path: string, key: Buffer, number: number, chunk: Buffer): Buffer {
+function decryptChunk(path: string, key: Buffer, number: number, chunk: Buffer): Buffer {
   const nonce = nonceOf(number, chunk.length < chunkBytes + tagBytes);
   try {
     const decipher = createDecipheriv('aes-256-gcm', key, nonce, { authTagLength: tagBytes });
@@ -96,12 +96,12 @@ function nonceOf(number: number, isLast: boolean): Buffer {
 /** Splits a stream into chunks: the first has `firstBytes`, the rest have `laterBytes`, and the last is shorter. */
 async function* chunksOf(pieces: Pieces, firstBytes: number, laterBytes: number): AsyncIterable<Buffer> {
   let rest = Buffer.alloc(0);
-  let wanted = firstBytes;
+  let nextBytes = firstBytes;
   for await (const piece of pieces) {
     rest = Buffer.concat([rest, piece]);
-    for (; rest.length >= wanted; wanted = laterBytes) {
-      yield rest.subarray(0, wanted);
-      rest = rest.subarray(wanted);
+    for (; rest.length >= nextBytes; nextBytes = laterBytes) {
+      yield rest.subarray(0, nextBytes);
+      rest = rest.subarray(nextBytes);
     }
   }
   yield rest;

@@ -1,7 +1,7 @@
 /** Compresses snapshots as a series of gzip members, which `gunzip` reads as one file. */
 import { pipeline, Readable } from 'node:stream';
 import { createGunzip, gzipSync } from 'node:zlib';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { Damage } from '../errors.js';
 import type { Pieces } from '../store/object-store.js';
 
@@ -31,6 +31,6 @@ export async function* gunzip(path: string, stored: Pieces, bytesMax: number): A
     }
   } catch (cause) {
     const isInvalid = cause instanceof Error && 'code' in cause && /^Z_(DATA|BUF)_ERROR$/.test(String(cause.code));
-    throw isInvalid ? new Damage(path, `is damaged: ${faultText(cause)}`) : cause;
+    throw isInvalid ? new Damage(path, `is damaged: ${errorText(cause)}`) : cause;
   }
 }

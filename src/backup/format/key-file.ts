@@ -1,7 +1,7 @@
 /** Reads the backup encryption secret. The way it is derived from the file is part of the backup format. */
 import { readFileSync } from 'node:fs';
-import { faultText } from '../../base/fault.js';
-import { savedText } from '../../base/saved-text.js';
+import { errorText } from '../../base/fault.js';
+import { decodeTextFile } from '../../base/saved-text.js';
 import { BackupError } from '../errors.js';
 
 const secretBytesMin = 32;
@@ -12,9 +12,9 @@ export function readKeyFile(path: string): string {
   try {
     bytes = readFileSync(path);
   } catch (cause) {
-    throw new BackupError(`cannot read the encryption key ${path}: ${faultText(cause).replace(/.*: /, '')}`);
+    throw new BackupError(`cannot read the encryption key ${path}: ${errorText(cause).replace(/.*: /, '')}`);
   }
-  const saved = savedText(bytes);
+  const saved = decodeTextFile(bytes);
   const isText = saved.ok && !/(?![\t\r\n])\p{Cc}/u.test(saved.value);
   const secret = isText ? Buffer.from(saved.value.trim()) : bytes;
   if (secret.length >= secretBytesMin) return secret.toString('hex');

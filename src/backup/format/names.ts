@@ -15,7 +15,7 @@
  */
 
 /** A point in a cluster's history: an applied index, with its revision and time. */
-export interface Mark {
+export interface HistoryMark {
   readonly index: number;
   readonly revision: number;
   readonly timeMs: number;
@@ -33,7 +33,7 @@ export interface Anchor {
 
 export const noAnchor: Anchor = { index: 0, id: '0' };
 
-export interface StoredFile extends Mark {
+export interface StoredFile extends HistoryMark {
   /** Relative to the backup location. */
   readonly path: string;
   readonly sizeBytes: number;
@@ -44,7 +44,7 @@ export interface StoredFile extends Mark {
  * If pending entries are split across files, only the last file is exact. In the others, `revision` may be lower and
  * `timeMs` later than those of entry `index`.
  */
-export interface ChangeSpan extends Mark {
+export interface ChangeSpan extends HistoryMark {
   readonly first: number;
   readonly anchor: Anchor;
   /**
@@ -77,10 +77,10 @@ export const chainName = (timeMs: number, clusterId: string, random: string): st
 /** The cluster ID in hex, or undefined if this is not the name of a chain. */
 export const clusterOf = (chain: string): string | undefined => chainPattern.exec(chain)?.[2];
 
-export const beganMsOf = (chain: string): number => timeOf(chainPattern.exec(chain)?.[1] ?? '');
+export const startMsOf = (chain: string): number => timeOf(chainPattern.exec(chain)?.[1] ?? '');
 
 /** A snapshot's file name. Pass `unpackedBytes` if it is compressed. */
-export const snapshotName = ({ index, revision, timeMs }: Mark, unpackedBytes?: number): string =>
+export const snapshotName = ({ index, revision, timeMs }: HistoryMark, unpackedBytes?: number): string =>
   `${padded(index)}-r${revision}-${stamp(timeMs)}${unpackedBytes === undefined ? '.db' : `-${unpackedBytes}.db.gz`}`;
 
 const compressedPattern = /-(\d+)\.db\.gz(?:\.enc)?$/;
@@ -91,7 +91,7 @@ export const isCompressed = ({ path }: StoredFile): boolean => compressedPattern
 export const databaseBytesOf = ({ path, sizeBytes }: StoredFile): number =>
   Number(compressedPattern.exec(path)?.[1] ?? sizeBytes);
 
-export function parseSnapshotName(name: string): Mark | undefined {
+export function parseSnapshotName(name: string): HistoryMark | undefined {
   const [, index, revision, at = ''] = snapshotPattern.exec(name) ?? [];
   const timeMs = timeOf(at);
   return Number.isNaN(timeMs) ? undefined : { index: Number(index), revision: Number(revision), timeMs };
@@ -132,7 +132,7 @@ export const timeText = (timeMs: number): string => new Date(timeMs).toISOString
 /** Whether a timestamp is small enough to be formatted as a date. */
 export const isTime = (timeMs: number): boolean => Math.abs(timeMs) <= 8e15;
 
-export const markText = ({ revision, timeMs }: Mark): string => `revision ${revision} (${timeText(timeMs)})`;
+export const markText = ({ revision, timeMs }: HistoryMark): string => `revision ${revision} (${timeText(timeMs)})`;
 
 /** Formats a time without colons, which Windows forbids in file names. */
 const stamp = (timeMs: number): string => timeText(timeMs).replace(/[-:]/g, '');

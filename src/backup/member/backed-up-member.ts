@@ -4,21 +4,21 @@ import type { Counters } from '../../base/counters.js';
 import type { Logger } from '../../base/logger.js';
 import type { BetweenEntries } from '../../member/applying/between-entries.js';
 import type { MemberOptions } from '../../member/config/options.js';
-import type { Boundary } from '../../member/lifecycle/boundary.js';
+import type { ErrorBoundary } from '../../member/lifecycle/boundary.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
 import type { Mode } from '../../member/ports/mode.js';
 import type { Peers } from '../../member/ports/peers.js';
 import type { Repair } from '../../member/repair/repair.js';
-import type { Replica } from '../../member/replica/replica.js';
+import type { LocalMember } from '../../member/replica/replica.js';
 import type { ReplicatedState } from '../../member/state/replicated-state.js';
 import type { MemoryStorage } from '../../raft/memory-storage.js';
 
 export interface BackedUpMember
   extends Pick<ReplicatedState, 'store' | 'leases' | 'auth' | 'v2' | 'alarms' | 'members'> {
-  readonly member: Pick<Replica, 'memberId' | 'clusterId' | 'leader' | 'applied' | 'revision' | 'readIndex'>;
+  readonly member: Pick<LocalMember, 'memberId' | 'clusterId' | 'leader' | 'applied' | 'revision' | 'readIndex'>;
   readonly peers: Peers;
   readonly storage: Pick<MemoryStorage, 'term'>;
-  readonly boundary: Boundary;
+  readonly boundary: ErrorBoundary;
   readonly mode: Pick<Mode, 'current'>;
   readonly repair: Pick<Repair, 'status'>;
   readonly options: MemberOptions;

@@ -15,13 +15,13 @@ test('only the clocks of voters decide whether the own one is trusted', async (t
   t.mock.method(Date, 'now', () => 1_800_000_000_000);
   for (const isLearner of [true, false]) {
     const list = [1n, 2n, 3n, 4n, 5n].map((id) => ({ id, isLearner: isLearner && id > 2n }));
-    const peers: Pick<Peers, 'ask' | 'activeSinceMs'> = {
+    const peers: Pick<Peers, 'request' | 'activeSinceMs'> = {
       activeSinceMs: (id) => (id === 1n ? undefined : 0),
-      ask: (id, _request, answered) =>
-        answered({ status: 200, body: utf8(JSON.stringify({ nowMs: Date.now() + (id > 2n ? 3_600_000 : 0) })) }),
+      request: (id, _request, respond) =>
+        respond({ status: 200, body: utf8(JSON.stringify({ nowMs: Date.now() + (id > 2n ? 3_600_000 : 0) })) }),
     };
-    const parts = { member: { memberId: 1n }, members: { list: () => list }, peers, counters: new Counters() };
-    const source = new LiveSource(parts as unknown as BackedUpMember, () => {});
+    const deps = { member: { memberId: 1n }, members: { list: () => list }, peers, counters: new Counters() };
+    const source = new LiveSource(deps as unknown as BackedUpMember, () => {});
     await source.survey();
     equal(source.clock.isTrusted, isLearner);
   }
@@ -29,7 +29,7 @@ test('only the clocks of voters decide whether the own one is trusted', async (t
 
 test('a member without the v2 store makes no snapshot while another member has the store', async () => {
   const snapshot = (state: string, marked: readonly bigint[]) => {
-    const parts = {
+    const deps = {
       member: { memberId: 1n },
       members: { list: () => ['own', 'other', ''].map((name, at) => ({ id: BigInt(at + 1), name })) },
       leases: new Set(marked.map((id) => memberMarker(id as MemberId))),
@@ -39,7 +39,7 @@ test('a member without the v2 store makes no snapshot while another member has t
       betweenEntries: { run: (then: () => void) => then() },
       beginDump: () => ({ index: 7, whenLost() {}, plan: () => true }),
     };
-    return new LiveSource(parts as unknown as BackedUpMember, () => {}).openSnapshot();
+    return new LiveSource(deps as unknown as BackedUpMember, () => {}).openSnapshot();
   };
   await rejects(snapshot('lost', [2n]), /lacks the v2 store/);
   equal((await snapshot('open', [1n, 2n])).index, 7);

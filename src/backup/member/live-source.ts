@@ -12,9 +12,9 @@ import { BackupError } from '../errors.js';
 import { fingerprintOf } from '../fingerprint.js';
 import type { BackedUpMember } from './backed-up-member.js';
 import { readClocks } from './clocks.js';
-import { type ClockVerdict, PeerClocks } from './peer-clocks.js';
-import { basicsIn, statusIn } from './peer-status.js';
-import type { MaintenanceInputs, MemberSource, PeerStatus, Position, Survey } from './source.js';
+import { type ClockStatus, PeerClocks } from './peer-clocks.js';
+import { parseCommonFields, parsePeerStatus } from './peer-status.js';
+import type { MaintenanceInputs, MemberSource, PeerStatus, PeerSurvey, Position } from './source.js';
 import { Timeline } from './timeline.js';
 
 const peerTimeoutMs = 1000;
@@ -32,7 +32,7 @@ export class LiveSource implements MemberSource {
   /** The peers' status at the last survey. */
   peers: readonly PeerStatus[] = [];
   readonly #clocks = new PeerClocks();
-  readonly #parts: BackedUpMember;
+  readonly #deps: BackedUpMember;
   readonly #beginTurn: () => void;
   #marked = -1;
   #markedRevision = 0;
@@ -41,14 +41,14 @@ export class LiveSource implements MemberSource {
   #dump: DatabaseDump | undefined;
   #isStopping = false;
 
-  constructor(parts: BackedUpMember, beginTurn: () => void) {
-    this.#parts = parts;
+  constructor(deps: BackedUpMember, beginTurn: () => void) {
+    this.#deps = deps;
     this.#beginTurn = beginTurn;
   }
 
   /** Called at the end of each turn, before its responses are sent. */
   readonly mark = (): void => {
-    const { member, mode } = this.#parts;
+    const { member, mode } = this.#deps;
     if (member.applied === this.#marked || mode.current !== 'running') return;
     this.#marked = member.applied;
     this.#markedRevision = member.revision;
@@ -57,7 +57,7 @@ export class LiveSource implements MemberSource {
 
   /** Keeps the timeline confirmed. The uploader thread cannot do that, because a hung store may block it. */
   tick(): void {
-    if (this.#unsound !== undefined) return;
+    if (this.#unusableReason !== undefined) return;
     if (performance.now() - this.#surveyedMs >= surveyEveryMs) void this.survey();
     if (this.#isReading) return;
     this.#isReading = true;
@@ -66,79 +66,85 @@ export class LiveSource implements MemberSource {
     });
   }
 
-  get clock(): ClockVerdict {
-    return this.#clocks.verdict(readClocks(), this.#isOnlyVoter);
+  get clock(): ClockStatus {
+    return this.#clocks.status(readClocks(), this.#isOnlyVoter);
   }
 
   get #isOnlyVoter(): boolean {
-    const { member, members } = this.#parts;
+    const { member, members } = this.#deps;
     return members.list().every(({ id, isLearner }) => isLearner || id === member.memberId);
   }
 
   /** The highest index at which a snapshot was requested from any member, once this member has applied it. */
   get wantedIndex(): number {
-    const index = this.#parts.counters.backup.wantedIndex;
+    const index = this.#deps.counters.backup.wantedIndex;
     return index <= this.#marked ? index : 0;
   }
 
   async position(waitMs: number): Promise<Position> {
-    const askedMs = Date.now();
-    this.#requireSound();
+    const sentMs = Date.now();
+    this.#requireUsable();
     const isConfirmed = await this.#confirm(waitMs);
-    this.#requireSound();
+    this.#requireUsable();
     this.mark();
-    const term = this.#parts.storage.term(this.#marked);
-    if (typeof term !== 'number') throw new BackupError(receiving);
+    const term = this.#deps.storage.term(this.#marked);
+    if (typeof term !== 'number') throw new BackupError(receivingText);
     const mark = { index: this.#marked, revision: this.#markedRevision, timeMs: this.clock.latestMs };
     if (this.#isOnlyVoter) this.timeline.clockChecked(mark.index, this.clock.isTrusted);
     // Wait only for the first response, because another member may hang.
-    else await new Promise<void>((heard) => void Promise.all(this.#askAll(heard)).then(() => heard()));
-    return { ...mark, term, marks: this.timeline.copy(readClocks()), confirmedMs: isConfirmed ? askedMs : 0 };
+    else
+      await new Promise<void>((onResponse) => void Promise.all(this.#queryPeers(onResponse)).then(() => onResponse()));
+    return { ...mark, term, marks: this.timeline.copy(readClocks()), confirmedMs: isConfirmed ? sentMs : 0 };
   }
 
-  async survey(): Promise<Survey> {
+  async survey(): Promise<PeerSurvey> {
     this.#surveyedMs = performance.now();
-    this.peers = (await Promise.all(this.#askAll(() => {}))).filter((status) => status !== undefined);
-    const { backup } = this.#parts.counters;
+    this.peers = (await Promise.all(this.#queryPeers(() => {}))).filter((status) => status !== undefined);
+    const { backup } = this.#deps.counters;
     backup.suspectIndex = Math.max(backup.suspectIndex, ...this.peers.map(({ suspectIndex }) => suspectIndex));
     return { peers: this.peers, recordsTimes: this.timeline.isRecording(readClocks()) };
   }
 
-  #askAll(heard: () => void): Promise<PeerStatus | undefined>[] {
-    const { members, peers } = this.#parts;
-    const askedMs = performance.now();
+  #queryPeers(onResponse: () => void): Promise<PeerStatus | undefined>[] {
+    const { members, peers } = this.#deps;
+    const sentMs = performance.now();
     const connected = members.list().filter(({ id }) => peers.activeSinceMs(id) !== undefined);
     // Only voters' clocks count, because the replicas of another site could outnumber them.
     const votersIn = (list: readonly Member[]) => list.flatMap(({ id, isLearner }) => (isLearner ? [] : idToHex(id)));
     this.#clocks.keepOnly(votersIn(members.list()));
-    const askedIds = votersIn(connected);
-    return connected.map(({ id }) => this.#ask(id, askedIds, askedMs, heard));
+    const voterIds = votersIn(connected);
+    return connected.map(({ id }) => this.#queryPeer(id, voterIds, sentMs, onResponse));
   }
 
-  #ask(id: MemberId, askedIds: readonly string[], askedMs: number, heard: () => void): Promise<PeerStatus | undefined> {
+  #queryPeer(
+    id: MemberId,
+    voterIds: readonly string[],
+    sentMs: number,
+    onResponse: () => void,
+  ): Promise<PeerStatus | undefined> {
     const index = this.#marked;
     return new Promise((resolve) =>
-      this.#parts.peers.ask(id, getRequest(backupStatusPath, peerTimeoutMs), (answer) => {
-        const { nowMs, wantedIndex, snapshotRequests } = basicsIn(answer);
-        if (answer !== undefined && answer.status < 500 && askedIds.includes(idToHex(id))) {
-          this.#clocks.heard(idToHex(id), askedMs, performance.now(), nowMs);
+      this.#deps.peers.request(id, getRequest(backupStatusPath, peerTimeoutMs), (response) => {
+        const { nowMs, wantedIndex, snapshotRequests } = parseCommonFields(response);
+        if (response !== undefined && response.status < 500 && voterIds.includes(idToHex(id))) {
+          this.#clocks.record(idToHex(id), sentMs, performance.now(), nowMs);
           // A response without a timestamp cannot reveal whether this machine was suspended since the last comparison.
-          if (nowMs !== undefined || !this.#clocks.knowsAny(askedIds)) {
+          if (nowMs !== undefined || !this.#clocks.knowsAny(voterIds)) {
             this.timeline.clockChecked(index, this.clock.isTrusted);
-            heard();
+            onResponse();
           }
         }
-        const { backup } = this.#parts.counters;
+        const { backup } = this.#deps.counters;
         backup.wantedIndex = Math.max(backup.wantedIndex, wantedIndex);
         backup.snapshotRequests = Math.max(backup.snapshotRequests, snapshotRequests);
-        resolve(statusIn(id, answer));
+        resolve(parsePeerStatus(id, response));
       }),
     );
   }
 
-  async demands(): Promise<MaintenanceInputs> {
+  async maintenanceInputs(): Promise<MaintenanceInputs> {
     return {
-      suspectIndex: this.#parts.counters.backup.suspectIndex,
+      suspectIndex: this.#deps.counters.backup.suspectIndex,
       wantedIndex: this.wantedIndex,
       clock: this.clock,
     };
@@ -147,7 +153,7 @@ export class LiveSource implements MemberSource {
   async openSnapshot() {
     this.#closeDump();
     const { dump, timeMs } = await this.#betweenEntries(() => {
-      this.#dump = this.#parts.beginDump();
+      this.#dump = this.#deps.beginDump();
       return { dump: this.#openDump(), timeMs: this.clock.latestMs };
     });
     dump.whenLost(() => this.#closeDump());
@@ -165,17 +171,17 @@ export class LiveSource implements MemberSource {
   }
 
   fingerprint() {
-    const { member, boundary, store } = this.#parts;
+    const { member, boundary, store } = this.#deps;
     return this.#betweenEntries(async () => {
       const mark = { index: member.applied, revision: member.revision, timeMs: this.clock.latestMs };
       const { resets } = store;
-      const fingerprint = await fingerprintOf(this.#parts, () => {
+      const fingerprint = await fingerprintOf(this.#deps, () => {
         this.#requireRunning();
-        if (store.resets !== resets) throw new BackupError(receiving);
+        if (store.resets !== resets) throw new BackupError(receivingText);
       }).catch((cause: unknown) => {
         // The hash reads all values, so it may be the first to find damage.
         boundary.caught(cause);
-        throw new BackupError(hasHalted);
+        throw new BackupError(haltedText);
       });
       return { ...mark, fingerprint };
     });
@@ -189,9 +195,9 @@ export class LiveSource implements MemberSource {
 
   #confirm(waitMs: number): Promise<boolean> {
     return new Promise((resolve) => {
-      const late = setTimeout(resolve, waitMs, false).unref();
+      const timer = setTimeout(resolve, waitMs, false).unref();
       this.#read((isConfirmed) => {
-        clearTimeout(late);
+        clearTimeout(timer);
         resolve(isConfirmed);
       });
     });
@@ -199,12 +205,12 @@ export class LiveSource implements MemberSource {
 
   /** Performs a linearizable read. */
   #read(done: (isConfirmed: boolean) => void): void {
-    const { member } = this.#parts;
+    const { member } = this.#deps;
     if (member.leader === noMember) return done(false);
-    const askedMs = performance.now();
+    const sentMs = performance.now();
     const confirmed = () => {
       this.mark();
-      if (this.#marked === member.applied) this.timeline.confirmed(askedMs, readClocks(), this.clock.isTrusted);
+      if (this.#marked === member.applied) this.timeline.confirmed(sentMs, readClocks(), this.clock.isTrusted);
       done(true);
     };
     member.readIndex({ context: backgroundContext, confirmed, failed: () => done(false) });
@@ -218,24 +224,24 @@ export class LiveSource implements MemberSource {
       return act();
     };
     this.#requireRunning();
-    return new Promise((resolve) => this.#parts.betweenEntries.run(() => resolve(attempt())));
+    return new Promise((resolve) => this.#deps.betweenEntries.run(() => resolve(attempt())));
   }
 
   #requireRunning(): void {
     if (this.#isStopping) throw new BackupError('the member is stopping');
-    this.#requireSound();
+    this.#requireUsable();
   }
 
-  #requireSound(): void {
-    const why = this.#unsound;
-    if (why !== undefined) throw new BackupError(why);
+  #requireUsable(): void {
+    const reason = this.#unusableReason;
+    if (reason !== undefined) throw new BackupError(reason);
   }
 
   /** Why the member's data must not be backed up now. */
-  get #unsound(): string | undefined {
-    const { alarms, member, mode } = this.#parts;
-    if (mode.current === 'halted') return hasHalted;
-    if (mode.current === 'restoring') return receiving;
+  get #unusableReason(): string | undefined {
+    const { alarms, member, mode } = this.#deps;
+    if (mode.current === 'halted') return haltedText;
+    if (mode.current === 'restoring') return receivingText;
     if (this.#lacksV2) return 'this member lacks the v2 store that others have, so its data is not backed up';
     const isCorrupt = alarms.list(AlarmType.CORRUPT).some(({ memberId }) => memberId === member.memberId);
     return isCorrupt ? 'this member has a CORRUPT alarm, so its data is not backed up' : undefined;
@@ -243,7 +249,7 @@ export class LiveSource implements MemberSource {
 
   /** If no member has the store any more, the rest of the data still needs its backup. */
   get #lacksV2(): boolean {
-    const { v2, members, member, leases } = this.#parts;
+    const { v2, members, member, leases } = this.#deps;
     const hasStore = ({ id, name }: Member) => id !== member.memberId && name !== '' && leases.has(memberMarker(id));
     return v2.state === 'lost' && members.list().some(hasStore);
   }
@@ -260,5 +266,5 @@ export class LiveSource implements MemberSource {
   }
 }
 
-const receiving = 'this member is receiving a snapshot from the leader';
-const hasHalted = 'this member has halted, for a repair or to exit';
+const receivingText = 'this member is receiving a snapshot from the leader';
+const haltedText = 'this member has halted, for a repair or to exit';

@@ -2,7 +2,7 @@
 import { clockDifferenceMsMax, clockStepMsMax, roundTripMsMax } from '../coverage.js';
 import type { ClockReading } from './source.js';
 
-export interface ClockVerdict {
+export interface ClockStatus {
   /** More than half of the known clocks, including this one, are close to this one. */
   readonly isTrusted: boolean;
   /** Bounds on the true time. If the local clock is trusted, both equal its reading. */
@@ -11,15 +11,15 @@ export interface ClockVerdict {
 }
 
 /** How long an unresponsive member's last clock reading stays valid. */
-const rememberMs = 3_600_000;
+const readingTtlMs = 3_600_000;
 
 export class PeerClocks {
   /**
    * Peer clocks, stored as offsets from the local monotonic clock, so that a jump of the local wall clock shows
    * immediately.
    */
-  readonly #clocks = new Map<string, { readonly offsetMs: number; readonly askedMs: number }>();
-  #isInformed = false;
+  readonly #clocks = new Map<string, { readonly offsetMs: number; readonly sentMs: number }>();
+  #hasReadings = false;
 
   knowsAny(ids: readonly string[]): boolean {
     return ids.some((id) => this.#clocks.has(id));
@@ -30,23 +30,23 @@ export class PeerClocks {
     for (const id of this.#clocks.keys()) if (!ids.includes(id)) this.#clocks.delete(id);
   }
 
-  /** Records a peer's clock reading. `askedMs` and `heardMs` are monotonic. */
-  heard(id: string, askedMs: number, heardMs: number, wallMs: number | undefined): void {
-    for (const [other, clock] of this.#clocks) if (heardMs - clock.askedMs > rememberMs) this.#clocks.delete(other);
+  /** Records a peer's clock reading. `sentMs` and `heardMs` are monotonic. */
+  record(id: string, sentMs: number, heardMs: number, wallMs: number | undefined): void {
+    for (const [other, clock] of this.#clocks) if (heardMs - clock.sentMs > readingTtlMs) this.#clocks.delete(other);
     if (wallMs === undefined) this.#clocks.delete(id);
     else {
       // If a peer's clock leaps ahead, this machine may have been suspended, which invalidates all earlier offsets.
-      const hasLeapt = wallMs - heardMs > (this.#clocks.get(id)?.offsetMs ?? Infinity) + clockStepMsMax;
-      if (hasLeapt) for (const [other, clock] of this.#clocks) if (clock.askedMs < askedMs) this.#clocks.delete(other);
-      if (heardMs - askedMs > roundTripMsMax && !hasLeapt) return;
-      this.#clocks.set(id, { offsetMs: wallMs - (askedMs + heardMs) / 2, askedMs });
+      const hasJumped = wallMs - heardMs > (this.#clocks.get(id)?.offsetMs ?? Infinity) + clockStepMsMax;
+      if (hasJumped) for (const [other, clock] of this.#clocks) if (clock.sentMs < sentMs) this.#clocks.delete(other);
+      if (heardMs - sentMs > roundTripMsMax && !hasJumped) return;
+      this.#clocks.set(id, { offsetMs: wallMs - (sentMs + heardMs) / 2, sentMs });
     }
-    this.#isInformed = true;
+    this.#hasReadings = true;
   }
 
   /** Decides whether the local clock can be trusted. A sole voter needs no peer readings. */
-  verdict({ wallMs, monotonicMs }: ClockReading, isOnlyVoter: boolean): ClockVerdict {
-    if (!this.#isInformed && !isOnlyVoter) return { isTrusted: false, earliestMs: 0, latestMs: wallMs };
+  status({ wallMs, monotonicMs }: ClockReading, isOnlyVoter: boolean): ClockStatus {
+    if (!this.#hasReadings && !isOnlyVoter) return { isTrusted: false, earliestMs: 0, latestMs: wallMs };
     const times = [wallMs, ...[...this.#clocks.values()].map(({ offsetMs }) => Math.round(monotonicMs + offsetMs))];
     const close = times.filter((timeMs) => Math.abs(timeMs - wallMs) <= clockDifferenceMsMax);
     if (2 * close.length > times.length) return { isTrusted: true, earliestMs: wallMs, latestMs: wallMs };

@@ -2,19 +2,19 @@
 import { text } from '../../base/bytes.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import { parseJson } from '../../base/json.js';
-import type { PeerAnswer } from '../../member/ports/peers.js';
+import type { PeerResponse } from '../../member/ports/peers.js';
 import { clusterOf, isTime } from '../format/names.js';
 import type { PeerStatus, SharedSettings } from './source.js';
 
-const fieldsOf = (answer: PeerAnswer | undefined): Readonly<Record<string, unknown>> =>
-  answer?.status === 200 ? Object(parseJson(text(answer.body))) : {};
+const fieldsOf = (response: PeerResponse | undefined): Readonly<Record<string, unknown>> =>
+  response?.status === 200 ? Object(parseJson(text(response.body))) : {};
 
 const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && isTime(Number(value));
 const countOr = (value: unknown, fallback: number): number => (isCount(value) ? value : fallback);
 
 /** Parses the fields that every member sends, even with backups disabled. */
-export function basicsIn(answer: PeerAnswer | undefined) {
-  const { nowMs, wantedIndex, snapshotRequests } = fieldsOf(answer);
+export function parseCommonFields(response: PeerResponse | undefined) {
+  const { nowMs, wantedIndex, snapshotRequests } = fieldsOf(response);
   return {
     nowMs: isCount(nowMs) ? nowMs : undefined,
     wantedIndex: countOr(wantedIndex, 0),
@@ -23,8 +23,8 @@ export function basicsIn(answer: PeerAnswer | undefined) {
 }
 
 /** Parses a peer's status. Returns undefined for etcd, and for members without backups. */
-export function statusIn(id: MemberId, answer: PeerAnswer | undefined): PeerStatus | undefined {
-  const fields = fieldsOf(answer);
+export function parsePeerStatus(id: MemberId, response: PeerResponse | undefined): PeerStatus | undefined {
+  const fields = fieldsOf(response);
   const { isWorking, isActive = isWorking, chain, savedIndex, savedMs, verifiedMs, suspectIndex, settings } = fields;
   if (!isCount(savedIndex) || !isCount(savedMs) || !isCount(verifiedMs) || !isCount(suspectIndex)) return undefined;
   if (typeof chain !== 'string' || (chain !== '' && clusterOf(chain) === undefined)) return undefined;

@@ -7,7 +7,7 @@ import { channel } from 'node:diagnostics_channel';
 import { join, resolve } from 'node:path';
 import { Worker } from 'node:worker_threads';
 import { text } from '../../base/bytes.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { idToHex } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import { logFolderOf } from '../../disk/member-folders.js';
@@ -17,7 +17,7 @@ import { workerUrl } from '../entry-points.js';
 import { EncryptionKey } from '../format/encryption.js';
 import { readKeyFile } from '../format/key-file.js';
 import { type BackupOptions, scheduleOf } from '../options.js';
-import type { Access } from '../repository.js';
+import type { RepositoryConfig } from '../repository.js';
 import type { BackedUpMember } from './backed-up-member.js';
 import { readClocks } from './clocks.js';
 import { LiveSource } from './live-source.js';
@@ -47,18 +47,18 @@ export interface MemberBackup extends BackupOptions {
 const finishMs = 3000;
 const restartMs = 10_000;
 
-export type CreateBackups = (parts: BackedUpMember, turn: Turn) => BackupService;
+export type CreateBackups = (deps: BackedUpMember, turn: Turn) => BackupService;
 
 /** Throws if the key cannot be read. Call this before the member writes anything. */
 export function prepareBackups(options: MemberBackup): CreateBackups {
   const { to, s3 = {}, encryptionKeyFile } = options;
   const access = { place: to, s3, secret: encryptionKeyFile ? readKeyFile(encryptionKeyFile) : undefined };
-  return (parts, turn) => new BackupService(settingsOf(options, access, parts), parts, turn);
+  return (deps, turn) => new BackupService(settingsOf(options, access, deps), deps, turn);
 }
 
 type Settings = Omit<WorkerSettings, 'chain' | 'savedMs' | 'savedIndex'>;
 
-function settingsOf(backup: MemberBackup, access: Access, { options, store }: BackedUpMember): Settings {
+function settingsOf(backup: MemberBackup, access: RepositoryConfig, { options, store }: BackedUpMember): Settings {
   const { heartbeatMs, electionMs, learnersMax, leaseCheckpointPersist } = options;
   const recorded = store.values.getRecord(buckets.local, skippedEntriesKey);
   return {
@@ -93,7 +93,7 @@ function sharedOf({ schedule, keyId, access: { place, s3 } }: Settings): SharedS
 export class BackupService {
   readonly #shared: SharedSettings;
   readonly #settings: Settings;
-  readonly #parts: BackedUpMember;
+  readonly #deps: BackedUpMember;
   readonly #source: LiveSource;
   readonly #counters: BackedUpMember['counters']['backup'];
   readonly #log: Logger;
@@ -101,7 +101,7 @@ export class BackupService {
   #report: Report;
   /** When this member's claim to be the uploader expires, on the monotonic clock. */
   #claimedUntilMs = 0;
-  #hurriedFor = 0;
+  #wokenForIndex = 0;
   #snapshotRequest = '';
   #ticks: NodeJS.Timeout | undefined;
   #worker: Worker | undefined;
@@ -109,12 +109,12 @@ export class BackupService {
   #isStopping = false;
   #finished = () => {};
 
-  constructor(settings: Settings, parts: BackedUpMember, turn: Turn) {
+  constructor(settings: Settings, deps: BackedUpMember, turn: Turn) {
     this.#settings = settings;
-    this.#parts = parts;
-    this.#source = new LiveSource(parts, () => turn.begin());
-    this.#log = parts.log.named('backup');
-    this.#counters = parts.counters.backup;
+    this.#deps = deps;
+    this.#source = new LiveSource(deps, () => turn.begin());
+    this.#log = deps.log.named('backup');
+    this.#counters = deps.counters.backup;
     this.#shared = sharedOf(settings);
     this.#counters.enabled = 1;
     this.#counters.place = settings.place;
@@ -134,7 +134,7 @@ export class BackupService {
 
   /** Starts the uploader thread. Call this once the member is serving. */
   start(): void {
-    const { member, repair } = this.#parts;
+    const { member, repair } = this.#deps;
     if (repair.status?.cause === 'hash') this.#counters.suspectIndex = member.applied;
     if (this.#isStopping) return;
     this.#ticks = setInterval(() => this.#tick(), confirmEveryMs).unref();
@@ -180,8 +180,8 @@ export class BackupService {
   readonly holdsLog = (index: number): boolean => {
     const { isActive, savedIndex } = this.#report;
     if (!isActive || savedIndex >= index || !this.#isWorking) return false;
-    if (index > this.#hurriedFor) this.#worker?.postMessage({ kind: 'wake' } satisfies ToWorker);
-    this.#hurriedFor = index;
+    if (index > this.#wokenForIndex) this.#worker?.postMessage({ kind: 'wake' } satisfies ToWorker);
+    this.#wokenForIndex = index;
     return true;
   };
 
@@ -193,8 +193,8 @@ export class BackupService {
       workerData: { ...this.#settings, chain, savedMs, savedIndex } satisfies WorkerSettings,
       resourceLimits: { maxYoungGenerationSizeMb: 16, maxOldGenerationSizeMb: 512 },
     });
-    worker.on('message', (message: FromWorker) => this.#received(worker, message));
-    worker.on('error', (cause) => this.#crashed(cause));
+    worker.on('message', (message: FromWorker) => this.#onMessage(worker, message));
+    worker.on('error', (cause) => this.#onCrash(cause));
     worker.unref();
     this.#worker = worker;
   }
@@ -212,9 +212,9 @@ export class BackupService {
     const worker = this.#worker;
     if (worker === undefined) return;
     await new Promise<void>((done) => {
-      const late = setTimeout(done, finishMs);
+      const timer = setTimeout(done, finishMs);
       this.#finished = () => {
-        clearTimeout(late);
+        clearTimeout(timer);
         done();
       };
       worker.postMessage({ kind: 'finish' } satisfies ToWorker);
@@ -225,16 +225,16 @@ export class BackupService {
     this.#counters.active = 0;
   }
 
-  #received(worker: Worker, message: FromWorker): void {
+  #onMessage(worker: Worker, message: FromWorker): void {
     if (worker !== this.#worker) return;
     switch (message.kind) {
       case 'call':
-        void this.#answer(worker, message);
+        void this.#serveCall(worker, message);
         return;
       case 'started':
         return channel(uploaderThreadChannel).publish({ worker, procPath: message.procPath } satisfies UploaderThread);
       case 'report':
-        return this.#reported(message.report);
+        return this.#onReport(message.report);
       case 'log':
         return this.#log[message.level](message.message, message.fields);
       case 'failure':
@@ -247,21 +247,21 @@ export class BackupService {
     }
   }
 
-  async #answer(worker: Worker, { id, method, args }: Extract<FromWorker, { kind: 'call' }>): Promise<void> {
+  async #serveCall(worker: Worker, { id, method, args }: Extract<FromWorker, { kind: 'call' }>): Promise<void> {
     try {
       const value: unknown = await Reflect.apply(this.#source[method], this.#source, args);
-      const moved = value instanceof Uint8Array && value.buffer instanceof ArrayBuffer ? [value.buffer] : [];
-      worker.postMessage({ kind: 'result', id, value } satisfies ToWorker, moved);
+      const transferList = value instanceof Uint8Array && value.buffer instanceof ArrayBuffer ? [value.buffer] : [];
+      worker.postMessage({ kind: 'result', id, value } satisfies ToWorker, transferList);
     } catch (cause) {
-      worker.postMessage({ kind: 'error', id, message: faultText(cause) } satisfies ToWorker);
+      worker.postMessage({ kind: 'error', id, message: errorText(cause) } satisfies ToWorker);
     }
   }
 
-  #reported(report: Report): void {
+  #onReport(report: Report): void {
     const counters = this.#counters;
     counters.lastSuccessSeconds = report.savedMs / 1000;
     this.#report = report;
-    this.#source.timeline.forget(report);
+    this.#source.timeline.prune(report);
     counters.active = report.isActive ? 1 : 0;
     if (report.verifiedMs > 0) counters.lastVerifiedSeconds = report.verifiedMs / 1000;
     counters.error = report.error;
@@ -276,13 +276,13 @@ export class BackupService {
     this.#counters.lastFailure = { error, timeMs: Date.now() };
   }
 
-  #crashed(cause: unknown): void {
-    const error = faultText(cause);
+  #onCrash(cause: unknown): void {
+    const error = errorText(cause);
     this.#worker = undefined;
     this.#finished();
     this.#countFailure(error);
     this.#claimedUntilMs = 0;
-    this.#reported({ ...this.#report, isActive: false, error, uploadFailures: this.#report.uploadFailures + 1 });
+    this.#onReport({ ...this.#report, isActive: false, error, uploadFailures: this.#report.uploadFailures + 1 });
     this.#log.warn('backup failed', { task: 'worker', error });
     void this.#source.closeSnapshot();
     this.#restart = setTimeout(() => this.#startWorker(), restartMs).unref();

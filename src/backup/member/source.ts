@@ -2,11 +2,11 @@
 import type { BackupContents } from '../../base/backup-counters.js';
 import type { Fingerprint } from '../fingerprint.js';
 import type { ApplySettings } from '../format/change-file.js';
-import type { Mark } from '../format/names.js';
+import type { HistoryMark } from '../format/names.js';
 import type { Schedule } from '../options.js';
-import type { Access } from '../repository.js';
-import type { Notice } from '../uploader/protocol.js';
-import type { ClockVerdict } from './peer-clocks.js';
+import type { RepositoryConfig } from '../repository.js';
+import type { MainThreadMessage } from '../uploader/protocol.js';
+import type { ClockStatus } from './peer-clocks.js';
 
 /** The wall clock and the monotonic clock, read together. Only the wall clock can jump. */
 export interface ClockReading {
@@ -35,7 +35,7 @@ export interface UploaderSettings {
 
 /** The settings passed to the uploader thread. */
 export interface WorkerSettings extends UploaderSettings {
-  readonly access: Access;
+  readonly access: RepositoryConfig;
   readonly compressAboveBytes: number | undefined;
   readonly clusterId: string;
   /** Identifies a series of starts that all had `--force-new-cluster`. Empty without the flag. */
@@ -56,7 +56,7 @@ export type SharedSettings = Schedule & {
 };
 
 /** How far the member has applied its log. */
-export interface Position extends Mark {
+export interface Position extends HistoryMark {
   readonly term: number;
   /** The member's timeline. Its last mark is this position. */
   readonly marks: Float64Array;
@@ -110,7 +110,7 @@ export const idleReport: Report = {
   contents: undefined,
 };
 
-export interface Survey {
+export interface PeerSurvey {
   /** The peers that responded and have backups enabled. */
   readonly peers: readonly PeerStatus[];
   /** Whether this member is recording times. */
@@ -123,20 +123,20 @@ export interface MaintenanceInputs {
   readonly suspectIndex: number;
   /** An operator has requested a snapshot that includes this applied entry. */
   readonly wantedIndex: number;
-  readonly clock: ClockVerdict;
+  readonly clock: ClockStatus;
 }
 
 export interface MemberSource {
   /** Waits up to `waitMs` for the leader's confirmation. */
   position(waitMs: number): Promise<Position>;
-  survey(): Promise<Survey>;
+  survey(): Promise<PeerSurvey>;
   /** Only one snapshot can be open at a time. */
-  openSnapshot(): Promise<Mark & { readonly sizeBytes: number }>;
+  openSnapshot(): Promise<HistoryMark & { readonly sizeBytes: number }>;
   /** Returns the next piece of the snapshot, or undefined at its end. */
   readSnapshot(): Promise<Uint8Array | undefined>;
   closeSnapshot(): Promise<void>;
-  fingerprint(): Promise<Mark & { readonly fingerprint: Fingerprint }>;
-  demands(): Promise<MaintenanceInputs>;
+  fingerprint(): Promise<HistoryMark & { readonly fingerprint: Fingerprint }>;
+  maintenanceInputs(): Promise<MaintenanceInputs>;
 }
 
 export type SourceMethod = keyof MemberSource;
@@ -144,7 +144,7 @@ export type SourceMethod = keyof MemberSource;
 export type FromWorker =
   | { readonly kind: 'call'; readonly id: number; readonly method: SourceMethod; readonly args: readonly unknown[] }
   | { readonly kind: 'started'; readonly procPath: string }
-  | Notice;
+  | MainThreadMessage;
 
 export type ToWorker =
   | { readonly kind: 'result'; readonly id: number; readonly value: unknown }

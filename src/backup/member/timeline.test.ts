@@ -82,13 +82,13 @@ test('the summary stays short, and counts the gaps that it hides', () => {
 
 test('a clock is trusted while most clocks agree with it', () => {
   const clocks = new PeerClocks();
-  const trusts = (wallMs: number) => clocks.verdict({ wallMs, monotonicMs: 0 }, false).isTrusted;
+  const trusts = (wallMs: number) => clocks.status({ wallMs, monotonicMs: 0 }, false).isTrusted;
   equal(trusts(5000), false);
-  clocks.heard('etcd', 0, 0, undefined);
+  clocks.record('etcd', 0, 0, undefined);
   equal(trusts(5000), true);
-  clocks.heard('a', 0, 0, 9000);
+  clocks.record('a', 0, 0, 9000);
   equal(trusts(5000), false);
-  clocks.heard('b', 0, 0, 5900);
+  clocks.record('b', 0, 0, 5900);
   deepEqual([trusts(5000), trusts(4000)], [true, false]);
 });
 
@@ -99,15 +99,15 @@ test('the backlog of a frozen machine gets no times, even if only one member ans
     marksIn(timeline.copy(at(ms)))
       .filter(isTimed)
       .map(({ index }) => index);
-  for (const id of ['a', 'b']) clocks.heard(id, 0, 0, 0);
+  for (const id of ['a', 'b']) clocks.record(id, 0, 0, 0);
   timeline.applied(1, 1, at(0));
   timeline.clockChecked(1, true);
   timeline.confirmed(0, at(0), true);
   // Ten minutes pass for the others.
   timeline.applied(900, 900, at(100));
   deepEqual(timed(200), [1]);
-  clocks.heard('a', 200, 900, 600_500);
-  timeline.clockChecked(900, clocks.verdict(at(900), false).isTrusted);
+  clocks.record('a', 200, 900, 600_500);
+  timeline.clockChecked(900, clocks.status(at(900), false).isTrusted);
   timeline.clockChecked(900, true);
   deepEqual(timed(950), [1]);
 });

@@ -39,16 +39,16 @@ export class Timeline {
   }
 
   /**
-   * Records a confirmed read that began at the monotonic time `askedMs`. `applied` must have been called for all
-   * entries up to its read index.
+   * Records a confirmed read that began at the monotonic time `sentMs`. `applied` must have been called for all entries
+   * up to its read index.
    */
-  confirmed(askedMs: number, now: ClockReading, isClockTrusted: boolean): void {
+  confirmed(sentMs: number, now: ClockReading, isClockTrusted: boolean): void {
     this.#observe(now);
-    if (askedMs < this.#steadySinceMs || this.#end === 0) return;
+    if (sentMs < this.#steadySinceMs || this.#end === 0) return;
     if (isClockTrusted !== this.#wasTrusted) this.#interrupt(now.wallMs - 1, now.wallMs);
     this.#wasTrusted = isClockTrusted;
     if (!isClockTrusted) return;
-    this.#validUntilMs = Math.max(this.#validUntilMs, Math.floor(now.wallMs - (now.monotonicMs - askedMs)) + lagMsMax);
+    this.#validUntilMs = Math.max(this.#validUntilMs, Math.floor(now.wallMs - (now.monotonicMs - sentMs)) + lagMsMax);
     this.#numbers[this.#end - width + untilAt] = this.#validUntilMs;
   }
 
@@ -61,11 +61,11 @@ export class Timeline {
     else {
       this.#validUntilMs = never;
       this.#wasTrusted = false;
-      this.#voidUnchecked(this.#numbers);
+      this.#invalidateUnchecked(this.#numbers);
     }
   }
 
-  #voidUnchecked(numbers: Float64Array): void {
+  #invalidateUnchecked(numbers: Float64Array): void {
     for (let at = this.#end - width; at >= 0 && this.#at(at + indexAt) > this.#checkedIndex; at -= width)
       numbers[at + untilAt] = never;
   }
@@ -81,20 +81,20 @@ export class Timeline {
     this.#observe(now);
     const numbers = this.#numbers.slice(0, this.#end);
     numbers[this.#end - width + untilAt] = Math.min(this.#newest(untilAt), now.wallMs);
-    this.#voidUnchecked(numbers);
+    this.#invalidateUnchecked(numbers);
     return numbers;
   }
 
   /** Drops the marks that the backup no longer needs, always keeping the newest. */
-  forget({ savedIndex, timedIndex, timedMs }: Pick<Progress, 'savedIndex' | 'timedIndex' | 'timedMs'>): void {
-    const isSpent = (at: number) => {
+  prune({ savedIndex, timedIndex, timedMs }: Pick<Progress, 'savedIndex' | 'timedIndex' | 'timedMs'>): void {
+    const isObsolete = (at: number) => {
       const [index, timeMs] = [this.#at(at + indexAt), this.#at(at + timeAt)];
       const untilMs = Math.min(this.#at(at + untilAt), this.#at(at + width + timeAt) - 1);
       if (untilMs < timeMs) return index < savedIndex;
       return index < timedIndex && (untilMs <= timedMs || timeMs > timedMs + 2 * skewMs);
     };
     let start = 0;
-    while (start < this.#end - width && isSpent(start)) start += width;
+    while (start < this.#end - width && isObsolete(start)) start += width;
     this.#numbers.copyWithin(0, start, this.#end);
     this.#end -= start;
   }
@@ -119,7 +119,7 @@ export class Timeline {
 
   #push(index: number, revision: number, timeMs: number): void {
     const numbers = this.#numbers;
-    if (this.#end === numbers.length) this.#thin();
+    if (this.#end === numbers.length) this.#downsample();
     numbers[this.#end++] = index;
     numbers[this.#end++] = revision;
     numbers[this.#end++] = timeMs;
@@ -127,16 +127,16 @@ export class Timeline {
   }
 
   /** Drops every second mark that its predecessor can replace. If that frees too little, drops the oldest marks. */
-  #thin(): void {
+  #downsample(): void {
     const numbers = this.#numbers;
     let kept = 0;
     for (let at = 0, mayDrop = false; at < this.#end; at += width) {
       const untilMs = this.#at(at + untilAt);
-      const isSpare =
+      const isRedundant =
         untilMs < this.#at(at + timeAt)
           ? untilMs === this.#at(kept - width + untilAt)
           : this.#at(at + width + timeAt) <= this.#at(kept - width + untilAt);
-      mayDrop = !(mayDrop && isSpare && at < this.#end - width);
+      mayDrop = !(mayDrop && isRedundant && at < this.#end - width);
       if (!mayDrop) continue;
       numbers.copyWithin(kept, at, at + width);
       kept += width;

@@ -9,11 +9,11 @@ import {
   forkText,
   historiesOf,
   newestRevisionOf,
-  strangerText,
+  otherClusterText,
   unprovenText,
 } from '../chain.js';
 import { skewMs } from '../coverage.js';
-import { beganMsOf, clusterOf } from '../format/names.js';
+import { clusterOf, startMsOf } from '../format/names.js';
 import { bumpStep } from './revision-bump.js';
 
 export interface ClusterChoice {
@@ -31,7 +31,7 @@ export interface LiveCluster {
 
 export type History = readonly Chain[];
 
-export const severalClusters =
+export const severalClustersText =
   'this location contains backups of several clusters: choose one with --chain and a part of its name that the others lack';
 
 /** Returns the eligible histories, or an error message. It returns several only if their files do not overlap in time. */
@@ -52,24 +52,24 @@ export function eligibleHistories(all: readonly Chain[], { chain: part, cluster 
   // A failed attempt to start a chain may leave one without a snapshot. It counts only if it may be another cluster's.
   const usable = histories.filter((history) => history.some(({ tail }) => tail !== undefined));
   if (usable.length === 0) return 'the backup has no snapshot: the first one is not complete yet, or it is missing';
-  const rivals = histories.filter(
+  const candidates = histories.filter(
     (history) =>
       usable.includes(history) ||
-      [history, ...usable].some(beganApart) ||
+      [history, ...usable].some(isSeparateCluster) ||
       usable.every((other) => idOf(other) !== idOf(history)),
   );
-  const isSeries = rivals.every((history, i) => i === 0 || beganAfter(history, rivals[i - 1] ?? []));
-  return rivals.length === 1 || (isSeries && cluster === undefined) ? rivals : severalClusters;
+  const isSeries = candidates.every((history, i) => i === 0 || startsAfter(history, candidates[i - 1] ?? []));
+  return candidates.length === 1 || (isSeries && cluster === undefined) ? candidates : severalClustersText;
 }
 
 /** Whether a history began beside that of another cluster with the same ID. */
-const beganApart = ([first]: History): boolean =>
-  [forkText, forcedText, strangerText, unprovenText].some((text) => first?.info?.reason.includes(text));
+const isSeparateCluster = ([first]: History): boolean =>
+  [forkText, forcedText, otherClusterText, unprovenText].some((text) => first?.info?.reason.includes(text));
 
 const idOf = ([first]: History) => clusterOf(first?.name ?? '');
 
-const beganAfter = ([first]: History, earlier: History): boolean =>
-  earlier.every(({ head }) => (head?.timeMs ?? 0) <= beganMsOf(first?.name ?? '') + skewMs);
+const startsAfter = ([first]: History, earlier: History): boolean =>
+  earlier.every(({ head }) => (head?.timeMs ?? 0) <= startMsOf(first?.name ?? '') + skewMs);
 
 /**
  * Whether no other cluster can have had the revisions of `history`, because each one starts far above the last, as

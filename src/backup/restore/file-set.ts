@@ -1,11 +1,11 @@
 /** Selects the snapshot and change files needed to reach a revision or log entry, without listing the whole chain. */
 import type { Entry } from '../../wire/raftpb/types.js';
-import { type Chain, Run } from '../chain.js';
-import { Damage, onlyDamage } from '../errors.js';
+import { type Chain, RestoreRun } from '../chain.js';
+import { catchDamage, Damage } from '../errors.js';
 import type { Changes } from '../format/change-file.js';
-import { type Mark, type StoredChanges, type StoredFile, timeText } from '../format/names.js';
+import { type HistoryMark, type StoredChanges, type StoredFile, timeText } from '../format/names.js';
 import type { Repository } from '../repository.js';
-import { type AgreedFiles, ForkDamage, findFork } from './forks.js';
+import { ForkDamage, findFork, type MatchingPairs } from './forks.js';
 
 export type LogTarget =
   /** The moment right after the write that created this revision. */
@@ -17,10 +17,10 @@ export interface FileSet {
 }
 
 /** Files are listed by their last entry, so one of another history may come some way after the target. */
-const filesBeyond = 64;
+const lookaheadFiles = 64;
 
 /** The distance from a mark to the target. Negative if the mark is past it. */
-export const distanceTo = (target: LogTarget, { index, revision }: Pick<Mark, 'index' | 'revision'>): number =>
+export const distanceTo = (target: LogTarget, { index, revision }: Pick<HistoryMark, 'index' | 'revision'>): number =>
   target.kind === 'index' ? target.index - index : target.revision - revision;
 
 /**
@@ -46,7 +46,7 @@ export async function bestFileSet(
   repository: Repository,
   chain: Chain,
   target: LogTarget,
-  agreed?: AgreedFiles,
+  agreed?: MatchingPairs,
 ): Promise<FileSet | undefined> {
   const [best, ...others] = snapshotsFor(chain, target);
   if (best === undefined || distanceTo(target, chain.tail?.end ?? best) > 0) return undefined;
@@ -58,30 +58,30 @@ export async function bestFileSet(
 }
 
 /** Returns the refusal that a restore to the entry `index` meets, if that is because of a fork. */
-export const forkRefusal = (
+export const checkFork = (
   repository: Repository,
   chain: Chain,
   index: number,
-  agreed?: AgreedFiles,
+  agreed?: MatchingPairs,
 ): Promise<ForkDamage | undefined> =>
   bestFileSet(repository, chain, { kind: 'index', index }, agreed).then(
     () => undefined,
-    (cause: unknown) => (cause instanceof ForkDamage ? cause : void onlyDamage(cause)),
+    (cause: unknown) => (cause instanceof ForkDamage ? cause : void catchDamage(cause)),
   );
 
-interface Route {
+interface FileSetQuery {
   readonly snapshot: StoredFile;
   readonly target: LogTarget;
-  readonly agreed?: AgreedFiles | undefined;
+  readonly agreed?: MatchingPairs | undefined;
 }
 
-async function fileSetFrom(repository: Repository, chain: Chain, { snapshot, target, agreed }: Route) {
+async function fileSetFrom(repository: Repository, chain: Chain, { snapshot, target, agreed }: FileSetQuery) {
   const changes: StoredChanges[] = [];
   if (distanceTo(target, snapshot) === 0) return { snapshot, changes };
-  const run = new Run(snapshot);
+  const run = new RestoreRun(snapshot);
   const isReached = () => distanceTo(target, run.end) <= 0;
   const listed: StoredChanges[] = [];
-  let filesLeft = filesBeyond;
+  let filesLeft = lookaheadFiles;
   try {
     for await (const file of repository.changes(chain, snapshot.index)) {
       const hasEntries = file.first <= file.index;
@@ -100,30 +100,30 @@ async function fileSetFrom(repository: Repository, chain: Chain, { snapshot, tar
 }
 
 /**
- * Calls `attempt` with `files`. If a file is damaged and `avoided` is set, retries with other files that reach the
+ * Calls `attempt` with `files`. If a file is damaged and `onFallback` is set, retries with other files that reach the
  * target. Each attempt whose files are not exact gets a warning, which the user must see if that attempt succeeds.
  */
 export async function withFileSets<T>(
   repository: Repository,
   { chain, target, files }: { readonly chain: Chain; readonly target: LogTarget; readonly files: FileSet },
-  avoided: ((damage: Damage) => void) | undefined,
+  onFallback: ((damage: Damage) => void) | undefined,
   attempt: (files: FileSet, warning: string | undefined) => Promise<Damage | { readonly result: T }>,
 ): Promise<T> {
   const tryFiles = (set: FileSet) => attempt(set, isExact(target, set) ? undefined : inexactText(set.snapshot));
   let outcome = await tryFiles(files);
   let hasChanges = true;
   for (const snapshot of snapshotsFor(chain, target).filter((each) => each !== files.snapshot)) {
-    if (!(outcome instanceof Damage) || avoided === undefined) break;
+    if (!(outcome instanceof Damage) || onFallback === undefined) break;
     const damaged = outcome.path;
     // An older snapshot needs all the change files that a newer one does.
     hasChanges &&= chain.snapshots.some(({ path }) => path === damaged);
     if (!hasChanges && distanceTo(target, snapshot) > 0) continue;
     // Probe the snapshot before listing its changes, because a lifecycle rule may have archived all old snapshots.
-    if ((await repository.probe(snapshot).catch(onlyDamage)) instanceof Damage) continue;
+    if ((await repository.probe(snapshot).catch(catchDamage)) instanceof Damage) continue;
     const others = await fileSetFrom(repository, chain, { snapshot, target });
     if (others === undefined) hasChanges = false;
     else {
-      avoided(outcome);
+      onFallback(outcome);
       outcome = await tryFiles(others);
     }
   }
@@ -131,14 +131,14 @@ export async function withFileSets<T>(
   return outcome.result;
 }
 
-export interface Replayed extends Mark {
+export interface ReplayState extends HistoryMark {
   timeMs: number;
   apply(entry: Entry): void;
 }
 
 /** Returns true when the target is reached. */
 export function applyChanges(
-  state: Replayed,
+  state: ReplayState,
   file: StoredChanges,
   { entries, marks }: Changes,
   target: LogTarget,

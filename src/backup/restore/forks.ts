@@ -6,27 +6,27 @@
  * one cluster overlap too, but agree.
  */
 import { equalBytes } from '../../base/bytes.js';
-import { Damage, onlyDamage } from '../errors.js';
-import type { Mark, StoredChanges } from '../format/names.js';
+import { catchDamage, Damage } from '../errors.js';
+import type { HistoryMark, StoredChanges } from '../format/names.js';
 import type { Repository } from '../repository.js';
 
 /** The first entry at which two files are seen to differ. */
 export interface ForkPoint {
   readonly index: number;
   /** The newest state that is known to precede the entry. */
-  readonly before: Mark | undefined;
+  readonly before: HistoryMark | undefined;
   readonly paths: readonly [string, string];
 }
 
 /** The pairs of files that were found to agree. Files never change, so a repeated check need not read them again. */
-export type AgreedFiles = Set<string>;
+export type MatchingPairs = Set<string>;
 
 export interface ForkSearch {
-  readonly snapshot: Mark;
+  readonly snapshot: HistoryMark;
   /** Files with entries, ordered by their last index. */
   readonly files: readonly StoredChanges[];
   readonly lastIndex: number;
-  readonly agreed?: AgreedFiles | undefined;
+  readonly agreed?: MatchingPairs | undefined;
 }
 
 /** Finds the earliest disagreement up to `lastIndex`. */
@@ -56,8 +56,8 @@ export async function findFork(
 /** The index is `Infinity` if the files agree. There are no marks if only their names could be compared. */
 async function firstDifference(repository: Repository, a: StoredChanges, b: StoredChanges) {
   const [ofA, ofB] = [
-    await repository.readChanges(a).catch(onlyDamage),
-    await repository.readChanges(b).catch(onlyDamage),
+    await repository.readChanges(a).catch(catchDamage),
+    await repository.readChanges(b).catch(catchDamage),
   ];
   if (ofA instanceof Damage || ofB instanceof Damage)
     return { index: contradicts(a, b) || contradicts(b, a) ? Math.max(a.first, b.first) : Infinity };

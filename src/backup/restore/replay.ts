@@ -9,10 +9,10 @@
 import { closeSync, mkdirSync, openSync, rmSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { onFatal, rejectOnWriteFailure, requireRoom } from '../../disk/offline/tool-failure.js';
+import { onFatal, rejectOnWriteFailure, requireSpace } from '../../disk/offline/tool-failure.js';
 import { importDatabase } from '../../disk/restore-values.js';
 import { committed, defaultFileBytes, openStoredValues, type StoredValues } from '../../disk/values/stored-values.js';
-import { Damage, onlyDamage } from '../errors.js';
+import { catchDamage, Damage } from '../errors.js';
 import type { Changes } from '../format/change-file.js';
 import { databaseBytesOf, type StoredChanges, type StoredFile } from '../format/names.js';
 import type { Repository } from '../repository.js';
@@ -26,7 +26,7 @@ export interface ReplayOptions {
   /** Called every few megabytes. It may throw to abort the restore. */
   readonly progress?: (doneBytes: number, totalBytes: number) => void;
   /** Called when the restore works around a damaged file. If unset, any damage is an error. */
-  readonly avoided?: (damage: Damage) => void;
+  readonly onFallback?: (damage: Damage) => void;
 }
 
 const commitBytes = 16 << 20;
@@ -47,9 +47,9 @@ export async function withRestored<T>(
   use: (state: RestoredState, warning: string | undefined) => Promise<T>,
 ): Promise<T> {
   requireReadable(repository, point);
-  return withFileSets(repository, point, options.avoided, (files, warning) =>
+  return withFileSets(repository, point, options.onFallback, (files, warning) =>
     inScratch(options.scratch, databaseBytesOf(files.snapshot), async (values) => {
-      const state = await new Replay(repository, values, point.target, options).run(files).catch(onlyDamage);
+      const state = await new Replay(repository, values, point.target, options).run(files).catch(catchDamage);
       return state instanceof Damage ? state : { result: await use(state, warning) };
     }),
   );
@@ -96,7 +96,7 @@ class Replay {
   async run({ snapshot, changes: files }: FileSet): Promise<RestoredState> {
     // The snapshot counts twice: it is downloaded, then imported.
     this.#totalBytes = files.reduce((bytes, { sizeBytes }) => bytes + sizeBytes, 2 * databaseBytesOf(snapshot));
-    requireRoom(this.#options.scratch, 2 * databaseBytesOf(snapshot));
+    requireSpace(this.#options.scratch, 2 * databaseBytesOf(snapshot));
     await this.#import(snapshot);
     this.#compactedBytes = this.#values.sizeInUseBytes();
     let state: RestoredState | undefined;

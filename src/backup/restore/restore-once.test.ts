@@ -3,7 +3,7 @@
 import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { forSeeds } from '../../base/fixtures/seeds.js';
-import { type RestoreRecord, type Step, stepsFor, verdictOn } from './restore-once.js';
+import { decideFromVolume, type RestoreRecord, type Step, stepsFor } from './restore-once.js';
 
 test('a standing request restores once', () => {
   let restores = 0;
@@ -35,10 +35,10 @@ test('a standing request restores once', () => {
         Object.assign(pod, { isMarked: true, isRestored: true, data: 'restored' });
         restores++;
       } else {
-        const verdict = verdictOn({ hasData: pod.data !== 'none', isMarked: pod.isMarked });
-        equal(verdict === 'refuse', pod.data === 'old');
+        const decision = decideFromVolume({ hasData: pod.data !== 'none', isMarked: pod.isMarked });
+        equal(decision === 'refuse', pod.data === 'old');
         pod.founders = pods.slice(0, size).map(({ name }) => name);
-        if (verdict === undefined) pod.steps = stepsFor(pod.name, pod.founders, records);
+        if (decision === undefined) pod.steps = stepsFor(pod.name, pod.founders, records);
       }
     }
   });

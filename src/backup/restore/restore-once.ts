@@ -37,7 +37,7 @@ export type Step =
  * Decides from the volume alone, or returns undefined if the records are needed. A member with data must start even
  * while the location is unreachable.
  */
-export function verdictOn({ hasData, isMarked }: Volume): 'start' | 'refuse' | undefined {
+export function decideFromVolume({ hasData, isMarked }: Volume): 'start' | 'refuse' | undefined {
   if (!hasData) return undefined;
   return isMarked ? 'start' : 'refuse';
 }

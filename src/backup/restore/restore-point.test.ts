@@ -8,7 +8,7 @@ import { EncryptionKey } from '../format/encryption.js';
 import { inventoryOf } from '../inventory.js';
 import { Repository } from '../repository.js';
 import { type FileSet, withFileSets } from './file-set.js';
-import { type Choice, choosePoint, type Target } from './restore-point.js';
+import { choosePoint, type RestoreChoice, type Target } from './restore-point.js';
 
 const revision = (at: number): Target => ({ kind: 'revision', revision: at });
 const time = (seconds: number): Target => ({ kind: 'time', timeMs: seconds * 1000 });
@@ -17,7 +17,7 @@ const latest: Target = { kind: 'latest' };
 function place() {
   const repository = new Repository(new MemoryStore(), undefined);
   /** The snapshots that a restore tries if each turns out to be damaged. */
-  const bases = async (target: Target, more: Partial<Choice> = {}) => {
+  const bases = async (target: Target, more: Partial<RestoreChoice> = {}) => {
     const point = await choosePoint(repository, await readChains(repository), { target, ...more });
     const tried: number[] = [];
     const attempts = withFileSets(
@@ -66,11 +66,11 @@ test('a restore to a revision warns whenever it ends up with a snapshot of that 
     };
     return withFileSets(repository, point, () => {}, attempt);
   };
-  const whole = ['S5 6-10 S10 11-20 S20 21-30'];
-  deepEqual(await outcome(whole, revision(20)), [10, false]);
-  deepEqual(await outcome(whole, revision(20), /snapshots.*-r10-/), [5, false]);
-  deepEqual(await outcome(whole, revision(20), /changes.*-r20-/), [20, true]);
-  deepEqual(await outcome(whole, revision(20), /snapshots.*-r(5|10)-/), [20, true]);
+  const complete = ['S5 6-10 S10 11-20 S20 21-30'];
+  deepEqual(await outcome(complete, revision(20)), [10, false]);
+  deepEqual(await outcome(complete, revision(20), /snapshots.*-r10-/), [5, false]);
+  deepEqual(await outcome(complete, revision(20), /changes.*-r20-/), [20, true]);
+  deepEqual(await outcome(complete, revision(20), /snapshots.*-r(5|10)-/), [20, true]);
   deepEqual(await outcome(['S10 11-15 S20 21-30'], revision(20)), [20, true]);
   deepEqual(await outcome(['S10 11-15', 'S20 21-30'], revision(20)), [20, true]);
   // Retention has removed everything before the snapshot, or the backup began there.
@@ -172,7 +172,7 @@ test('an earlier cluster needs --chain, except for a revision that no later one 
   ] as const) {
     const { repository, bases } = place();
     await putChain(repository, 'S10 11-20');
-    await putChain(repository, files, { beganMs: 25_000 });
+    await putChain(repository, files, { startedMs: 25_000 });
     await rejects(bases(time(15)), /several clusters/);
     await rejects(bases(revision(15), { cluster: { id: 'c1', chains: [] } }), /several clusters/);
     if (isBumped) deepEqual(await bases(revision(15)), [10]);
@@ -184,7 +184,7 @@ test('the newest cluster is not chosen because the backup of an earlier one ends
   for (const offset of [0, 1_000_000_000]) {
     const { repository, bases } = place();
     await putChain(repository, 'S10 11-20');
-    const chain = await putChain(repository, `S${offset + 30} ${offset + 31}-${offset + 40}`, { beganMs: 25_000 });
+    const chain = await putChain(repository, `S${offset + 30} ${offset + 31}-${offset + 40}`, { startedMs: 25_000 });
     await rejects(bases(time(offset + 35)), /several clusters/);
     deepEqual(await bases(time(offset + 35), { chain }), [offset + 30]);
     if (offset > 0) deepEqual(await bases(revision(offset + 35)), [offset + 30]);

@@ -5,7 +5,7 @@ import { covers, repeatedTimes } from '../coverage.js';
 import { BackupError } from '../errors.js';
 import { newerFormat } from '../format/change-file.js';
 import { requireKey } from '../format/encryption.js';
-import { beganMsOf, clusterOf, infoPath, timeText } from '../format/names.js';
+import { clusterOf, infoPath, startMsOf, timeText } from '../format/names.js';
 import { format1Warning, overviewOf } from '../inventory.js';
 import { backupFormat, type Repository } from '../repository.js';
 import {
@@ -13,7 +13,7 @@ import {
   eligibleHistories,
   type History,
   hasUniqueRevisions,
-  severalClusters,
+  severalClustersText,
 } from './cluster-choice.js';
 import { bestFileSet, type FileSet, isExact, type LogTarget } from './file-set.js';
 import { format1IndexAt, indexAt } from './time-lookup.js';
@@ -23,7 +23,7 @@ export type Target =
   | { readonly kind: 'revision'; readonly revision: number }
   | { readonly kind: 'time'; readonly timeMs: number };
 
-export interface Choice extends ClusterChoice {
+export interface RestoreChoice extends ClusterChoice {
   readonly target: Target;
 }
 
@@ -51,23 +51,23 @@ export class NotSavedYet extends BackupError {
 export async function choosePoint(
   repository: Repository,
   all: readonly Chain[],
-  choice: Choice,
+  choice: RestoreChoice,
 ): Promise<RestorePoint> {
   const { target } = choice;
-  const explained = async (why: string) => `${why}. ${await overviewOf(repository, all)}`;
-  const refusal = async (why: string) => new BackupError(await explained(why));
+  const withOverview = async (reason: string) => `${reason}. ${await overviewOf(repository, all)}`;
+  const errorFor = async (reason: string) => new BackupError(await withOverview(reason));
   const histories = eligibleHistories(all, choice);
-  if (typeof histories === 'string') throw await refusal(histories);
-  if (histories.length > 1 && target.kind !== 'revision') throw await refusal(severalClusters);
+  if (typeof histories === 'string') throw await errorFor(histories);
+  if (histories.length > 1 && target.kind !== 'revision') throw await errorFor(severalClustersText);
   const chains = histories.flat();
   if (target.kind === 'latest') {
-    const rivals = choice.chain || choice.cluster?.chains.length ? chains : all;
-    const latest = await latestPoint(repository, chains, rivals);
-    if (typeof latest === 'string') throw await refusal(latest);
-    return withVerdict(latest, all);
+    const otherChains = choice.chain || choice.cluster?.chains.length ? chains : all;
+    const latest = await latestPoint(repository, chains, otherChains);
+    if (typeof latest === 'string') throw await errorFor(latest);
+    return withWarning(latest, all);
   }
   if (target.kind === 'time' && isRepeated(chains, target.timeMs))
-    throw await refusal(
+    throw await errorFor(
       `the time ${timeText(target.timeMs)} is ambiguous, because a clock was set back: use --revision`,
     );
   for (const history of histories) {
@@ -84,20 +84,20 @@ export async function choosePoint(
           )
         : pointAt(repository, chain, target));
       if (point === undefined) continue;
-      if (!hasUniqueRevisions(history, histories)) throw await refusal(severalClusters);
-      return withVerdict(await replayedIfPossible(repository, history, point), all);
+      if (!hasUniqueRevisions(history, histories)) throw await errorFor(severalClustersText);
+      return withWarning(await preferExact(repository, history, point), all);
     }
   }
   const where =
     chains.length === all.length
       ? 'the backup'
       : `the backup of ${choice.chain ? 'that chain' : 'this cluster (use --chain to select another backup)'}`;
-  if (target.kind === 'revision') throw await refusal(`revision ${target.revision} is not in ${where}`);
+  if (target.kind === 'revision') throw await errorFor(`revision ${target.revision} is not in ${where}`);
   const missing = `the time ${timeText(target.timeMs)} is not in ${where}`;
   if (chains.some(({ tail }) => tail !== undefined && target.timeMs <= tail.end.timeMs))
-    throw await refusal(`${missing}: choose another time, or use --revision`);
+    throw await errorFor(`${missing}: choose another time, or use --revision`);
   throw new NotSavedYet(
-    await explained(
+    await withOverview(
       `${missing}: the backup ends earlier. ${latestTimeText(chains)}To restore the latest state, omit --time`,
     ),
     histories.flatMap((history) => history.at(-1)?.name ?? []),
@@ -113,28 +113,24 @@ function latestTimeText(chains: History): string {
 const hasKey = ({ key }: Repository, { info }: Chain): boolean => info === undefined || info.keyId === (key?.id ?? '');
 
 /** Prefers exact files, even from an older chain. */
-async function replayedIfPossible(
-  repository: Repository,
-  history: History,
-  point: RestorePoint,
-): Promise<RestorePoint> {
+async function preferExact(repository: Repository, history: History, point: RestorePoint): Promise<RestorePoint> {
   const { target, files } = point;
   if (target.kind !== 'revision' || isExact(target, files)) return point;
   const earlier = history.filter(({ snapshots }) => snapshots.some(({ revision }) => revision < target.revision));
   for (const chain of earlier.toReversed()) {
     const other = await pointAt(repository, chain, target);
     const isUsable = hasKey(repository, chain) && other !== undefined && isExact(target, other.files);
-    if (isUsable && withVerdict(other, history) === other && !isNearDamage(other, history)) return other;
+    if (isUsable && withWarning(other, history) === other && !usesSuspectFiles(other, history)) return other;
   }
   return point;
 }
 
 /** Whether a later chain was begun because of a snapshot of the point's chain, or one of its change files. */
-const isNearDamage = ({ chain, files }: RestorePoint, history: History): boolean =>
+const usesSuspectFiles = ({ chain, files }: RestorePoint, history: History): boolean =>
   history.some(({ info }) => [...chain.snapshots, ...files.changes].some(({ path }) => info?.reason.includes(path)));
 
 /** Adds a warning if the chain's successor records that it failed verification, or that it has forked. */
-function withVerdict(point: RestorePoint, all: readonly Chain[]): RestorePoint {
+function withWarning(point: RestorePoint, all: readonly Chain[]): RestorePoint {
   const reason = all.find(({ info }) => info?.follows === point.chain.name && info.reason.includes(differsText))?.info
     ?.reason;
   if (reason === undefined && !hasForked(point.chain.name, all)) return point;
@@ -159,29 +155,29 @@ export async function pointAt(
   return files && { chain, target, files };
 }
 
-/** Returns the latest restore point. Refuses if one of `rivals` shows that the cluster had newer data. */
+/** Returns the latest restore point. Refuses if one of `otherChains` shows that the cluster had newer data. */
 async function latestPoint(
   repository: Repository,
   history: History,
-  rivals: readonly Chain[],
+  otherChains: readonly Chain[],
 ): Promise<RestorePoint | string> {
   const endOf = ({ tail }: Chain) => tail?.end.index ?? -1;
   const chain = history.reduce((best, each) => (endOf(each) >= endOf(best) ? each : best));
   const { end, gap } = chain.tail ?? {};
   const advice = `The newest point before that is --revision ${end?.revision}`;
   if (gap !== undefined) return `${gapText(gap)}. ${advice}`;
-  for (const other of rivals.filter(({ name }) => clusterOf(name) === clusterOf(chain.name))) {
+  for (const other of otherChains.filter(({ name }) => clusterOf(name) === clusterOf(chain.name))) {
     const { name, head, tail, info, unreadable } = other;
     // An unlinked chain without a snapshot may be this cluster's newest, unless it ended earlier.
     if (!history.includes(other) && (tail !== undefined || (head?.timeMs ?? Infinity) < (end?.timeMs ?? 0))) continue;
-    const isOpaque = unreadable !== undefined || (info?.format ?? 0) > backupFormat;
-    if (isOpaque ? name <= chain.name : (head?.index ?? 0) <= endOf(chain)) continue;
-    const why = isOpaque
+    const isUnreadable = unreadable !== undefined || (info?.format ?? 0) > backupFormat;
+    if (isUnreadable ? name <= chain.name : (head?.index ?? 0) <= endOf(chain)) continue;
+    const reason = isUnreadable
       ? (unreadable ?? 'it needs a newer version of Quorate')
       : tail?.gap
         ? gapText(tail.gap)
         : 'it has no snapshot';
-    return `the newest state is in chain ${name}, but ${why}. For the state before that, use --chain ${chain.name}`;
+    return `the newest state is in chain ${name}, but ${reason}. For the state before that, use --chain ${chain.name}`;
   }
   return (
     (await pointAt(repository, chain, { kind: 'index', index: endOf(chain) })) ??
@@ -190,7 +186,7 @@ async function latestPoint(
 }
 
 const isFollowedBy = (timeMs: number, chain: Chain, all: readonly Chain[]): boolean =>
-  all.some(({ name, info }) => info?.follows === chain.name && beganMsOf(name) <= timeMs);
+  all.some(({ name, info }) => info?.follows === chain.name && startMsOf(name) <= timeMs);
 
 /**
  * Finds the restore point for a time. `isOpen` means that no later chain is known, so a format 1 chain also covers

@@ -104,8 +104,8 @@ export class RestoredState {
     const { members } = this.parts;
     const change = decodeConfChange(entry);
     check(change !== undefined && !isV2(change), 'etcd changes one member at a time');
-    const refusal = members.refusal(change);
-    if (refusal === undefined || refusal === 'peerUrlExists') recordMembership(this.#values, members.apply(change));
+    const error = members.validate(change);
+    if (error === undefined || error === 'peerUrlExists') recordMembership(this.#values, members.apply(change));
   }
 
   /** Alarms are left out. They describe the disks of the old members, and would keep the new cluster from writing. */
@@ -131,7 +131,7 @@ export class RestoredState {
         .scan(from, end, 0, (_key, { main, sub }) => found.push([main, sub]) > 0, scannedKeysMax)
         ?.slice();
       for (const [main, sub] of found) {
-        const stored = store.stored(main, sub).slice();
+        const stored = store.getStored(main, sub).slice();
         pair.decode(stored, 0, stored.length);
         yield { key: pair.key, value: pair.value, lease: pair.lease };
       }

@@ -5,11 +5,11 @@
  * a multiple of a billion, and changes only halfway between multiples. The chains of earlier restores lie close to a
  * multiple, far from that boundary.
  */
-import { newestRevisionOf, type Chain as WholeChain } from '../chain.js';
+import { type Chain as FullChain, newestRevisionOf } from '../chain.js';
 import { BackupError } from '../errors.js';
 import { clusterOf } from '../format/names.js';
 
-type Chain = Pick<WholeChain, 'name' | 'snapshots' | 'head'>;
+type Chain = Pick<FullChain, 'name' | 'snapshots' | 'head'>;
 
 /** The bump that Kubernetes recommends. */
 export const bumpStep = 1_000_000_000;

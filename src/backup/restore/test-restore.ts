@@ -1,7 +1,7 @@
 /** Restores a chain in order to verify it. Aborts rather than use disk space that the member needs. */
 
 import { dirname } from 'node:path';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
 import { usableVolumeOf } from '../../disk/free-space.js';
 import { blockBytesOf } from '../../disk/platform.js';
@@ -19,7 +19,7 @@ const checkEveryMs = 50;
 export const testRestore = (request: VerifyRequest): Promise<VerifyResult> =>
   verify(request).catch((cause: unknown) => ({
     kind: cause instanceof Damage ? 'damaged' : 'failed',
-    why: faultText(cause),
+    why: errorText(cause),
     ...(cause instanceof Unreadable && { unreadablePath: cause.path }),
   }));
 
@@ -29,20 +29,20 @@ async function verify(request: VerifyRequest): Promise<VerifyResult> {
   const point = await pointAt(repository, await readChain(repository, chain), { kind: 'index', index });
   if (point === undefined) throw new BackupError(`log entry ${index} is not in the backup`);
   // The snapshot briefly takes twice its size on disk: once as a file, and once in the value store.
-  requireRoom(request, 2 * databaseBytesOf(point.files.snapshot));
+  requireSpace(request, 2 * databaseBytesOf(point.files.snapshot));
   let checkedMs = 0;
   const progress = () => {
     if (performance.now() - checkedMs < checkEveryMs) return;
     checkedMs = performance.now();
-    requireRoom(request, 0);
+    requireSpace(request, 0);
   };
-  const fingerprint = await withRestored(repository, point, { scratch, progress }, ({ parts }) =>
-    fingerprintOf(parts, progress),
+  const fingerprint = await withRestored(repository, point, { scratch, progress }, ({ parts: state }) =>
+    fingerprintOf(state, progress),
   );
   return { kind: 'restored', fingerprint, peakBytes: process.resourceUsage().maxRSS * 1024 };
 }
 
-function requireRoom({ scratch }: VerifyRequest, neededBytes: number): void {
+function requireSpace({ scratch }: VerifyRequest, neededBytes: number): void {
   const stats = usableVolumeOf(dirname(scratch));
   const freeBytes = stats.bavail * blockBytesOf(stats);
   const reserve = Math.max(384 << 20, Math.min(2 * 1024 ** 3, (stats.blocks * blockBytesOf(stats)) / 10));

@@ -1,7 +1,7 @@
 /** Maps a time to the log entry that was current then, according to a chain's marks. */
-import { type Chain, Run } from '../chain.js';
+import { type Chain, RestoreRun } from '../chain.js';
 import { type Span, skewMs } from '../coverage.js';
-import { Damage, onlyDamage } from '../errors.js';
+import { catchDamage, Damage } from '../errors.js';
 import type { Repository } from '../repository.js';
 
 /**
@@ -29,7 +29,7 @@ export async function indexAt(
     for await (const file of repository.changes(chain, start)) {
       isEarlyEnough ||= file.sequence > 0 && span.from.timeMs <= file.timeMs && file.timeMs < timeMs - skewMs;
       if (file.sequence === 0 || file.timeMs < timeMs) continue;
-      const changes = await repository.readChanges(file).catch(onlyDamage);
+      const changes = await repository.readChanges(file).catch(catchDamage);
       if (changes instanceof Damage) damage ??= changes;
       else {
         const mark = changes.marks.findLast((each) => each.timeMs <= timeMs && timeMs <= each.untilMs);
@@ -55,7 +55,7 @@ export async function format1IndexAt(
 ): Promise<number | undefined> {
   const snapshot = chain.snapshots.findLast((each) => each.timeMs <= timeMs);
   if (snapshot === undefined) return undefined;
-  const run = new Run(snapshot);
+  const run = new RestoreRun(snapshot);
   for await (const file of repository.changes(chain, snapshot.index + 1)) {
     const before = run.end.index;
     if (run.add(file) && file.timeMs > timeMs) {

@@ -108,8 +108,8 @@ test('AWS is not assumed if the settings that could name another store are lost'
     [{ config: '[default]\nservices = typo' }, /\[services typo\] is missing/],
     [{ config: `[default]\n${services.replace('  ', '')}` }, /must be indented/],
   ];
-  for (const [setup, why] of rows) {
-    await rejects(urlOf(setup), why);
+  for (const [setup, reason] of rows) {
+    await rejects(urlOf(setup), reason);
     equal(await urlOf({ ...setup, options: { endpoint: own } }), ownUrl);
   }
   await rejects(urlOf({ config: Buffer.from('[default]', 'utf16le') }), /save the file as UTF-8/);

@@ -4,13 +4,13 @@
  *
  * Invariant: a bucket is looked for at AWS only if no setting that could name another store was lost.
  */
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { quote } from '../../base/go-text.js';
 import { BackupError } from '../errors.js';
 import type { S3Options } from '../options.js';
 import { type AwsFiles, readAwsFiles } from './aws-files.js';
 import { awsSdk, type Section } from './aws-sdk.js';
-import { endpointFault } from './location.js';
+import { validateEndpoint } from './location.js';
 
 export interface Address {
   /** The URL that a key is appended to. It ends with a slash. */
@@ -38,16 +38,16 @@ export async function awsConfig(bucket: string, options: S3Options): Promise<Aws
   const region = (options.region || env.AWS_REGION || env.AWS_DEFAULT_REGION || profile.region)?.trim() || undefined;
   if (region && !isRegion(region)) throw new BackupError(`${quote(region)} is not an S3 region`);
   const endpoint = options.endpoint || (await configuredEndpoint(files, profile));
-  const serviceIn = endpoint ? otherStore(endpoint) : await awsStore(region ?? defaultRegion, profile);
-  const given = options.addressingStyle === 'auto' ? undefined : options.addressingStyle;
-  const style = given ?? profile['s3.addressing_style'] ?? profile.addressing_style ?? 'auto';
+  const serviceIn = endpoint ? customStore(endpoint) : await awsStore(region ?? defaultRegion, profile);
+  const styleOption = options.addressingStyle === 'auto' ? undefined : options.addressingStyle;
+  const style = styleOption ?? profile['s3.addressing_style'] ?? profile.addressing_style ?? 'auto';
   // AWS's wildcard certificate does not cover bucket names with dots.
   const prefersVirtual = style === 'auto' ? !endpoint && /^[a-z\d-]+$/.test(bucket) : style === 'virtual';
   return {
     region,
     caBundle: env.AWS_CA_BUNDLE || profile.ca_bundle,
-    addressIn(wanted) {
-      const { url: service, signingRegion } = serviceIn(wanted);
+    addressIn(bucketRegion) {
+      const { url: service, signingRegion } = serviceIn(bucketRegion);
       const url = new URL(service);
       const host = `${bucket}.${url.hostname}`;
       // The setter ignores an invalid name, such as one that ends in an IP address, and lowers the case of a valid one.
@@ -68,13 +68,16 @@ async function configuredEndpoint(files: AwsFiles, profile: Section): Promise<st
   if (found !== undefined && found !== profile.endpoint_url) return found;
   // Several providers document this nested form, which comes from a plugin for AWS's CLI.
   const endpoint = profile['s3.endpoint_url'] ?? profile['s3api.endpoint_url'] ?? profile.endpoint_url;
-  const lost = endpoint === undefined ? lostSettings(files, profile) : undefined;
-  if (lost !== undefined) throw new BackupError(`cannot tell whether the bucket is at AWS: ${lost}`);
+  const problem = endpoint === undefined ? checkSkippedSettings(files, profile) : undefined;
+  if (problem !== undefined) throw new BackupError(`cannot tell whether the bucket is at AWS: ${problem}`);
   return endpoint;
 }
 
 /** The libraries would use AWS in each of these cases. */
-function lostSettings({ profileName, sections, text, skipped }: AwsFiles, { services }: Section): string | undefined {
+function checkSkippedSettings(
+  { profileName, sections, text, skipped }: AwsFiles,
+  { services }: Section,
+): string | undefined {
   if (skipped !== undefined) return skipped;
   if (profileName !== 'default' && !text.includes(`[profile.${profileName}]`))
     return `the profile [${profileName}] is missing`;
@@ -85,19 +88,19 @@ function lostSettings({ profileName, sections, text, skipped }: AwsFiles, { serv
 }
 
 /** An endpoint is used as it is given, so the settings for FIPS and dual-stack do not apply. */
-function otherStore(endpoint: string): (region: string) => Address {
-  const fault = endpointFault(endpoint);
-  if (fault !== undefined) throw new BackupError(`the S3 endpoint is invalid: ${fault}`);
+function customStore(endpoint: string): (region: string) => Address {
+  const problem = validateEndpoint(endpoint);
+  if (problem !== undefined) throw new BackupError(`the S3 endpoint is invalid: ${problem}`);
   return (signingRegion) => ({ url: new URL(endpoint), signingRegion });
 }
 
 async function awsStore(configured: string, profile: Section): Promise<(region: string) => Address> {
-  const refuse = (cause: unknown): never => {
-    throw new BackupError(`AWS has no S3 endpoint for the region ${configured}: ${faultText(cause)}`);
+  const throwNoEndpoint = (cause: unknown): never => {
+    throw new BackupError(`AWS has no S3 endpoint for the region ${configured}: ${errorText(cause)}`);
   };
   const { config } = new (awsSdk().s3().S3Client)({ region: configured, defaultsMode: 'standard' });
   // A name such as "fips-us-east-1" stands for a region and a setting.
-  const real = await config.region().catch(refuse);
+  const real = await config.region().catch(throwNoEndpoint);
   const UseFIPS = await config.useFipsEndpoint();
   const nested = profile['s3.use_dualstack_endpoint'];
   const UseDualStack = nested === undefined ? await config.useDualstackEndpoint() : nested === 'true';
@@ -107,7 +110,7 @@ async function awsStore(configured: string, profile: Section): Promise<(region: 
       const { url, properties } = config.endpointProvider({ Region, UseFIPS, UseDualStack });
       return { url, signingRegion: properties.authSchemes?.[0]?.signingRegion ?? Region };
     } catch (cause) {
-      return refuse(cause);
+      return throwNoEndpoint(cause);
     }
   };
 }

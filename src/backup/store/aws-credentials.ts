@@ -3,7 +3,7 @@
  * get those that a service or a program hands out, and renew them before they expire.
  */
 import { Readable } from 'node:stream';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { visibleText } from '../../base/visible-text.js';
 import { request } from '../../net/http-client.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
@@ -46,46 +46,46 @@ export class AwsCredentials {
   async get(): Promise<Credentials> {
     const file = this.#file;
     // As in AWS's CLI, these go before AWS_PROFILE. The library has it the other way around.
-    const ofVariables = file === undefined ? keysOfVariables() : undefined;
-    if (ofVariables !== undefined) return ofVariables;
+    const envKeys = file === undefined ? keysFromEnv() : undefined;
+    if (envKeys !== undefined) return envKeys;
     const { profileName, sections, text } = await readAwsFiles(file, this.#region);
     const profile = (file ? await awsSdk().config().parseKnownFiles(onlyFile(file)) : sections)[profileName] ?? {};
-    if (text !== this.#filesText) this.forget();
+    if (text !== this.#filesText) this.invalidate();
     this.#filesText = text;
     const keys = keysOf(profile.aws_access_key_id, profile.aws_secret_access_key, profile.aws_session_token);
     if (keys !== undefined && !hasRole(profile)) return keys;
     if (file !== undefined && !namesSource(profile))
       throw new BackupError(`${file} has no aws_access_key_id and aws_secret_access_key under [${profileName}]`);
-    return this.#provided(profile);
+    return this.#fromProvider(profile);
   }
 
-  async #provided(profile: Section): Promise<Credentials> {
-    let late: NodeJS.Timeout | undefined;
+  async #fromProvider(profile: Section): Promise<Credentials> {
+    let timer: NodeJS.Timeout | undefined;
     try {
       this.#provider ??= this.#createProvider(profile);
       const timeout = new Promise<never>((_, reject) => {
-        late = setTimeout(() => reject(new Error(`no response for ${timeoutMs / 1000}s`)), timeoutMs);
+        timer = setTimeout(() => reject(new Error(`no response for ${timeoutMs / 1000}s`)), timeoutMs);
       });
       return await Promise.race([this.#provider(), timeout]);
     } catch (cause) {
-      const reasons = [...this.#reasons, serviceCodeOf(cause) + faultText(cause)].filter(
+      const reasons = [...this.#reasons, serviceCodeOf(cause) + errorText(cause)].filter(
         (reason) => namesSource(profile) || !notConfigured.test(reason),
       );
-      const why =
+      const details =
         visibleText([...new Set(reasons.map(withoutCommand))].join('; ').slice(0, 600)) ||
         `${lastSource()} returned none`;
-      this.forget();
+      this.invalidate();
       throw new BackupError(
-        `no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile or a role (${why})`,
+        `no credentials for S3: set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or use a profile or a role (${details})`,
       );
     } finally {
-      clearTimeout(late);
+      clearTimeout(timer);
       this.#reasons.clear();
     }
   }
 
   /** Discards the cached credentials. Returns false if there were none. */
-  forget(): boolean {
+  invalidate(): boolean {
     const wasUsed = this.#provider !== undefined;
     this.#provider = undefined;
     return wasUsed;
@@ -136,7 +136,7 @@ const hasRole = ({ role_arn, source_profile, credential_source, web_identity_tok
 const namesSource = (profile: Section): boolean =>
   hasRole(profile) || Boolean(profile.credential_process || profile.sso_account_id || profile.login_session);
 
-function keysOfVariables(): Credentials | undefined {
+function keysFromEnv(): Credentials | undefined {
   const { AWS_ACCESS_KEY_ID: id, AWS_SECRET_ACCESS_KEY: secret, AWS_SESSION_TOKEN: token } = process.env;
   const keys = keysOf(id, secret, token);
   if (keys === undefined && (id || secret))

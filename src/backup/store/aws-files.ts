@@ -6,8 +6,8 @@
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { faultText } from '../../base/fault.js';
-import { savedText } from '../../base/saved-text.js';
+import { errorText } from '../../base/fault.js';
+import { decodeTextFile } from '../../base/saved-text.js';
 import { codeOf } from '../../disk/platform.js';
 import { BackupError } from '../errors.js';
 import { alignVariables, awsSdk, type Sections } from './aws-sdk.js';
@@ -24,7 +24,7 @@ export interface AwsFiles {
 
 interface FileText {
   readonly text: string;
-  readonly fault?: string;
+  readonly error?: string;
   /** The file does not exist, or is in another user's home. */
   readonly isAbsent?: boolean;
 }
@@ -42,39 +42,39 @@ export async function readAwsFiles(credentialsFile: string | undefined, region?:
   const sharedPath = expanded(env.AWS_SHARED_CREDENTIALS_FILE || '~/.aws/credentials');
 
   const config = readIni(configPath, 'config');
-  if (config.fault && !config.isAbsent) throw new BackupError(config.fault);
+  if (config.error && !config.isAbsent) throw new BackupError(config.error);
   const keys = readIni(credentialsFile || sharedPath, 'credentials');
   const isSharedNeeded = !env.AWS_ACCESS_KEY_ID && (env.AWS_SHARED_CREDENTIALS_FILE || !keys.isAbsent);
-  if (keys.fault && (credentialsFile || isSharedNeeded)) throw new BackupError(keys.fault);
+  if (keys.error && (credentialsFile || isSharedNeeded)) throw new BackupError(keys.error);
 
   const profileName = getProfileName({});
   const own = keys.text + (region === undefined ? '' : `[profile.${profileName}]\nregion=${region}\n`);
   // Both go in as the configuration file, the only one in which the libraries accept any name for a profile.
   const text = config.text + own;
   externalDataInterceptor.interceptFile(sharedPath, '');
-  if (credentialsFile) externalDataInterceptor.interceptFile(aloneName(credentialsFile), own);
+  if (credentialsFile) externalDataInterceptor.interceptFile(aliasOf(credentialsFile), own);
   for (const path of [configPath, env.AWS_CONFIG_FILE]) if (path) externalDataInterceptor.interceptFile(path, text);
   return {
     profileName,
     sections: await parseKnownFiles({}),
     text,
-    skipped: config.fault && (env.AWS_CONFIG_FILE || existsSync(configPath)) ? config.fault : undefined,
+    skipped: config.error && (env.AWS_CONFIG_FILE || existsSync(configPath)) ? config.error : undefined,
   };
 }
 
 /** The same file may also be one of the shared files, so the libraries know it by another name. */
-const aloneName = (path: string): string => `only ${path}`;
+const aliasOf = (path: string): string => `only ${path}`;
 
 /** The options that limit a library to the credentials file given to `readAwsFiles`. */
-export const onlyFile = (path: string) => ({ configFilepath: aloneName(path) });
+export const onlyFile = (path: string) => ({ configFilepath: aliasOf(path) });
 
 export function readIni(path: string, kind: 'config' | 'credentials'): FileText {
   try {
-    const saved = savedText(readFileSync(path));
-    return saved.ok ? { text: strictIni(saved.value, kind) } : { text: '', fault: `cannot read ${path}: ${saved.why}` };
+    const saved = decodeTextFile(readFileSync(path));
+    return saved.ok ? { text: strictIni(saved.value, kind) } : { text: '', error: `cannot read ${path}: ${saved.why}` };
   } catch (cause) {
     const isAbsent = ['ENOENT', 'ENOTDIR', 'EACCES'].includes(codeOf(cause));
-    return { text: '', fault: `cannot read ${path}: ${faultText(cause).replace(/.*: /, '')}`, isAbsent };
+    return { text: '', error: `cannot read ${path}: ${errorText(cause).replace(/.*: /, '')}`, isAbsent };
   }
 }
 

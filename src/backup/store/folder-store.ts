@@ -21,7 +21,7 @@ import {
 } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { makeDurableFolders } from '../../disk/make-folders.js';
 import { codeOf, renameNow, syncFileNow, syncFolderNow } from '../../disk/platform.js';
 import { BackupError, Missing, Unreadable } from '../errors.js';
@@ -37,7 +37,7 @@ const syncBytes = 8 << 20;
 const recreateAfterMs = 120_000;
 /** The number of names per listing batch. A format 1 folder may hold millions, so it is reread for each batch. */
 const batchNames = 100_000;
-const unfinished = /^\.quorate-[0-9a-f]{16}\.part$/;
+const tempFilePattern = /^\.quorate-[0-9a-f]{16}\.part$/;
 
 export class FolderStore implements ObjectStore {
   readonly name: string;
@@ -82,7 +82,7 @@ export class FolderStore implements ObjectStore {
 
   *#entriesIn(folder: string, from: string): Iterable<ListedObject> {
     for (const name of this.#namesIn(folder, from)) {
-      const entry = unfinished.test(name) ? undefined : this.#entry(folder, name);
+      const entry = tempFilePattern.test(name) ? undefined : this.#entry(folder, name);
       if (entry !== undefined) yield entry;
     }
   }
@@ -129,7 +129,7 @@ export class FolderStore implements ObjectStore {
     const temporary = join(dirname(target), `.quorate-${randomBytes(8).toString('hex')}.part`);
     try {
       await writeDurably(temporary, pieces);
-      shareLike(root, temporary, 0o660);
+      inheritGroupAccess(root, temporary, 0o660);
       renameNow(temporary, target);
     } catch (cause) {
       this.#ifPresent(() => rmSync(temporary));
@@ -155,7 +155,7 @@ export class FolderStore implements ObjectStore {
 
   async removeUnfinished(folder: string, beforeMs: number): Promise<void> {
     for (const name of this.#namesIn(folder)) {
-      if (!unfinished.test(name)) continue;
+      if (!tempFilePattern.test(name)) continue;
       const path = join(this.name, folder, name);
       this.#ifPresent(() => statSync(path).mtimeMs < beforeMs && rmSync(path));
     }
@@ -181,7 +181,7 @@ export class FolderStore implements ObjectStore {
         throw cause;
       // Check the location first, so that an outage is not reported as one damaged file.
       opendirSync(this.name).closeSync();
-      throw new Unreadable(path, faultText(cause));
+      throw new Unreadable(path, errorText(cause));
     }
   }
 
@@ -239,14 +239,14 @@ function makeSharedFolders(path: string, location?: string): void {
   if (existsSync(path) || path === dirname(path)) return;
   makeSharedFolders(dirname(path), location);
   makeDurableFolders(path);
-  shareLike(statSync(location ?? dirname(path)), path, 0o2770);
+  inheritGroupAccess(statSync(location ?? dirname(path)), path, 0o2770);
 }
 
 /**
  * Gives the group of `folder` access to a new file, if that group may write to the folder. Members with different user IDs
  * can then continue each other's chain. A folder that is open to everybody, such as /tmp, counts only if it is setgid.
  */
-function shareLike(folder: Stats, path: string, mode: number): void {
+function inheritGroupAccess(folder: Stats, path: string, mode: number): void {
   if ((folder.mode & 0o020) === 0 || (folder.mode & 0o2002) === 0o002) return;
   try {
     if (statSync(path).gid !== folder.gid) chownSync(path, -1, folder.gid);

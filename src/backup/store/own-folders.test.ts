@@ -2,15 +2,15 @@
 import { equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { parseLocation } from './location.js';
-import { ownFolderFault } from './own-folders.js';
+import { checkOutsideOwnFolders } from './own-folders.js';
 
 test('a place must be outside the data and the log', () => {
-  const fault = (to: string) => ownFolderFault(to, { dataDir: 'data/', walDir: 'log' });
+  const check = (to: string) => checkOutsideOwnFolders(to, { dataDir: 'data/', walDir: 'log' });
   for (const to of ['data', './data/bk', 'other/../data/member/bk', 'data/..bk'])
-    match(fault(to) ?? '', /inside the data directory/, to);
-  match(fault('log/bk') ?? '', /inside the WAL directory/);
-  for (const to of ['data-backups', 'data/../bk', '.', 's3://data/bk']) equal(fault(to), undefined, to);
-  equal(ownFolderFault('bk', { dataDir: 'data', walDir: '' }), undefined);
+    match(check(to) ?? '', /inside the data directory/, to);
+  match(check('log/bk') ?? '', /inside the WAL directory/);
+  for (const to of ['data-backups', 'data/../bk', '.', 's3://data/bk']) equal(check(to), undefined, to);
+  equal(checkOutsideOwnFolders('bk', { dataDir: 'data', walDir: '' }), undefined);
 });
 
 test('a tilde is not taken for the name of a folder', () => {

@@ -13,18 +13,18 @@ export interface OwnFolders {
 }
 
 /** Compares paths without accessing the location, because a hung mount must not delay startup. */
-export function ownFolderFault(to: string, { dataDir, walDir }: OwnFolders): string | undefined {
-  const place = parseLocation(to);
-  if (!place.ok || place.value.kind !== 'folder') return undefined;
-  const { path } = place.value;
+export function checkOutsideOwnFolders(to: string, { dataDir, walDir }: OwnFolders): string | undefined {
+  const location = parseLocation(to);
+  if (!location.ok || location.value.kind !== 'folder') return undefined;
+  const { path } = location.value;
   const contains = (dir: string) => dir !== '' && [resolve(dir), realPath(dir)].some((each) => isInside(path, each));
   const own = contains(dataDir) ? `the data directory ${dataDir}` : contains(walDir) && `the WAL directory ${walDir}`;
   return own ? `${path} is inside ${own}, and would be lost with it: choose a folder on another disk` : undefined;
 }
 
 function isInside(path: string, folder: string): boolean {
-  const way = relative(folder, resolve(path));
-  return !isAbsolute(way) && way.split(sep)[0] !== '..';
+  const relativePath = relative(folder, resolve(path));
+  return !isAbsolute(relativePath) && relativePath.split(sep)[0] !== '..';
 }
 
 function realPath(path: string): string {

@@ -27,7 +27,7 @@ export interface S3Request {
   readonly expects?: string;
 }
 
-export interface S3Answer {
+export interface S3Response {
   readonly headers: IncomingHttpHeaders;
   readonly xml: string;
 }
@@ -62,7 +62,7 @@ const transientCodes = ['InternalError', 'RequestTimeout', 'SlowDown', 'ServiceU
 /** Errors that trigger a credential refresh. Credentials can be revoked early, and our clock may be behind. */
 const expiredCodes = ['ExpiredToken', 'InvalidToken', 'TokenRefreshRequired', 'InvalidAccessKeyId'];
 /** The response size limit. A page of a listing has 1,000 keys of at most 1 KiB. */
-const answerBytesMax = 8 << 20;
+const responseBytesMax = 8 << 20;
 const writeBytes = 64 << 10;
 
 /** What the settings resolve to. Only the address changes, if the store reports another region. */
@@ -76,12 +76,12 @@ interface Connection {
 async function connectionTo(bucket: string, options: S3Options): Promise<Connection> {
   const config = await awsConfig(bucket, options);
   const region = config.region ?? defaultRegion;
-  const trusting = (ca: string | undefined) => new SecureDialing({ ca }, silentLogger);
+  const dialerWith = (ca: string | undefined) => new SecureDialing({ ca }, silentLogger);
   return {
     config,
-    dialing: trusting(options.caFile || config.caBundle),
+    dialing: dialerWith(options.caFile || config.caBundle),
     // Do not use the store's custom CA here, because it cannot verify STS.
-    credentials: new AwsCredentials(options.credentialsFile, region, trusting(config.caBundle)),
+    credentials: new AwsCredentials(options.credentialsFile, region, dialerWith(config.caBundle)),
     address: config.addressIn(region),
   };
 }
@@ -112,32 +112,32 @@ export class S3Client {
   }
 
   /** Sends a request whose response is XML or empty. */
-  async call(request: S3Request): Promise<S3Answer> {
-    const to = await this.#connect();
-    return this.#retried(to, request, async () => {
-      const response = await this.#open(to, request);
+  async call(request: S3Request): Promise<S3Response> {
+    const conn = await this.#connect();
+    return this.#retried(conn, request, async () => {
+      const response = await this.#open(conn, request);
       const xml = await bodyOf(response);
       // A successful status can still carry an error, because S3 sends it before a slow request has finished.
-      if (/^\s*(<\?xml[^>]*>)?\s*<Error[\s>]/.test(xml)) throw this.#refusal(to, request, response, xml);
+      if (/^\s*(<\?xml[^>]*>)?\s*<Error[\s>]/.test(xml)) throw this.#errorOf(conn, request, response, xml);
       if (request.expects !== undefined && !xml.includes(`</${request.expects}>`))
-        throw new S3Error(`${describe(to, request)}: the response is not from an S3 store`, '', true);
+        throw new S3Error(`${describe(conn, request)}: the response is not from an S3 store`, '', true);
       return { headers: response.headers, xml };
     });
   }
 
   /** Streams an object from a byte offset, and resumes if the connection breaks. */
   async *download(key: string, offset: number): AsyncIterable<Uint8Array> {
-    const to = await this.#connect();
+    const conn = await this.#connect();
     let received = offset;
     for (let attempt = 1; ; attempt++) {
       const request: S3Request = { method: 'GET', key, headers: received > 0 ? { Range: `bytes=${received}-` } : {} };
       let response: IncomingMessage | undefined;
       try {
-        response = await this.#open(to, request);
+        response = await this.#open(conn, request);
         let skip = received - startOf(response, received);
         if (skip < 0) {
           response.destroy();
-          throw new S3Error(`${describe(to, request)}: the store sent another range than was requested`, '', false);
+          throw new S3Error(`${describe(conn, request)}: the store sent another range than was requested`, '', false);
         }
         for await (const piece of response as AsyncIterable<Buffer>) {
           const fresh = piece.subarray(Math.min(skip, piece.length));
@@ -150,9 +150,10 @@ export class S3Client {
         return;
       } catch (cause) {
         // A store may send its status before it finds that it has lost the data. It can then only close the connection.
-        const isCut = response !== undefined && (cause as NodeJS.ErrnoException).code === 'ECONNRESET';
-        const cut = () => new S3Error(`${describe(to, request)}: the response ends early`, 'IncompleteBody', true);
-        await this.#beforeRetry(to, request, isCut ? cut() : cause, attempt);
+        const isTruncated = response !== undefined && (cause as NodeJS.ErrnoException).code === 'ECONNRESET';
+        const truncatedError = () =>
+          new S3Error(`${describe(conn, request)}: the response ends early`, 'IncompleteBody', true);
+        await this.#beforeRetry(conn, request, isTruncated ? truncatedError() : cause, attempt);
       }
     }
   }
@@ -162,39 +163,39 @@ export class S3Client {
     this.#agent.destroy();
   }
 
-  async #retried<T>(to: Connection, request: S3Request, send: () => Promise<T>): Promise<T> {
+  async #retried<T>(conn: Connection, request: S3Request, send: () => Promise<T>): Promise<T> {
     for (let attempt = 1; ; attempt++) {
       try {
         return await send();
       } catch (cause) {
-        await this.#beforeRetry(to, request, cause, attempt);
+        await this.#beforeRetry(conn, request, cause, attempt);
       }
     }
   }
 
   /** Throws unless the request should be sent again. */
-  async #beforeRetry(to: Connection, request: S3Request, cause: unknown, attempt: number): Promise<void> {
+  async #beforeRetry(conn: Connection, request: S3Request, cause: unknown, attempt: number): Promise<void> {
     const { attempts, backoffMs } = this.#limits;
     const error =
       cause instanceof BackupError
         ? cause
-        : new S3Error(`${describe(to, request)}: ${dialErrorText(cause as Error)}`, '', true);
+        : new S3Error(`${describe(conn, request)}: ${dialErrorText(cause as Error)}`, '', true);
     if (!(error instanceof S3Error && error.isTransient) || attempt >= attempts || this.#isClosed) throw error;
     await sleep(exponentialMs(backoffMs, attempt - 1) * (0.5 + Math.random() / 2));
   }
 
   /** Resolves when a successful response begins. */
-  async #open(to: Connection, request: S3Request): Promise<IncomingMessage> {
-    const response = await this.#send(to, request);
+  async #open(conn: Connection, request: S3Request): Promise<IncomingMessage> {
+    const response = await this.#send(conn, request);
     const { statusCode = 0 } = response;
     if (statusCode >= 200 && statusCode < 300) return response;
-    throw this.#refusal(to, request, response, await bodyOf(response));
+    throw this.#errorOf(conn, request, response, await bodyOf(response));
   }
 
-  async #send(to: Connection, { method, key, query = {}, headers, body }: S3Request): Promise<IncomingMessage> {
-    const credentials = await to.credentials.get();
-    const { url, signingRegion } = to.address;
-    const route = new HttpRoute(peerAddress(url.origin), { dialing: to.dialing });
+  async #send(conn: Connection, { method, key, query = {}, headers, body }: S3Request): Promise<IncomingMessage> {
+    const credentials = await conn.credentials.get();
+    const { url, signingRegion } = conn.address;
+    const route = new HttpRoute(peerAddress(url.origin), { dialing: conn.dialing });
     const search = Object.entries(query).map(([name, value]) => `${name}=${encodeURIComponent(value)}`);
     const object = key === '' ? url.pathname.replace(/(?<=.)\/$/, '') : url.pathname + encodeKey(key);
     const signed = aws4.sign(
@@ -218,28 +219,28 @@ export class S3Client {
       const sent = this.#agent.open(
         route,
         { method, path: signed.path ?? '', headers: signed.headers ?? {} },
-        (begun) => {
-          response = begun;
-          resolve(begun);
+        (incoming) => {
+          response = incoming;
+          resolve(incoming);
         },
       );
       const { idleMs } = this.#limits;
-      const giveUp = () => (response ?? sent).destroy(new Error(`no response for ${idleMs / 1000}s`));
-      const dialing = setTimeout(giveUp, idleMs);
-      sent.on('socket', () => clearTimeout(dialing)).setTimeout(idleMs, giveUp);
+      const abort = () => (response ?? sent).destroy(new Error(`no response for ${idleMs / 1000}s`));
+      const dialTimer = setTimeout(abort, idleMs);
+      sent.on('socket', () => clearTimeout(dialTimer)).setTimeout(idleMs, abort);
       sent.on('error', (cause) => {
-        clearTimeout(dialing);
+        clearTimeout(dialTimer);
         reject(cause);
       });
       sendBody(sent, body);
     });
   }
 
-  #refusal(to: Connection, request: S3Request, response: IncomingMessage, xml: string): S3Error {
+  #errorOf(conn: Connection, request: S3Request, response: IncomingMessage, xml: string): S3Error {
     const { statusCode = 0, statusMessage = '', headers } = response;
     const code = elementText(xml, 'Code');
-    const why = code === '' ? `${statusCode} ${statusMessage}` : `${code}: ${elementText(xml, 'Message')}`;
-    const text = `${describe(to, request)}: ${visibleText(why.slice(0, 300))}`;
+    const reason = code === '' ? `${statusCode} ${statusMessage}` : `${code}: ${elementText(xml, 'Message')}`;
+    const text = `${describe(conn, request)}: ${visibleText(reason.slice(0, 300))}`;
     const offsetMs = Date.parse(elementText(xml, 'ServerTime') || (headers.date ?? '')) - Date.now();
     // Stores use different error codes for clock skew. Other errors may come from a proxy, whose clock is irrelevant.
     const isSkewed =
@@ -249,17 +250,17 @@ export class S3Client {
       this.#clockOffsetMs = offsetMs || 0;
       return new S3Error(text, code, true);
     }
-    if (expiredCodes.includes(code) && to.credentials.forget()) return new S3Error(text, code, true);
+    if (expiredCodes.includes(code) && conn.credentials.invalidate()) return new S3Error(text, code, true);
     const region = String(headers['x-amz-bucket-region'] ?? elementText(xml, 'Region'));
-    if (!isRegion(region) || region === to.address.signingRegion)
+    if (!isRegion(region) || region === conn.address.signingRegion)
       return new S3Error(
         text,
         code || String(statusCode),
         transientStatuses.includes(statusCode) || transientCodes.includes(code),
       );
     // If no region is configured, use the one that the store reports.
-    const follows = to.config.region === undefined;
-    if (follows) to.address = to.config.addressIn(region);
+    const follows = conn.config.region === undefined;
+    if (follows) conn.address = conn.config.addressIn(region);
     return new S3Error(`${text} (the bucket is in the region ${region})`, code, follows);
   }
 }
@@ -296,7 +297,7 @@ async function bodyOf(response: IncomingMessage): Promise<string> {
   for await (const piece of response) {
     pieces.push(piece);
     bytes += piece.length;
-    if (bytes > answerBytesMax) throw new Error('the response is too large');
+    if (bytes > responseBytesMax) throw new Error('the response is too large');
   }
   return Buffer.concat(pieces).toString();
 }

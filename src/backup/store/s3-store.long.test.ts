@@ -21,22 +21,22 @@ Object.assign(process.env, {
   AWS_SHARED_CREDENTIALS_FILE: 'none',
 });
 
-type Answer = (response: ServerResponse, request: IncomingMessage) => unknown;
+type Responder = (response: ServerResponse, request: IncomingMessage) => unknown;
 
 const xml =
-  (status: number, body = '', headers = {}): Answer =>
+  (status: number, body = '', headers = {}): Responder =>
   (response) =>
     response.writeHead(status, headers).end(body);
 const error = (code: string) => `<?xml version="1.0"?>\n <Error><Code>${code}</Code><Message>why</Message></Error>`;
 
 /** A store that gives these answers, one for each request. */
-async function scripted(t: TestContext, answers: Answer[], idleMs = 60_000, options = {}) {
+async function scripted(t: TestContext, responses: Responder[], idleMs = 60_000, options = {}) {
   const requests: IncomingMessage[] = [];
   const bodies: Buffer[] = [];
   const server = createServer(async (request, response) => {
     requests.push(request);
     bodies.push(await buffer(request));
-    answers.shift()?.(response, request);
+    responses.shift()?.(response, request);
   }).listen(0, '127.0.0.1');
   await once(server, 'listening');
   const endpoint = `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
@@ -49,7 +49,7 @@ async function scripted(t: TestContext, answers: Answer[], idleMs = 60_000, opti
 }
 
 test('passing failures are retried, and refusals are not', async (t) => {
-  const reset: Answer = (response) => response.destroy();
+  const reset: Responder = (response) => response.destroy();
   const { store, requests } = await scripted(t, [
     xml(503, error('SlowDown')),
     reset,
@@ -65,7 +65,8 @@ test('passing failures are retried, and refusals are not', async (t) => {
 test('an object that keeps failing is unreadable, but not one that fails with the whole store', async (t) => {
   const failures = Array.from({ length: 3 }, () => xml(500, error('InternalError')));
   const listing = xml(200, '<ListBucketResult><Contents><Key>p/a</Key></Contents></ListBucketResult>');
-  const read = async (...answers: Answer[]) => wholeOf((await scripted(t, [...failures, ...answers])).store.get('a'));
+  const read = async (...responses: Responder[]) =>
+    wholeOf((await scripted(t, [...failures, ...responses])).store.get('a'));
   await rejects(read(listing, ...failures, listing), /^Unreadable: /);
   await rejects(read(...failures), /^S3Error: /);
   equal(String(await read(listing, xml(200, 'back'))), 'back');
@@ -74,9 +75,9 @@ test('an object that keeps failing is unreadable, but not one that fails with th
 test('an object whose download always ends at the same byte is unreadable', async (t) => {
   const listing = xml(200, '<ListBucketResult><Contents><Key>p/a</Key></Contents></ListBucketResult>');
   for (const kept of ['', 'ba']) {
-    const cut: Answer = ({ socket }) => socket?.end(`HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\n${kept}`);
-    const read = async (...answers: Answer[]) =>
-      wholeOf((await scripted(t, [cut, cut, cut, listing, ...answers])).store.get('a'));
+    const cut: Responder = ({ socket }) => socket?.end(`HTTP/1.1 200 OK\r\nContent-Length: 4\r\n\r\n${kept}`);
+    const read = async (...responses: Responder[]) =>
+      wholeOf((await scripted(t, [cut, cut, cut, listing, ...responses])).store.get('a'));
     await rejects(read(cut, cut, cut, listing), /^Unreadable: /);
     equal(String(await read(xml(200, 'back'))), 'back');
   }
@@ -108,9 +109,9 @@ test('a listing goes on after an empty page, and a page that is not a listing is
 });
 
 test('a download continues where its connection broke', async (t) => {
-  const cut: Answer = (response) =>
+  const cut: Responder = (response) =>
     response.writeHead(200, { 'Content-Length': 6 }).write('abc', () => response.socket?.end());
-  const rest: Answer = (response, { headers }) =>
+  const rest: Responder = (response, { headers }) =>
     response.writeHead(206).end('abcdef'.slice(Number(/\d+/.exec(headers.range ?? '0'))));
   const { store } = await scripted(t, [cut, rest, xml(404, error('NoSuchKey'))]);
   equal(String(await wholeOf(store.get('a'))), 'abcdef');
@@ -119,8 +120,8 @@ test('a download continues where its connection broke', async (t) => {
 
 test('an error in a response with status 200 fails an upload, which is then aborted', async (t) => {
   const part = xml(200, '', { ETag: '"e"' });
-  const answers = [xml(200, '<R><UploadId>u</UploadId></R>'), part, part, xml(200, error('InvalidPart')), xml(204)];
-  const { store, requests } = await scripted(t, answers);
+  const responses = [xml(200, '<R><UploadId>u</UploadId></R>'), part, part, xml(200, error('InvalidPart')), xml(204)];
+  const { store, requests } = await scripted(t, responses);
   await rejects(store.put('a', [Buffer.alloc(9 << 20)], 9 << 20), /InvalidPart/);
   deepEqual(
     requests.slice(1, 3).map(({ headers }) => Number(headers['content-length']) >> 20),
@@ -132,8 +133,8 @@ test('an error in a response with status 200 fails an upload, which is then abor
 
 test('parts have the given size, and only the start of an upload asks for encryption', async (t) => {
   const done = xml(200, '<CompleteMultipartUploadResult></CompleteMultipartUploadResult>');
-  const answers = [xml(200, '<R><UploadId>u</UploadId></R>'), xml(200), xml(200), done];
-  const { store, requests } = await scripted(t, answers, 60_000, { sse: 'AES256', partBytes: 5 << 20 });
+  const responses = [xml(200, '<R><UploadId>u</UploadId></R>'), xml(200), xml(200), done];
+  const { store, requests } = await scripted(t, responses, 60_000, { sse: 'AES256', partBytes: 5 << 20 });
   await store.put('a', [Buffer.alloc(7 << 20)], 7 << 20);
   deepEqual(
     requests.map(
@@ -145,8 +146,8 @@ test('parts have the given size, and only the start of an upload asks for encryp
 
 test('an upload has an MD5, or else a SHA-256 that a multipart upload announces and lists', async (t) => {
   const done = xml(200, '<CompleteMultipartUploadResult></CompleteMultipartUploadResult>');
-  const answers = [xml(200), xml(200), xml(200, '<R><UploadId>u</UploadId></R>'), xml(200), xml(200), done];
-  const { store, requests, bodies } = await scripted(t, answers, 60_000, { partBytes: 2 });
+  const responses = [xml(200), xml(200), xml(200, '<R><UploadId>u</UploadId></R>'), xml(200), xml(200), done];
+  const { store, requests, bodies } = await scripted(t, responses, 60_000, { partBytes: 2 });
   const { createHash } = crypto;
   const digest = (algorithm: string, text: string) => createHash(algorithm).update(text).digest('base64');
   await store.put('a', [Buffer.from('a')], 1);
@@ -188,18 +189,18 @@ test('a listing that cannot be used is blamed on the store', async (t) => {
 });
 
 test('a resumed download goes by the range that the store says it sends', async (t) => {
-  const cut: Answer = ({ socket }) => socket?.end('HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\nabc');
+  const cut: Responder = ({ socket }) => socket?.end('HTTP/1.1 200 OK\r\nContent-Length: 6\r\n\r\nabc');
   const from = (status: number, start: number) =>
     xml(status, 'abcdef'.slice(start), { 'Content-Range': `bytes ${start}-5/6` });
-  const read = async (rest: Answer) => String(await wholeOf((await scripted(t, [cut, rest])).store.get('a')));
+  const read = async (rest: Responder) => String(await wholeOf((await scripted(t, [cut, rest])).store.get('a')));
   for (const rest of [from(200, 3), from(206, 1), xml(200, 'abcdef')]) equal(await read(rest), 'abcdef');
   await rejects(read(from(206, 4)), /^S3Error: .* another range/);
 });
 
 test('a file is missing only if the listing agrees, unless the store says so of one that was never listed', async (t) => {
   const absent = xml(404, error('NoSuchKey'));
-  const read = async (isListed: boolean, ...answers: Answer[]) =>
-    String(await wholeOf((await scripted(t, answers)).store.get('a', isListed)));
+  const read = async (isListed: boolean, ...responses: Responder[]) =>
+    String(await wholeOf((await scripted(t, responses)).store.get('a', isListed)));
   equal(await read(true, absent, listingOf(contents('p/a')), xml(200, 'written')), 'written');
   await rejects(read(true, absent, listingOf('')), /a is missing/);
   await rejects(read(false, xml(404), listingOf('')), /a is missing/);

@@ -13,7 +13,7 @@ import { elementsOf, elementText, escapeXml, unescapeXml } from './xml.js';
 const partsMax = 9000;
 
 /** The waits for a file that is listed but not served. `rclone serve s3` lists a file while it is still writing it. */
-const unservedWaitsMs = [50, 200, 750, 2000, 4000];
+const retryDelaysMs = [50, 200, 750, 2000, 4000];
 
 export const partBytesFor = (sizeBytes: number, partBytesMin = defaultPartBytes): number =>
   Math.max(partBytesMin, Math.ceil(sizeBytes / partsMax));
@@ -97,7 +97,7 @@ export class S3Store implements ObjectStore {
 
   async *get(path: string, isListed = false): AsyncIterable<Uint8Array> {
     let received = 0;
-    const waitsMs = [...unservedWaitsMs];
+    const waitsMs = [...retryDelaysMs];
     for (let failedAt = -1; ; failedAt = received) {
       try {
         for await (const piece of this.#client.download(this.#prefix + path, received)) {
@@ -107,7 +107,7 @@ export class S3Store implements ObjectStore {
         return;
       } catch (cause) {
         if (isNoSuchKey(cause) && !isListed) throw new Missing(path);
-        if (!(cause instanceof S3Error) || !objectRefusal.test(cause.s3Code)) throw cause;
+        if (!(cause instanceof S3Error) || !objectErrorCodes.test(cause.s3Code)) throw cause;
         // Under a policy that limits listings to a prefix, a missing key is also denied.
         if (!(await this.#exists(path))) throw new Missing(path);
         if (isNoSuchKey(cause)) {
@@ -172,14 +172,14 @@ export class S3Store implements ObjectStore {
 
   async #putInParts(key: string, parts: AsyncIterable<Buffer>): Promise<void> {
     const client = this.#client;
-    const begun = await client.call({
+    const created = await client.call({
       method: 'POST',
       key,
       query: { uploads: '' },
       headers: { ...this.#encryptionHeaders, ...multipartHeaders() },
       expects: 'UploadId',
     });
-    const uploadId = elementText(begun.xml, 'UploadId');
+    const uploadId = elementText(created.xml, 'UploadId');
     try {
       const listed: string[] = [];
       for await (const body of parts) {
@@ -205,7 +205,7 @@ export class S3Store implements ObjectStore {
 }
 
 /** Errors specific to one object: it is absent, denied, archived, lost, or encrypted with a disabled KMS key. */
-const objectRefusal =
+const objectErrorCodes =
   /^(NoSuchKey|404|AccessDenied|InvalidObjectState|InternalError|IncompleteBody|SlowDownRead|403|500|KMS\..*)$/;
 
 const isNoSuchKey = (cause: unknown): boolean => cause instanceof S3Error && cause.s3Code === 'NoSuchKey';

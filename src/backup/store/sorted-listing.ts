@@ -13,7 +13,7 @@ export class UnsortedListing extends Error {}
  */
 export async function* sortedListing(pages: AsyncIterable<readonly ListedObject[]>): AsyncIterable<ListedObject> {
   const folders = new Set<string>();
-  const held = new Map<string, ListedObject>();
+  const buffered = new Map<string, ListedObject>();
   let [previous, yielded, isSorted] = ['', '', true];
   for await (const page of pages) {
     for (const entry of page) {
@@ -28,11 +28,11 @@ export async function* sortedListing(pages: AsyncIterable<readonly ListedObject[
       previous = name;
     }
     if (isSorted && files.length > 0) {
-      yielded = [...held.keys()].at(-1) ?? yielded;
-      yield* held.values();
-      held.clear();
+      yielded = [...buffered.keys()].at(-1) ?? yielded;
+      yield* buffered.values();
+      buffered.clear();
     }
-    for (const file of files) held.set(file.name, file);
+    for (const file of files) buffered.set(file.name, file);
   }
-  yield* [...held.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
+  yield* [...buffered.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
 }

@@ -14,8 +14,8 @@ export function elementsOf(xml: string, name: string): string[] {
 export const elementText = (xml: string, name: string): string => unescapeXml(elementsOf(xml, name)[0] ?? '');
 
 export function unescapeXml(inner: string): string {
-  return inner.replace(/&(?:#(x[0-9a-f]{1,5}|\d{1,6})|([a-z]+));/gi, (whole, code?: string, entity?: string) =>
-    code === undefined ? (entities.get(entity ?? '') ?? whole) : String.fromCodePoint(Number(`0${code}`)),
+  return inner.replace(/&(?:#(x[0-9a-f]{1,5}|\d{1,6})|([a-z]+));/gi, (match, code?: string, entity?: string) =>
+    code === undefined ? (entities.get(entity ?? '') ?? match) : String.fromCodePoint(Number(`0${code}`)),
   );
 }
 

@@ -1,7 +1,7 @@
 /** Appends the entries that the member has applied to a chain. */
 import { requestField } from '../../apply/request-field.js';
 import { noBytes } from '../../base/bytes.js';
-import { entryMark } from '../../member/applying/entry-mark.js';
+import { entryRef } from '../../member/applying/entry-mark.js';
 import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { type Entry, entryType } from '../../wire/raftpb/types.js';
 import { extendCoverage, isTimed, type Span, type TimedMark, untimed } from '../coverage.js';
@@ -12,7 +12,7 @@ import type { ChainInfo, NamedChain } from '../repository.js';
 import type { UploadResult } from '../uploader/protocol.js';
 import { anchorAfter } from './log-reader.js';
 import { OtherWriters } from './other-writers.js';
-import type { EntryReader, UploadParts } from './parts.js';
+import type { EntryReader, UploadDeps } from './parts.js';
 
 const fileBytes = 4 << 20;
 const pacedFileBytes = 512 << 10;
@@ -33,21 +33,21 @@ export class ChangeWriter {
   #backlog: { readonly position: Position; readonly marks: readonly TimedMark[] } | undefined;
   /** The last call of `save`. */
   #saving: Promise<unknown> = Promise.resolve();
-  readonly #parts: UploadParts;
+  readonly #deps: UploadDeps;
   readonly #others: OtherWriters;
   readonly #reader: EntryReader;
   readonly #request = new InternalRaftRequest();
   readonly #skipped: ReadonlyMap<number, string>;
 
-  constructor(parts: UploadParts, { name, info }: NamedChain, head: ChangeSpan, coverage: readonly Span[]) {
-    this.#parts = parts;
+  constructor(deps: UploadDeps, { name, info }: NamedChain, head: ChangeSpan, coverage: readonly Span[]) {
+    this.#deps = deps;
     this.chain = name;
     this.info = info;
     this.head = head;
     this.#coverage = coverage;
-    this.#others = new OtherWriters(parts, head);
-    this.#reader = parts.readLog(head.index);
-    this.#skipped = new Map(parts.settings.skipped.map((mark) => [Number.parseInt(mark, 10), mark]));
+    this.#others = new OtherWriters(deps, head);
+    this.#reader = deps.readLog(head.index);
+    this.#skipped = new Map(deps.settings.skipped.map((mark) => [Number.parseInt(mark, 10), mark]));
   }
 
   /** Whether this writer has recently sent or checked the file. */
@@ -63,7 +63,7 @@ export class ChangeWriter {
   }
 
   async #save(evenIfIdle: boolean): Promise<UploadResult> {
-    const position = this.#backlog?.position ?? (await this.#parts.member.position(confirmMs));
+    const position = this.#backlog?.position ?? (await this.#deps.member.position(confirmMs));
     const marks = this.#backlog?.marks ?? marksIn(position.marks);
     const { entries, anchor } = await this.#read(position);
     const hasWritten = (entries.length > 0 || evenIfIdle) && (await this.#write(entries, anchor, marks));
@@ -84,7 +84,7 @@ export class ChangeWriter {
 
   /** The entries of the next file, as they are stored. */
   async #read(position: Position): Promise<{ readonly entries: Entry[]; readonly anchor: Anchor }> {
-    const slicesPerFile = (this.#parts.hasTime() ? pacedFileBytes : fileBytes) / sliceBytes;
+    const slicesPerFile = (this.#deps.hasTime() ? pacedFileBytes : fileBytes) / sliceBytes;
     const entries: Entry[] = [];
     let { anchor } = this.head;
     for (
@@ -95,29 +95,29 @@ export class ChangeWriter {
       const slice = this.#reader.read(position, position.index, sliceBytes);
       anchor = anchorAfter(anchor, slice);
       for (const entry of slice) {
-        entries.push(this.#isLeftOut(entry) ? { ...entry, data: noBytes } : entry);
+        entries.push(this.#isOmitted(entry) ? { ...entry, data: noBytes } : entry);
         bytes += entry.data.length;
       }
-      await this.#parts.pause();
+      await this.#deps.pause();
     }
     return { entries, anchor };
   }
 
   /** Writes a change file. Returns false if it would add nothing. */
   async #write(entries: readonly Entry[], anchor: Anchor, timeline: readonly TimedMark[]): Promise<boolean> {
-    const { repository, settings } = this.#parts;
+    const { repository, settings } = this.#deps;
     const { head } = this;
     const [first, index] = [head.index + 1, head.index + entries.length];
-    const offered = timeline.filter((mark) => mark.index <= index);
+    const candidates = timeline.filter((mark) => mark.index <= index);
     const kept = this.#coverage.filter(({ to }, at, all) => to.index >= this.oldestIndex || at === all.length - 1);
-    const { spans, added } = extendCoverage(kept, offered);
+    const { spans, added } = extendCoverage(kept, candidates);
     if (entries.length === 0 && added.size === 0) return false;
-    const closing = timeline.find((mark) => mark.index >= index);
+    const endMark = timeline.find((mark) => mark.index >= index);
     const coverage = await this.#others.merge({ name: this.chain, info: this.info }, spans);
-    const marks = offered
+    const marks = candidates
       .filter((mark) => added.has(mark) || mark.index >= first)
       .map((mark) => (added.has(mark) ? mark : untimed(mark)));
-    const appliedMs = (closing ?? head).timeMs;
+    const appliedMs = (endMark ?? head).timeMs;
     const span = {
       first,
       index,
@@ -128,7 +128,7 @@ export class ChangeWriter {
       sequence: added.size === 0 ? 0 : Math.max(head.sequence, this.#others.sequence) + 1,
     };
     // An upload that fails may still arrive.
-    this.#others.wrote(span);
+    this.#others.recordWrite(span);
     await repository.putChanges(this.chain, span, { settings: settings.apply, entries, marks }, coverage);
     this.head = span;
     this.#coverage = coverage;
@@ -136,9 +136,9 @@ export class ChangeWriter {
   }
 
   /** Whether to omit an entry. Logins are omitted, because they change no stored data and contain a live token. */
-  #isLeftOut(entry: Entry): boolean {
+  #isOmitted(entry: Entry): boolean {
     if (entry.type !== entryType.normal) return false;
-    if (this.#skipped.has(entry.index) && this.#skipped.get(entry.index) === entryMark(entry)) return true;
+    if (this.#skipped.has(entry.index) && this.#skipped.get(entry.index) === entryRef(entry)) return true;
     this.#request.decode(entry.data, 0, entry.data.length);
     return this.#request.field === requestField.authenticate;
   }

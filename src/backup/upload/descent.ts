@@ -7,23 +7,23 @@ import type { Entry } from '../../wire/raftpb/types.js';
 import { noAnchor, type StoredChanges } from '../format/names.js';
 import type { Position } from '../member/source.js';
 import { anchorAfter } from './log-reader.js';
-import type { UploadParts } from './parts.js';
+import type { UploadDeps } from './parts.js';
 import { LogGap } from './segment-records.js';
 
 /** It is `unknown` if the file has no anchor, or if this member may merely lag. A `LogGap` says what the log lacks. */
-export type Descent = 'ours' | 'foreign' | 'unknown' | LogGap;
+export type Ancestry = 'ours' | 'foreign' | 'unknown' | LogGap;
 
 const readBytes = 4 << 20;
 
 /** `position` must have been asked for after the file was listed, so that no file of this cluster is ahead of it. */
-export async function descentOf(parts: UploadParts, position: Position, file: StoredChanges): Promise<Descent> {
+export async function ancestryOf(deps: UploadDeps, position: Position, file: StoredChanges): Promise<Ancestry> {
   if (position.index < file.index) return position.confirmedMs === 0 ? 'unknown' : 'foreign';
   if (file.anchor.index === 0) return 'unknown';
   // A clone of a running machine repeats even the request IDs. If the file cannot be read, its anchor has to do.
-  const stored = file.first > file.index ? undefined : await parts.repository.readChanges(file).catch(() => undefined);
+  const stored = file.first > file.index ? undefined : await deps.repository.readChanges(file).catch(() => undefined);
   let anchor = noAnchor;
   try {
-    for (const reader = parts.readLog(file.anchor.index - 1); reader.index < file.index; ) {
+    for (const reader = deps.readLog(file.anchor.index - 1); reader.index < file.index; ) {
       const entries = reader.read(position, file.index, readBytes);
       if (entries.some((entry) => differs(entry, stored?.entries[entry.index - file.first]))) return 'foreign';
       anchor = anchorAfter(anchor, entries);
@@ -46,11 +46,11 @@ const confirmMs = 500;
  * one is ahead of it and no leader has confirmed its position. Those files must be compared again.
  */
 export async function compareWithLog(
-  parts: UploadParts,
+  deps: UploadDeps,
   files: readonly StoredChanges[],
 ): Promise<'foreign' | 'pending' | 'accepted'> {
   if (files.length === 0) return 'accepted';
-  const position = await parts.member.position(confirmMs);
-  for (const file of files) if ((await descentOf(parts, position, file)) === 'foreign') return 'foreign';
+  const position = await deps.member.position(confirmMs);
+  for (const file of files) if ((await ancestryOf(deps, position, file)) === 'foreign') return 'foreign';
   return files.some(({ index }) => index > position.index) ? 'pending' : 'accepted';
 }

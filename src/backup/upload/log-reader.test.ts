@@ -21,7 +21,7 @@ function logOf(segments: Readonly<Record<number, string>>, folder = mkdtempSync(
   const encoder = new WalEncoder(crc32c, 0);
   for (const [sequence, [firstIndex, records]] of Object.entries(segments).entries()) {
     const out = new Writer();
-    encoder.chain(out);
+    encoder.crcRecord(out);
     for (const record of records.split(' ')) {
       const [index = 0, term = 0] = record.replace(/^[cs]/, '').split(':').map(Number);
       if (record.startsWith('c')) encoder.hardState(out, { term: 1, vote: noMember, commit: index });

@@ -19,7 +19,7 @@ import type { Anchor } from '../format/names.js';
 import { LogGap, SegmentRecords } from './segment-records.js';
 
 /** An entry that the member has applied. It is therefore committed, and durable in its log. */
-export interface Applied {
+export interface AppliedEntry {
   readonly index: number;
   readonly term: number;
 }
@@ -43,7 +43,7 @@ export class LogReader {
   }
 
   /** Returns the next entries up to `lastIndex`: at least one, and about `bytesMax` at most. Throws `LogGap`. */
-  read(applied: Applied, lastIndex: number, bytesMax: number): Entry[] {
+  read(applied: AppliedEntry, lastIndex: number, bytesMax: number): Entry[] {
     const isResumed = this.#records !== undefined;
     try {
       return this.#read(applied, lastIndex, bytesMax);
@@ -57,26 +57,26 @@ export class LogReader {
     }
   }
 
-  #read(applied: Applied, lastIndex: number, bytesMax: number): Entry[] {
+  #read(applied: AppliedEntry, lastIndex: number, bytesMax: number): Entry[] {
     this.#records ??= new SegmentRecords(this.#folder, this.index + 1);
     // Read-ahead data is valid only up to the index that was applied when it was read.
     if (applied.index !== this.#appliedIndex) this.#records.refresh();
     this.#appliedIndex = applied.index;
     let count = 0;
     for (let bytes = 0; bytes < bytesMax && this.index + count < lastIndex; count++) {
-      while (!this.#isCertain(count, applied)) this.#readRecord(this.#records, applied);
+      while (!this.#isKnownCommitted(count, applied)) this.#readRecord(this.#records, applied);
       bytes += entryBytes + (this.#pending[count]?.data.length ?? 0);
     }
     this.index += count;
     return this.#pending.splice(0, count);
   }
 
-  #isCertain(at: number, applied: Applied): boolean {
+  #isKnownCommitted(at: number, applied: AppliedEntry): boolean {
     const entry = this.#pending[at];
     return entry !== undefined && (entry.index <= this.#committed || entry.term === applied.term);
   }
 
-  #readRecord(records: SegmentRecords, applied: Applied): void {
+  #readRecord(records: SegmentRecords, applied: AppliedEntry): void {
     const { type, bytes, dataStart: start, dataEnd: end } = records.next();
     if (type === recordType.entry) {
       const entry = decodeEntry(bytes, start, end);

@@ -1,14 +1,14 @@
 /** Executes the uploader's actions against the store and the member. It uses no clocks or timers. */
 import type { BackupContents } from '../../base/backup-counters.js';
 import { check } from '../../base/check.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { type Chain, hasForked, readChain } from '../chain.js';
-import { BackupError, Fork, onlyDamage } from '../errors.js';
-import type { Mark } from '../format/names.js';
+import { BackupError, catchDamage, Fork } from '../errors.js';
+import type { HistoryMark } from '../format/names.js';
 import { timesOf } from '../inventory.js';
 import type { NamedChain } from '../repository.js';
-import { forkRefusal } from '../restore/file-set.js';
-import type { AgreedFiles, ForkDamage } from '../restore/forks.js';
+import { checkFork } from '../restore/file-set.js';
+import type { ForkDamage, MatchingPairs } from '../restore/forks.js';
 import type {
   Action,
   Failed,
@@ -21,7 +21,7 @@ import type {
 } from '../uploader/protocol.js';
 import type { ChangeWriter } from './change-writer.js';
 import { compareWithLog } from './descent.js';
-import type { UploadParts } from './parts.js';
+import type { UploadDeps } from './parts.js';
 import { Retention, removeUnfinished } from './retention.js';
 import { beginChain, type Continuation, chainsOfCluster, findChain, keyIdBefore, linkChains } from './takeover.js';
 import type { VerifyResult } from './verification.js';
@@ -29,44 +29,44 @@ import type { VerifyResult } from './verification.js';
 const gapsShown = 10;
 
 export class Operations {
-  readonly #parts: UploadParts;
+  readonly #deps: UploadDeps;
   readonly #retention: Retention;
   /** Chains of other members that were found in this member's location. */
   readonly #visible = new Set<string>();
   #writer: ChangeWriter | undefined;
   #isPrepared = false;
   /** What earlier inspections have compared, since this snapshot. */
-  #compared: { readonly snapshot: string; readonly agreed: AgreedFiles } | undefined;
+  #compared: { readonly snapshot: string; readonly agreed: MatchingPairs } | undefined;
 
-  constructor(parts: UploadParts) {
-    this.#parts = parts;
-    this.#retention = new Retention(parts.repository);
+  constructor(deps: UploadDeps) {
+    this.#deps = deps;
+    this.#retention = new Retention(deps.repository);
   }
 
   /** Performs an action, and resolves to its result event, even on failure. */
   async run(action: Extract<Action, { kind: 'upload' | 'maintain' }>): Promise<UploaderEvent> {
-    const failed = (cause: unknown): Failed => ({ kind: 'failed', error: faultText(cause) });
+    const failed = (cause: unknown): Failed => ({ kind: 'failed', error: errorText(cause) });
     if (action.kind === 'upload')
       return { kind: 'uploaded', result: await this.#upload(action.operation).catch(failed) };
     return { kind: 'maintained', result: await this.#maintain(action.operation).catch(failed) };
   }
 
   async #upload(operation: UploadOperation): Promise<UploadResult> {
-    const parts = this.#parts;
+    const deps = this.#deps;
     switch (operation.kind) {
       case 'survey':
         return this.#survey(operation.chain);
       case 'link':
-        await linkChains(parts.repository, operation, this.#writer);
+        await linkChains(deps.repository, operation, this.#writer);
         return { kind: 'linked' };
       case 'search': {
-        const found = await findChain(parts, { ...operation, writer: this.#writer });
+        const found = await findChain(deps, { ...operation, writer: this.#writer });
         return 'writer' in found
           ? this.#opened(found)
-          : { kind: 'noChain', why: found, end: found.end, keyId: await keyIdBefore(parts, found) };
+          : { kind: 'noChain', cause: found, end: found.end, keyId: await keyIdBefore(deps, found) };
       }
       case 'begin':
-        return this.#opened(await beginChain(parts, operation.why));
+        return this.#opened(await beginChain(deps, operation.cause));
       case 'save':
         check(this.#writer !== undefined, 'a chain is opened before it is written');
         return this.#writer.save(operation.evenIfIdle).catch((cause: unknown) => {
@@ -78,20 +78,20 @@ export class Operations {
 
   /** An outage of reads is no damage. */
   async #verify(chain: string, index: number): Promise<VerifyResult> {
-    const { repository } = this.#parts;
-    const result = await this.#parts.verify(chain, index);
+    const { repository } = this.#deps;
+    const result = await this.#deps.verify(chain, index);
     if (result.kind !== 'damaged' || result.unreadablePath === undefined) return result;
     await repository.requireReads();
     try {
       for await (const _ of repository.store.get(result.unreadablePath));
       return { kind: 'failed', why: result.why };
     } catch (cause) {
-      return { kind: 'damaged', why: onlyDamage(cause).message };
+      return { kind: 'damaged', why: catchDamage(cause).message };
     }
   }
 
   async #maintain(operation: MaintenanceOperation): Promise<MaintenanceResult> {
-    const { member, repository } = this.#parts;
+    const { member, repository } = this.#deps;
     switch (operation.kind) {
       case 'inspect':
         return { kind: 'inspected', ...(await this.#inspect(operation.chain)) };
@@ -110,7 +110,7 @@ export class Operations {
   }
 
   async #survey(ownChain: string): Promise<UploadResult> {
-    const { member, repository } = this.#parts;
+    const { member, repository } = this.#deps;
     const survey = await member.survey();
     const others = survey.peers.filter(({ chain }) => chain !== '');
     if (!this.#isPrepared) {
@@ -121,10 +121,10 @@ export class Operations {
     for (const chain of chains)
       if (chain === ownChain || this.#visible.has(chain) || (await repository.hasInfo(chain))) this.#visible.add(chain);
     const visible = chains.filter((chain) => this.#visible.has(chain));
-    const rivals: NamedChain[] = [];
+    const otherChains: NamedChain[] = [];
     if (ownChain === this.#writer?.chain)
-      for (const name of visible) if (name !== ownChain) rivals.push({ name, info: await repository.info(name) });
-    const isSuperseded = rivals.some(({ info }) => info?.follows === ownChain) || hasForked(ownChain, rivals);
+      for (const name of visible) if (name !== ownChain) otherChains.push({ name, info: await repository.info(name) });
+    const isSuperseded = otherChains.some(({ info }) => info?.follows === ownChain) || hasForked(ownChain, otherChains);
     return { kind: 'surveyed', survey, visible, isSuperseded };
   }
 
@@ -134,7 +134,7 @@ export class Operations {
   }
 
   async #inspect(name: string): Promise<Inspection> {
-    const { member, repository } = this.#parts;
+    const { member, repository } = this.#deps;
     const chain = await readChain(repository, name);
     if (this.#writer?.chain === name) {
       this.#writer.oldestIndex = chain.snapshots[0]?.index ?? 0;
@@ -142,17 +142,17 @@ export class Operations {
     }
     // The chain cannot be continued, but rewriting `chain.json` restores its link to earlier chains.
     if (chain.info === undefined && chain.head !== undefined) await this.#rewriteInfo(name);
-    const others = await chainsOfCluster(this.#parts, [name, chain.info?.follows]);
+    const others = await chainsOfCluster(this.#deps, [name, chain.info?.follows]);
     const isSuperseded = others.some(({ info }) => info?.follows === name);
     const { head } = chain;
     const isChecked = head === undefined || (this.#writer?.chain === name && this.#writer.knows(head));
-    const refusal = await this.#forkIn(chain);
+    const forkError = await this.#forkIn(chain);
     const isForked =
-      refusal !== undefined ||
+      forkError !== undefined ||
       hasForked(name, others) ||
-      (!isChecked && (await compareWithLog(this.#parts, [head])) === 'foreign');
+      (!isChecked && (await compareWithLog(this.#deps, [head])) === 'foreign');
     // Only overlapping files show where a fork is. Without them, any of the last points may be the copy's.
-    const restorable = isForked ? refusal?.fork.before : chain.tail?.end;
+    const restorable = isForked ? forkError?.fork.before : chain.tail?.end;
     return {
       chain,
       isSuperseded,
@@ -160,7 +160,7 @@ export class Operations {
       restorableMs: restorable?.timeMs ?? 0,
       verifiedMs: await repository.verifiedMs(name),
       contents: contentsOf(chain),
-      demands: await member.demands(),
+      inputs: await member.maintenanceInputs(),
     };
   }
 
@@ -170,18 +170,18 @@ export class Operations {
     if (tail === undefined || tail.overlaps.length === 0) return undefined;
     if (this.#compared?.snapshot !== tail.snapshot.path)
       this.#compared = { snapshot: tail.snapshot.path, agreed: new Set() };
-    return forkRefusal(this.#parts.repository, chain, tail.end.index, this.#compared.agreed);
+    return checkFork(this.#deps.repository, chain, tail.end.index, this.#compared.agreed);
   }
 
   /** Rewrites `chain.json` if possible. Some stores refuse to overwrite files. */
   async #rewriteInfo(chain: string): Promise<void> {
-    const { repository } = this.#parts;
+    const { repository } = this.#deps;
     const info = (await repository.info(chain)) ?? (this.#writer?.chain === chain ? this.#writer.info : undefined);
     if (info !== undefined) await repository.putInfo(chain, info).catch(() => {});
   }
 
   async #snapshot(chain: string, nowMs: number): Promise<MaintenanceResult> {
-    const { member, repository } = this.#parts;
+    const { member, repository } = this.#deps;
     async function* pieces() {
       for (let piece = await member.readSnapshot(); piece !== undefined; piece = await member.readSnapshot())
         if (piece.length > 0) yield piece;
@@ -218,7 +218,7 @@ function contentsOf(chain: Chain): BackupContents | undefined {
   const [[oldest], tail] = [chain.snapshots, chain.tail];
   if (oldest === undefined || tail === undefined) return undefined;
   const { gaps } = timesOf(chain, [{ snapshot: oldest, end: tail.end, gap: undefined }], [chain]);
-  const markOf = ({ index, revision, timeMs }: Mark) => ({ index, revision, timeMs });
+  const markOf = ({ index, revision, timeMs }: HistoryMark) => ({ index, revision, timeMs });
   return {
     oldest: markOf(oldest),
     snapshot: markOf(tail.snapshot),

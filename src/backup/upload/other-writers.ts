@@ -11,7 +11,7 @@ import { Fork } from '../errors.js';
 import { type ChangeSpan, changesName } from '../format/names.js';
 import type { NamedChain } from '../repository.js';
 import { compareWithLog } from './descent.js';
-import type { UploadParts } from './parts.js';
+import type { UploadDeps } from './parts.js';
 
 /** How many of this member's files to look back, because another writer's upload may arrive late. */
 const watchedFiles = 8;
@@ -19,12 +19,12 @@ const watchedFiles = 8;
 export class OtherWriters {
   /** The highest sequence number seen in any file. */
   sequence = 0;
-  readonly #parts: UploadParts;
+  readonly #deps: UploadDeps;
   #own: ChangeSpan[];
   #known: ChangeSpan[];
 
-  constructor(parts: UploadParts, head: ChangeSpan) {
-    this.#parts = parts;
+  constructor(deps: UploadDeps, head: ChangeSpan) {
+    this.#deps = deps;
     this.#own = [head];
     this.#known = [head];
   }
@@ -33,7 +33,7 @@ export class OtherWriters {
     return this.#known.some((known) => changesName(known) === changesName(file));
   }
 
-  wrote(file: ChangeSpan): void {
+  recordWrite(file: ChangeSpan): void {
     this.#own = [...this.#own, file].slice(-watchedFiles);
     this.#known = [...this.#known, file].slice(-watchedFiles * watchedFiles);
   }
@@ -42,13 +42,13 @@ export class OtherWriters {
   async merge(chain: NamedChain, own: readonly Span[]): Promise<readonly Span[]> {
     let coverage = own;
     const files = await newestFiles(this.#unknownFiles(chain));
-    const verdict = await compareWithLog(this.#parts, files);
-    if (verdict === 'foreign') throw new Fork(`chain ${chain.name} has forked: ${forkText}`);
+    const comparison = await compareWithLog(this.#deps, files);
+    if (comparison === 'foreign') throw new Fork(`chain ${chain.name} has forked: ${forkText}`);
     for (const file of files) {
-      const theirs = await coverageIn(this.#parts.repository, [file]);
+      const theirs = await coverageIn(this.#deps.repository, [file]);
       if (typeof theirs !== 'string') coverage = mergeCoverage(coverage, theirs);
       this.sequence = Math.max(this.sequence, file.sequence);
-      if (verdict === 'accepted') this.#known.push(file);
+      if (comparison === 'accepted') this.#known.push(file);
     }
     return coverage;
   }
@@ -56,7 +56,7 @@ export class OtherWriters {
   async *#unknownFiles(chain: NamedChain) {
     const { index = 0, sequence = 0 } = this.#own[0] ?? {};
     const known = new Set(this.#known.map(changesName));
-    for await (const file of this.#parts.repository.changes(chain, index))
+    for await (const file of this.#deps.repository.changes(chain, index))
       if ((file.index > index || file.sequence >= sequence) && !known.has(changesName(file))) yield file;
   }
 }

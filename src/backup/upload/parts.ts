@@ -9,7 +9,7 @@ export type EntryReader = Pick<LogReader, 'index' | 'read'>;
  * The dependencies of the uploader's operations. The uploader thread provides real ones, and the simulation provides
  * fakes.
  */
-export interface UploadParts {
+export interface UploadDeps {
   readonly settings: Pick<WorkerSettings, 'clusterId' | 'apply' | 'skipped' | 'forcedId'>;
   readonly member: MemberSource;
   readonly repository: Repository;

@@ -21,14 +21,14 @@ test('all before the newest snapshot that is older than the period goes', async 
   await putChain(repository, stranger);
   const first = await putChain(repository, 'S10 S22 11-20 21-25 26-30');
   const chain = await putChain(repository, 'S40 S50 41-45 46-50', { follows: first });
-  const foreign = [`${first}/changes/0-notes`, `${first}/snapshots/0000000000000001.db`, `${first}/notes`];
-  for (const path of foreign) store.files.set(path, Buffer.of(1));
+  const onForeign = [`${first}/changes/0-notes`, `${first}/snapshots/0000000000000001.db`, `${first}/notes`];
+  for (const path of onForeign) store.files.set(path, Buffer.of(1));
   const after = (seconds: number) => prune(repository, chain, seconds * 1000).then(() => contentOf(repository));
   deepEqual(await after(21), [stranger, 'S10 S22 11-20 21-25 26-30', 'S40 S50 41-45 46-50']);
   deepEqual(await after(39), [stranger, 'S22 21-25 26-30', 'S40 S50 41-45 46-50']);
   deepEqual(await after(40), [stranger, 'S40 S50 41-45 46-50']);
   deepEqual(await after(9999), [stranger, 'S50 46-50']);
-  ok(foreign.every((path) => store.files.has(path)));
+  ok(onForeign.every((path) => store.files.has(path)));
 });
 
 test('an old chain stays until the one that follows it has a snapshot', async () => {

@@ -2,7 +2,7 @@
  * Deletes expired files. It touches only files that match our naming scheme, in the cluster's current chain and its
  * predecessors.
  */
-import { Damage, onlyDamage, Unreadable } from '../errors.js';
+import { catchDamage, Damage, Unreadable } from '../errors.js';
 import {
   changesFolder,
   checksumPath,
@@ -19,7 +19,7 @@ import { backupFormat, type NamedChain, type Repository } from '../repository.js
 import { isSaveRequest } from '../save-request.js';
 import { type RetentionPeriod, retentionBase } from '../uploader/retention-plan.js';
 
-const removalsAtOnce = 8;
+const concurrentRemovals = 8;
 /**
  * Limits on consecutive failures. The first limit skips the rest of the folder. The second gives up, on the assumption
  * that the store refuses all deletions.
@@ -47,7 +47,7 @@ export class Retention {
     const repository = this.#repository;
     const lineage: (NamedChain & { readonly snapshots: readonly StoredFile[] })[] = [];
     for (const chain of await lineageOf(repository, current)) {
-      const snapshots = await repository.snapshots(chain.name).catch(onlyDamage);
+      const snapshots = await repository.snapshots(chain.name).catch(catchDamage);
       if (!(snapshots instanceof Damage)) lineage.unshift({ ...chain, snapshots });
     }
     const base = retentionBase(
@@ -82,12 +82,12 @@ export class Retention {
   async #isIntact({ info }: NamedChain, snapshot: StoredFile): Promise<boolean> {
     const repository = this.#repository;
     const { path } = snapshot;
-    if ((await repository.probe(snapshot).catch(onlyDamage)) instanceof Damage) return false;
+    if ((await repository.probe(snapshot).catch(catchDamage)) instanceof Damage) return false;
     if (info?.keyId !== (repository.key?.id ?? '')) return true;
     const read = async (): Promise<undefined> => {
       for await (const _ of repository.readSnapshot(snapshot));
     };
-    const damage = this.#checked?.path === path ? this.#checked.damage : await read().catch(onlyDamage);
+    const damage = this.#checked?.path === path ? this.#checked.damage : await read().catch(catchDamage);
     if (!(damage instanceof Unreadable)) this.#checked = { path, damage };
     if (damage !== undefined) throw damage;
     return true;
@@ -136,7 +136,7 @@ export class Removal {
   readonly #repository: Repository;
   #failure: unknown;
   #failures = 0;
-  readonly #failuresInRow = new Map<string, number>();
+  readonly #consecutiveFailures = new Map<string, number>();
 
   constructor(repository: Repository) {
     this.#repository = repository;
@@ -178,7 +178,7 @@ export class Removal {
     };
     for await (const { path } of files) {
       for (const { index } of path.matchAll(/(?<=\/\d{16})\//g)) subfolders.add(path.slice(0, index + 1));
-      if (batch.push(path) === removalsAtOnce) await flush();
+      if (batch.push(path) === concurrentRemovals) await flush();
     }
     await flush();
     for (const folder of [...subfolders].reverse())
@@ -196,14 +196,14 @@ export class Removal {
 
   async #remove(path: string): Promise<boolean> {
     const folder = path.slice(0, path.lastIndexOf('/'));
-    const inRow = () => this.#failuresInRow.get(folder) ?? 0;
-    if (inRow() >= folderFailuresMax) return false;
+    const failureCount = () => this.#consecutiveFailures.get(folder) ?? 0;
+    if (failureCount() >= folderFailuresMax) return false;
     try {
       await this.#repository.store.remove(path);
-      this.#failuresInRow.delete(folder);
+      this.#consecutiveFailures.delete(folder);
       return true;
     } catch (cause) {
-      this.#failuresInRow.set(folder, inRow() + 1);
+      this.#consecutiveFailures.set(folder, failureCount() + 1);
       this.failed(cause);
       return false;
     }

@@ -66,12 +66,12 @@ export class SegmentRecords {
 
   #load(): void {
     const { offset, frameBytes } = this.#chunks;
-    const wanted = Math.max(frameBytes, chunkBytesMin, Math.min(4 * this.#chunkBytes, chunkBytesMax));
+    const readBytes = Math.max(frameBytes, chunkBytesMin, Math.min(4 * this.#chunkBytes, chunkBytesMax));
     // The file is not kept open, because Windows could then not rename or remove its folder.
     const file = this.#open();
     try {
       // Cap the length, so that a corrupt one cannot cause a huge allocation.
-      const chunk = new Uint8Array(Math.min(wanted, Math.max(0, fstatSync(file).size - offset)));
+      const chunk = new Uint8Array(Math.min(readBytes, Math.max(0, fstatSync(file).size - offset)));
       this.#chunkBytes = readSync(file, chunk, 0, chunk.length, offset);
       if (this.#chunkBytes < frameBytes) throw this.#damaged();
       this.#chunks.feed(chunk.subarray(0, this.#chunkBytes));

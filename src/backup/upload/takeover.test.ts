@@ -2,7 +2,7 @@
 // without a key only on its own unencrypted chain.
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
-import { forcedText, forkText, historiesOf, readChains, strangerText } from '../chain.js';
+import { forcedText, forkText, historiesOf, otherClusterText, readChains } from '../chain.js';
 import { MemoryStore, putChain } from '../fixtures/memory-store.js';
 import { EncryptionKey } from '../format/encryption.js';
 import { Repository } from '../repository.js';
@@ -18,7 +18,7 @@ test('the chain that goes on follows the one that was abandoned', async () => {
   deepEqual(await histories(), [[abandoned, current]]);
 });
 
-for (const text of [forkText, forcedText, strangerText])
+for (const text of [forkText, forcedText, otherClusterText])
   test(`no link leads to a chain that was left because ${text}`, async () => {
     const repository = new Repository(new MemoryStore(), undefined);
     const [abandoned, current] = [await putChain(repository, 'S1 2-9'), await putChain(repository, 'S2')];

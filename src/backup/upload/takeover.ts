@@ -15,10 +15,10 @@ import {
   forkText,
   hasForked,
   historiesOf,
-  isInDoubt,
+  mayBeOutage,
   noInfoText,
+  otherClusterText,
   readChain,
-  strangerText,
   unprovenText,
   unreadText,
 } from '../chain.js';
@@ -26,11 +26,11 @@ import { BackupError, Unreadable } from '../errors.js';
 import { type Anchor, chainName, clusterOf, encryptedSuffix, noAnchor } from '../format/names.js';
 import type { Position } from '../member/source.js';
 import { backupFormat, type NamedChain, type Repository } from '../repository.js';
-import type { BrokenChain, KnownChain, NoChain, Restorable } from '../uploader/protocol.js';
+import type { BrokenChain, KnownChain, NewChainCause, Restorable } from '../uploader/protocol.js';
 import { ChangeWriter } from './change-writer.js';
-import { descentOf } from './descent.js';
+import { ancestryOf } from './descent.js';
 import { anchorAfter } from './log-reader.js';
-import type { EntryReader, UploadParts } from './parts.js';
+import type { EntryReader, UploadDeps } from './parts.js';
 import { lineageOf, Removal } from './retention.js';
 import { LogGap } from './segment-records.js';
 
@@ -38,10 +38,10 @@ export interface Continuation extends Restorable {
   readonly writer: ChangeWriter;
 }
 
-type Found = Continuation | (NoChain & Restorable);
+type SearchResult = Continuation | (NewChainCause & Restorable);
 
 /** What the running members know of the location. */
-interface Knowledge {
+interface SearchHints {
   /** The chains that this cluster's members have written, starting with this member's. */
   readonly known: readonly KnownChain[];
   readonly broken: BrokenChain | undefined;
@@ -59,8 +59,8 @@ interface Candidate {
   readonly isClosed: boolean;
 }
 
-interface Verdict {
-  readonly found: Found;
+interface Assessment {
+  readonly found: SearchResult;
   /** The index of the newest request that the chain shares with this member, or -1 if it is not of its history. */
   readonly shared: number;
   readonly isKnown: boolean;
@@ -70,9 +70,9 @@ const confirmMs = 5000;
 const readBytes = 4 << 20;
 
 /** Finds a chain to continue. */
-export async function findChain(parts: UploadParts, knowledge: Knowledge): Promise<Found> {
-  const { known, broken } = knowledge;
-  const chains = await chainsOfCluster(parts);
+export async function findChain(deps: UploadDeps, hints: SearchHints): Promise<SearchResult> {
+  const { known, broken } = hints;
+  const chains = await chainsOfCluster(deps);
   const candidates = historiesOf(chains).flatMap((history) => {
     const saved = known
       .filter(({ chain }) => history.some(({ name }) => name === chain))
@@ -85,23 +85,23 @@ export async function findChain(parts: UploadParts, knowledge: Knowledge): Promi
   const isPreferred = ({ isKnown, isClosed }: Candidate) => isKnown && !isClosed;
   const preferred = candidates.filter(isPreferred);
   const others = candidates.filter((each) => !isPreferred(each)).sort((a, b) => (a.name < b.name ? -1 : 1));
-  const verdicts: Verdict[] = [];
+  const assessments: Assessment[] = [];
   for (const group of [preferred, others]) {
-    for (const candidate of group.toReversed()) verdicts.push(await judge(parts, candidate, knowledge));
+    for (const candidate of group.toReversed()) assessments.push(await assess(deps, candidate, hints));
     // After a fork, one chain may end in the common past, and the other in this member's own.
-    const [best] = verdicts.filter(({ shared }) => shared >= 0).sort((a, b) => b.shared - a.shared);
+    const [best] = assessments.filter(({ shared }) => shared >= 0).sort((a, b) => b.shared - a.shared);
     if (best !== undefined) return best.found;
   }
-  const refusal = verdicts.find(({ isKnown }) => isKnown);
-  if (refusal !== undefined) return refusal.found;
+  const ownChain = assessments.find(({ isKnown }) => isKnown);
+  if (ownChain !== undefined) return ownChain.found;
   const own = known[0]?.chain ?? '';
   const none = { previous: own, isOurs: false, lacksLog: false, end: undefined };
-  return own === '' ? (verdicts[0]?.found ?? { ...none, reason: '' }) : { ...none, reason: 'its files are gone' };
+  return own === '' ? (assessments[0]?.found ?? { ...none, reason: '' }) : { ...none, reason: 'its files are gone' };
 }
 
 /** The chains that have this cluster's ID, oldest first. */
 export async function chainsOfCluster(
-  { repository, settings }: UploadParts,
+  { repository, settings }: UploadDeps,
   except: readonly (string | undefined)[] = [],
 ): Promise<NamedChain[]> {
   const chains: NamedChain[] = [];
@@ -111,54 +111,58 @@ export async function chainsOfCluster(
   return chains;
 }
 
-async function judge(parts: UploadParts, candidate: Candidate, { broken, writer: last }: Knowledge): Promise<Verdict> {
+async function assess(
+  deps: UploadDeps,
+  candidate: Candidate,
+  { broken, writer: last }: SearchHints,
+): Promise<Assessment> {
   const { name, isKnown, savedIndex, isClosed } = candidate;
-  const chain = await readChain(parts.repository, name);
+  const chain = await readChain(deps.repository, name);
   const [head, end] = [chain.head, chain.tail?.end];
   const shared = head?.anchor.index ?? 0;
-  const verdict = (reason: string, kin: 'ours' | 'ancestor' | 'stranger', lacksLog = false): Verdict => ({
+  const unusable = (reason: string, kin: 'ours' | 'ancestor' | 'unrelated', lacksLog = false): Assessment => ({
     found: { previous: name, isOurs: kin === 'ours', reason, lacksLog, end: kin === 'ours' ? end : undefined },
-    shared: kin === 'stranger' ? -1 : shared,
+    shared: kin === 'unrelated' ? -1 : shared,
     isKnown,
   });
   if (head === undefined)
-    return verdict(chain.unreadable ?? 'it has no change files', isKnown && !isClosed ? 'ours' : 'stranger');
-  const position = await parts.member.position(confirmMs);
+    return unusable(chain.unreadable ?? 'it has no change files', isKnown && !isClosed ? 'ours' : 'unrelated');
+  const position = await deps.member.position(confirmMs);
   if (position.index < head.index && position.confirmedMs === 0) throw noLeader();
-  const descent = await descentOf(parts, position, head);
-  if (descent === 'foreign') return verdict(isKnown ? forkText : strangerText, 'stranger');
-  if (descent !== 'ours' && !isKnown)
-    return verdict(
-      descent === 'unknown' ? 'it contains no request that ties it to this cluster' : descent.message,
-      'stranger',
+  const ancestry = await ancestryOf(deps, position, head);
+  if (ancestry === 'foreign') return unusable(isKnown ? forkText : otherClusterText, 'unrelated');
+  if (ancestry !== 'ours' && !isKnown)
+    return unusable(
+      ancestry === 'unknown' ? 'it contains no request that ties it to this cluster' : ancestry.message,
+      'unrelated',
       true,
     );
-  if (isClosed) return verdict(forkText, 'ancestor');
+  if (isClosed) return unusable(forkText, 'ancestor');
   const isSaved = head.index <= savedIndex || (last?.chain === name && last.knows(head));
-  if (descent instanceof LogGap && !isSaved) return verdict(unprovenText, 'stranger', true);
-  const forced = forcedReason(parts);
+  if (ancestry instanceof LogGap && !isSaved) return unusable(unprovenText, 'unrelated', true);
+  const forced = forcedReason(deps);
   if (forced !== '' && !isKnown && chain.info?.reason.includes(forced) !== true)
-    return verdict('it predates --force-new-cluster, and its cluster may still run', 'ancestor');
-  if (name === broken?.chain && !isInDoubt(broken.reason)) return verdict(broken.reason, 'ours');
+    return unusable('it predates --force-new-cluster, and its cluster may still run', 'ancestor');
+  if (name === broken?.chain && !mayBeOutage(broken.reason)) return unusable(broken.reason, 'ours');
   try {
-    if (position.index > head.index) parts.readLog(head.index).read(position, head.index + 1, 1);
+    if (position.index > head.index) deps.readLog(head.index).read(position, head.index + 1, 1);
   } catch (cause) {
-    if (cause instanceof LogGap) return verdict(cause.message, 'ours', true);
+    if (cause instanceof LogGap) return unusable(cause.message, 'ours', true);
     throw cause;
   }
-  const unfit = await whyUnfit(parts, chain);
-  if (unfit !== undefined) return verdict(unfit, 'ours');
-  const writer = new ChangeWriter(parts, chain, head, chain.coverage ?? []);
+  const problem = await checkContinuable(deps, chain);
+  if (problem !== undefined) return unusable(problem, 'ours');
+  const writer = new ChangeWriter(deps, chain, head, chain.coverage ?? []);
   return { found: { end, writer }, shared, isKnown };
 }
 
 /** The flag may stay set across restarts. If it is used again later, perhaps on a copy, the ID differs. */
-const forcedReason = ({ settings }: UploadParts): string => settings.forcedId && `${forcedText} (${settings.forcedId})`;
+const forcedReason = ({ settings }: UploadDeps): string => settings.forcedId && `${forcedText} (${settings.forcedId})`;
 
 const noLeader = () => new BackupError('no leader has confirmed that this member is up to date');
 
-async function whyUnfit(
-  { repository }: UploadParts,
+async function checkContinuable(
+  { repository }: UploadDeps,
   { info, isCoverageUnread, unreadable, tail }: Chain,
 ): Promise<string | undefined> {
   if (unreadable !== undefined) return unreadable;
@@ -178,25 +182,25 @@ function readAnchor(reader: EntryReader, position: Position, lastIndex: number):
 }
 
 /** Begins a chain at the member's position, with a change file that has no entries. The snapshot comes later. */
-export async function beginChain(parts: UploadParts, { previous, isOurs, reason }: NoChain): Promise<Continuation> {
-  const { member, repository, settings } = parts;
-  if (isInDoubt(reason)) {
+export async function beginChain(deps: UploadDeps, { previous, isOurs, reason }: NewChainCause): Promise<Continuation> {
+  const { member, repository, settings } = deps;
+  if (mayBeOutage(reason)) {
     await repository.requireReads();
-    if ((await whyUnfit(parts, await readChain(repository, previous))) === undefined)
+    if ((await checkContinuable(deps, await readChain(repository, previous))) === undefined)
       throw new BackupError(`chain ${previous} can be read again, and will be continued`);
   }
   const position = await member.position(confirmMs);
   if (position.confirmedMs === 0) throw noLeader();
   const { index, revision, timeMs } = position;
-  const name = chainName(timeMs, settings.clusterId, parts.chainSuffix());
-  const head = { first: index + 1, index, revision, timeMs, anchor: recentAnchor(parts, position), sequence: 0 };
+  const name = chainName(timeMs, settings.clusterId, deps.chainSuffix());
+  const head = { first: index + 1, index, revision, timeMs, anchor: recentAnchor(deps, position), sequence: 0 };
   try {
     const info = await repository.beginChain(name, {
       follows: isOurs ? previous : '',
-      reason: [previous && `${previous}: ${reason}`, forcedReason(parts)].filter(Boolean).join('; '),
+      reason: [previous && `${previous}: ${reason}`, forcedReason(deps)].filter(Boolean).join('; '),
     });
     await repository.putChanges(name, head, { settings: settings.apply, entries: [], marks: [] }, []);
-    return { end: undefined, writer: new ChangeWriter(parts, { name, info }, head, []) };
+    return { end: undefined, writer: new ChangeWriter(deps, { name, info }, head, []) };
   } catch (cause) {
     // Clean up, or every attempt on a full disk would leave folders behind.
     await new Removal(repository).chain({ name, info: undefined }).catch(() => {});
@@ -209,8 +213,8 @@ export async function beginChain(parts: UploadParts, { previous, isOurs, reason 
  * restored from any other in the location.
  */
 export async function keyIdBefore(
-  { repository }: Pick<UploadParts, 'repository'>,
-  { previous, isOurs }: NoChain,
+  { repository }: Pick<UploadDeps, 'repository'>,
+  { previous, isOurs }: NewChainCause,
 ): Promise<string> {
   const own = previous === '' ? undefined : await keyIdOf(repository, previous);
   if (own !== undefined && (own !== '' || isOurs)) return own;
@@ -245,10 +249,10 @@ export async function linkChains(
   const [before, info] = [await repository.info(abandoned), await repository.info(current)];
   if (before === undefined || info?.format !== backupFormat || !['', before.follows].includes(info.follows)) return;
   // Links must not lead across a fork, or retention would delete the backup of the other side.
-  const isApart =
-    info.reason.includes(strangerText) ||
+  const crossesFork =
+    info.reason.includes(otherClusterText) ||
     [before, info].some(({ reason }) => reason.includes(forkText) || reason.includes(forcedText));
-  if (isApart && before.reason !== info.reason) return;
+  if (crossesFork && before.reason !== info.reason) return;
   // The member that began `current` has looked at `abandoned`, and could not tell that its newest file is this cluster's.
   if (info.reason.startsWith(`${abandoned}: `)) {
     const { head } = await readChain(repository, abandoned);
@@ -260,10 +264,10 @@ export async function linkChains(
 }
 
 /** Finds an anchor among the recent entries. There may be none if the member has just received a snapshot. */
-function recentAnchor(parts: UploadParts, position: Position): Anchor {
+function recentAnchor(deps: UploadDeps, position: Position): Anchor {
   for (const count of [32, 4, 1]) {
     try {
-      return readAnchor(parts.readLog(Math.max(0, position.index - count)), position, position.index);
+      return readAnchor(deps.readLog(Math.max(0, position.index - count)), position, position.index);
     } catch (cause) {
       if (!(cause instanceof LogGap)) throw cause;
     }

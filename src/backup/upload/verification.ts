@@ -2,14 +2,14 @@
 import { fork } from 'node:child_process';
 import { rmSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
 import { verifierUrl } from '../entry-points.js';
 import type { Fingerprint } from '../fingerprint.js';
-import type { Access } from '../repository.js';
+import type { RepositoryConfig } from '../repository.js';
 
 export interface VerifyRequest {
-  readonly access: Access;
+  readonly access: RepositoryConfig;
   readonly chain: string;
   /** The entry up to which the backup is restored. */
   readonly index: number;
@@ -33,9 +33,9 @@ const spareBytes = 64 << 20;
 const startBytes = 64 << 20;
 const updateEveryMs = 50;
 
-export const lackOfMemory = (leftBytes: number): VerifyResult => ({
+export const lackOfMemory = (freeBytes: number): VerifyResult => ({
   kind: 'failed',
-  why: `not enough memory to verify: the limit leaves ${printBytes(Math.max(0, leftBytes))} after the member's own usage`,
+  why: `not enough memory to verify: the limit leaves ${printBytes(Math.max(0, freeBytes))} after the member's own usage`,
 });
 
 /** `memoryLimitBytes` is for the member and the child together. */
@@ -45,8 +45,8 @@ export const verifyInChild = (
   signal: AbortSignal,
 ): Promise<VerifyResult> =>
   new Promise<VerifyResult>((resolve) => {
-    const leftBytes = () => memoryLimitBytes - process.memoryUsage.rss() - spareBytes;
-    if (leftBytes() < startBytes) return resolve(lackOfMemory(leftBytes()));
+    const freeBytes = () => memoryLimitBytes - process.memoryUsage.rss() - spareBytes;
+    if (freeBytes() < startBytes) return resolve(lackOfMemory(freeBytes()));
     const child = fork(fileURLToPath(verifierUrl()), {
       // The release executable accepts no Node flags.
       execArgv: [],
@@ -56,8 +56,8 @@ export const verifyInChild = (
       signal,
     });
     // If the child has ended, `close` reports why.
-    const tell = (message: ToVerifier) => child.connected && child.send(message, () => {});
-    const updates = setInterval(() => tell({ memoryBytesMax: leftBytes() }), updateEveryMs);
+    const send = (message: ToVerifier) => child.connected && child.send(message, () => {});
+    const updates = setInterval(() => send({ memoryBytesMax: freeBytes() }), updateEveryMs);
     let result: VerifyResult | undefined;
     let output = '';
     child.stderr?.on('data', (chunk) => {
@@ -67,13 +67,13 @@ export const verifyInChild = (
       result ??= message;
     });
     child.on('error', (cause) => {
-      result ??= { kind: 'failed', why: faultText(cause) };
+      result ??= { kind: 'failed', why: errorText(cause) };
     });
-    child.on('close', (code, ended) => {
+    child.on('close', (code, exitSignal) => {
       clearInterval(updates);
       const error = /^.*error.*$/im.exec(output)?.[0] ?? '';
-      resolve(result ?? { kind: 'failed', why: `the verification process exited with ${ended ?? code} ${error}` });
+      resolve(result ?? { kind: 'failed', why: `the verification process exited with ${exitSignal ?? code} ${error}` });
     });
     // Send the request over IPC, because its key must not appear on a command line.
-    tell({ request, memoryBytesMax: leftBytes() });
+    send({ request, memoryBytesMax: freeBytes() });
   }).finally(() => rmSync(request.scratch, { recursive: true, force: true, maxRetries: 3 }));

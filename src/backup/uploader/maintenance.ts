@@ -38,7 +38,7 @@ export interface Session {
 }
 
 /** Why a session must end, although its chain is not known to be broken. */
-export type Ending = { readonly kind: 'superseded' } | Failed;
+export type SessionEnd = { readonly kind: 'superseded' } | Failed;
 
 type Step =
   | { readonly kind: 'inspection'; readonly savedIndex: number }
@@ -50,7 +50,7 @@ type Step =
 interface Running {
   readonly session: Session;
   readonly step: Step;
-  readonly beganMs: number;
+  readonly startedMs: number;
 }
 
 /** A snapshot is due when the changes exceed both this size and the last snapshot's. That bounds the restore time. */
@@ -63,15 +63,15 @@ const inspectionMsMax = 30_000;
 
 export class Maintenance {
   /** The last chain that passed an inspection. Uploads to any other prove nothing yet. */
-  soundChain = '';
+  healthyChain = '';
   readonly #schedule: Schedule;
   readonly #status: Status;
   readonly #peers: Peers;
   readonly #everyMs: number;
   readonly #retries = new Map<Task, { readonly delayMs: number; readonly atMs: number }>();
   #running: Running | undefined;
-  #isHurried = false;
-  #makeRoomAtMs = 0;
+  #runsSoon = false;
+  #freeSpaceAtMs = 0;
   #now: ClockReading | undefined;
   /** How far the clock has jumped ahead, and when it last did. Jumps do not count towards the age of files. */
   #jumped = { byMs: 0, atMs: 0 };
@@ -94,8 +94,8 @@ export class Maintenance {
   }
 
   /** Runs maintenance early, because an operator has requested a snapshot. */
-  hurry(): void {
-    this.#isHurried = true;
+  runSoon(): void {
+    this.#runsSoon = true;
     this.#retries.delete('snapshot');
   }
 
@@ -123,9 +123,9 @@ export class Maintenance {
           now,
         );
     }
-    if (this.isBusy || session?.isSettled !== true || (now.monotonicMs < session.nextRoundMs && !this.#isHurried))
+    if (this.isBusy || session?.isSettled !== true || (now.monotonicMs < session.nextRoundMs && !this.#runsSoon))
       return;
-    this.#isHurried = false;
+    this.#runsSoon = false;
     session.nextRoundMs = now.monotonicMs + this.#everyMs;
     this.#start(
       session,
@@ -136,9 +136,9 @@ export class Maintenance {
   }
 
   /** Applies retention to a chain whose uploads are failing, in case the store is full. */
-  makeRoom(chain: string, failingSinceMs: number, now: ClockReading): void {
-    if (this.isBusy || now.monotonicMs < this.#makeRoomAtMs) return;
-    this.#makeRoomAtMs = now.monotonicMs + this.#everyMs;
+  freeSpace(chain: string, failingSinceMs: number, now: ClockReading): void {
+    if (this.isBusy || now.monotonicMs < this.#freeSpaceAtMs) return;
+    this.#freeSpaceAtMs = now.monotonicMs + this.#everyMs;
     const session = {
       chain,
       savedIndex: 0,
@@ -151,14 +151,14 @@ export class Maintenance {
   }
 
   /** Handles a task's result. It is ignored unless it belongs to the `current` session. */
-  completed(result: MaintenanceResult, current: Session | undefined, now: ClockReading): Ending | undefined {
+  completed(result: MaintenanceResult, current: Session | undefined, now: ClockReading): SessionEnd | undefined {
     const running = this.#running;
     check(running !== undefined, 'a result arrives only while an operation is running');
     this.#running = undefined;
     const { session, step } = running;
     if (session.failingSinceMs !== undefined) {
       if (result.kind === 'pruned') this.#succeeded('retention', running, result, now);
-      else if (result.kind === 'inspected' && !result.isForked && faultIn(result.chain, 0, true) === undefined)
+      else if (result.kind === 'inspected' && !result.isForked && checkChain(result.chain, 0, true) === undefined)
         this.#prune(session, result, now);
     }
     if (session !== current) return undefined;
@@ -177,13 +177,13 @@ export class Maintenance {
     return undefined;
   }
 
-  #inspected(session: Session, found: Inspection, savedIndex: number, now: ClockReading): Ending | undefined {
+  #inspected(session: Session, found: Inspection, savedIndex: number, now: ClockReading): SessionEnd | undefined {
     const { chain, verifiedMs, contents } = found;
     if (found.isSuperseded && !found.isForked) return { kind: 'superseded' };
-    const reason = found.isForked ? forkText : faultIn(chain, savedIndex, session.hasSnapshot);
+    const reason = found.isForked ? forkText : checkChain(chain, savedIndex, session.hasSnapshot);
     if (reason !== undefined) return void this.#status.markBroken({ chain: session.chain, reason }, found.restorableMs);
     session.hasSnapshot = chain.tail !== undefined;
-    this.soundChain = session.chain;
+    this.healthyChain = session.chain;
     this.#status.update({ contents, ...(verifiedMs > 0 && { verifiedMs }) });
     if (!this.#prune(session, found, now)) this.#snapshotIfDue(session, found, now);
     return undefined;
@@ -191,14 +191,14 @@ export class Maintenance {
 
   /** Returns false if retention cannot run now. */
   #prune(session: Session, found: Inspection, now: ClockReading): boolean {
-    const { chain, demands } = found;
-    const keepFromMs = demands.clock.earliestMs - this.#peers.retentionMs - this.#jumpedMs(now);
+    const { chain, inputs } = found;
+    const keepFromMs = inputs.clock.earliestMs - this.#peers.retentionMs - this.#jumpedMs(now);
     if (keepFromMs <= 0 || !this.#mayTry('retention', now)) return false;
     const { snapshotIntervalMs } = this.#schedule;
     const failedMs = now.monotonicMs - (session.failingSinceMs ?? now.monotonicMs);
     const period = {
       keepFromMs,
-      nowMs: demands.clock.latestMs,
+      nowMs: inputs.clock.latestMs,
       failedMs,
       snapshotIntervalMs,
       coverage: chain.coverage ?? [],
@@ -215,7 +215,7 @@ export class Maintenance {
     this.#start(
       session,
       { kind: 'snapshot', found },
-      { kind: 'snapshot', chain: session.chain, nowMs: found.demands.clock.earliestMs },
+      { kind: 'snapshot', chain: session.chain, nowMs: found.inputs.clock.earliestMs },
       now,
     );
   }
@@ -227,30 +227,30 @@ export class Maintenance {
       this.#start(session, { kind: 'fingerprint' }, { kind: 'fingerprint' }, now);
   }
 
-  #compare({ session, beganMs }: Running, live: LiveState, result: VerifyResult, now: ClockReading): void {
+  #compare({ session, startedMs }: Running, live: LiveState, result: VerifyResult, now: ClockReading): void {
     const { chain } = session;
     if (result.kind === 'failed') return this.#failed('verification', result.why, now);
-    if (result.kind !== 'restored') return this.#foundBroken(chain, result.why, now);
+    if (result.kind !== 'restored') return this.#markBroken(chain, result.why, now);
     const difference = differenceOf(live.fingerprint, result.fingerprint);
     if (difference !== undefined)
-      return this.#foundBroken(
+      return this.#markBroken(
         chain,
         `in a test restore to revision ${live.revision}, ${differsText}: ${difference}`,
         now,
       );
     const { revision, hash } = live.fingerprint;
-    const cost = { took: tookSince(beganMs, now), memory: printBytes(result.peakBytes) };
+    const cost = { took: tookSince(startedMs, now), memory: printBytes(result.peakBytes) };
     this.#status.log('info', 'verified the backup by restoring it', { chain, revision, hash, ...cost });
     this.#start(session, { kind: 'marking', live }, { kind: 'markVerified', chain, mark: live }, now);
   }
 
-  #foundBroken(chain: string, reason: string, now: ClockReading): void {
+  #markBroken(chain: string, reason: string, now: ClockReading): void {
     // Even the last verified point may need the file that is damaged now.
     this.#status.markBroken({ chain, reason }, 0);
     this.#backOff('verification', now);
   }
 
-  #succeeded(task: Task, { session, step, beganMs }: Running, result: MaintenanceResult, now: ClockReading): void {
+  #succeeded(task: Task, { session, step, startedMs }: Running, result: MaintenanceResult, now: ClockReading): void {
     const status = this.#status;
     this.#retries.delete(task);
     status.succeeded(task);
@@ -265,7 +265,7 @@ export class Maintenance {
       file,
       revision: mark.revision,
       size: printBytes(sizeBytes),
-      took: tookSince(beganMs, now),
+      took: tookSince(startedMs, now),
     });
   }
 
@@ -286,13 +286,13 @@ export class Maintenance {
   }
 
   #start(session: Session, step: Step, operation: MaintenanceOperation, now: ClockReading): void {
-    this.#running = { session, step, beganMs: now.monotonicMs };
+    this.#running = { session, step, startedMs: now.monotonicMs };
     this.#status.emit({ kind: 'maintain', operation });
   }
 }
 
 /** Explains why the newest state cannot be restored, judging only by file names. */
-function faultIn(
+function checkChain(
   { info, tail, head, unreadable }: Chain,
   savedIndex: number,
   hadSnapshot: boolean,
@@ -307,12 +307,12 @@ function faultIn(
 
 function isSnapshotDue(found: Inspection, savedIndex: number, { snapshotIntervalMs, retentionMs }: Schedule): boolean {
   const { tail } = found.chain;
-  const { suspectIndex, wantedIndex } = found.demands;
+  const { suspectIndex, wantedIndex } = found.inputs;
   if (tail === undefined || tail.snapshot.index < wantedIndex) return true;
   const { index, timeMs } = tail.snapshot;
   // An idle cluster renews its snapshot before a lifecycle rule can delete it.
   if (savedIndex <= index)
-    return found.demands.clock.earliestMs - timeMs >= Math.max(retentionMs || Infinity, snapshotIntervalMs);
+    return found.inputs.clock.earliestMs - timeMs >= Math.max(retentionMs || Infinity, snapshotIntervalMs);
   if (index < suspectIndex && suspectIndex <= savedIndex) return true;
   const replayBytes = tail.sizeBytes + entryBytes * (savedIndex - index);
   return (
@@ -321,6 +321,7 @@ function isSnapshotDue(found: Inspection, savedIndex: number, { snapshotInterval
 }
 
 /** The absolute age of a timestamp, so that a future time from a wrong clock does not postpone the work. */
-const ageOf = (timeMs: number, { demands }: Inspection): number => Math.abs(demands.clock.latestMs - timeMs);
+const ageOf = (timeMs: number, { inputs }: Inspection): number => Math.abs(inputs.clock.latestMs - timeMs);
 
-const tookSince = (beganMs: number, now: ClockReading): string => printDuration(Math.round(now.monotonicMs - beganMs));
+const tookSince = (startedMs: number, now: ClockReading): string =>
+  printDuration(Math.round(now.monotonicMs - startedMs));

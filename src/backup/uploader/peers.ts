@@ -1,11 +1,11 @@
 /** Uses the peers' status to decide which member should be the uploader, and which settings are safe to apply. */
-import type { PeerStatus, Survey, UploaderSettings } from '../member/source.js';
+import type { PeerStatus, PeerSurvey, UploaderSettings } from '../member/source.js';
 import type { Status } from './status.js';
 
 /** On NFS, a folder that another machine has created may be invisible for a minute. */
 const invisiblePollsMax = 60;
 /** How long an unresponsive member's last known settings stay valid. */
-const rememberMs = 3_600_000;
+const settingsTtlMs = 3_600_000;
 
 export class Peers {
   all: readonly PeerStatus[] = [];
@@ -16,7 +16,7 @@ export class Peers {
   readonly #misses = new Map<string, number>();
   readonly #known = new Map<
     string,
-    { readonly keyId: string; readonly retentionMs: number; readonly heardMs: number }
+    { readonly keyId: string; readonly retentionMs: number; readonly receivedMs: number }
   >();
 
   constructor(settings: UploaderSettings, status: Status) {
@@ -24,12 +24,12 @@ export class Peers {
     this.#status = status;
   }
 
-  update({ peers, recordsTimes }: Survey, visible: readonly string[], heardMs: number): void {
+  update({ peers, recordsTimes }: PeerSurvey, visible: readonly string[], receivedMs: number): void {
     this.all = peers.toSorted((a, b) => compareIds(a.id, b.id));
     this.#recordsTimes = recordsTimes;
-    for (const [id, known] of this.#known) if (heardMs - known.heardMs > rememberMs) this.#known.delete(id);
+    for (const [id, known] of this.#known) if (receivedMs - known.receivedMs > settingsTtlMs) this.#known.delete(id);
     for (const { id, chain, isWorking, settings } of peers) {
-      if (settings !== undefined) this.#known.set(id, { ...settings, heardMs });
+      if (settings !== undefined) this.#known.set(id, { ...settings, receivedMs });
       if (!isWorking || chain === '') continue;
       const misses = visible.includes(chain) ? 0 : (this.#misses.get(id) ?? 0) + 1;
       this.#misses.set(id, misses);
@@ -82,7 +82,7 @@ export class Peers {
   }
 
   /** Whether to take over from `peer`, because it writes plaintext or leaves gaps and this member would not. */
-  needsRelief(peer: PeerStatus): boolean {
+  shouldReplace(peer: PeerStatus): boolean {
     const leavesGaps = !peer.recordsTimes && this.#recordsTimes && peer.settings?.keyId === this.#settings.keyId;
     return peer.isActive && (leavesGaps || this.lacksKey(peer));
   }
@@ -92,7 +92,7 @@ export class Peers {
   }
 
   /** Explains why this member must not begin a chain, if the backup so far has the key `previousKeyId`. */
-  keyRefusal(previousKeyId: string): string | undefined {
+  checkKey(previousKeyId: string): string | undefined {
     const { keyId, allowUnencrypted } = this.#settings;
     const othersEncrypt = [...this.#known].some(([id, known]) => known.keyId !== '' && this.#mayShare(id));
     if (keyId === '' && !allowUnencrypted && (previousKeyId !== '' || othersEncrypt))

@@ -3,13 +3,13 @@ import type { BackupContents } from '../../base/backup-counters.js';
 import type { Fields } from '../../base/logger.js';
 import type { Chain } from '../chain.js';
 import type { Fingerprint } from '../fingerprint.js';
-import type { Mark } from '../format/names.js';
-import type { MaintenanceInputs, Progress, Report, Survey } from '../member/source.js';
+import type { HistoryMark } from '../format/names.js';
+import type { MaintenanceInputs, PeerSurvey, Progress, Report } from '../member/source.js';
 import type { VerifyResult } from '../upload/verification.js';
 import type { RetentionPeriod } from './retention-plan.js';
 
 /** Why a new chain is needed. */
-export interface NoChain {
+export interface NewChainCause {
   /** The chain that cannot be continued; empty if there is none. */
   readonly previous: string;
   readonly isOurs: boolean;
@@ -29,17 +29,17 @@ export type KnownChain = Pick<Progress, 'chain' | 'savedIndex'>;
 
 export interface Restorable {
   /** The newest state of this cluster that the chain's files lead to. Undefined if there is none, or it is not known. */
-  readonly end: Mark | undefined;
+  readonly end: HistoryMark | undefined;
 }
 
-export type LiveState = Mark & { readonly fingerprint: Fingerprint };
+export type LiveState = HistoryMark & { readonly fingerprint: Fingerprint };
 
 /** Upload operations. Only one runs at a time. */
 export type UploadOperation =
   | { readonly kind: 'survey'; readonly chain: string }
   | { readonly kind: 'link'; readonly abandoned: string; readonly current: string }
   | { readonly kind: 'search'; readonly known: readonly KnownChain[]; readonly broken: BrokenChain | undefined }
-  | { readonly kind: 'begin'; readonly why: NoChain }
+  | { readonly kind: 'begin'; readonly cause: NewChainCause }
   /** With `evenIfIdle`, a file is written even if it only records that time has passed. */
   | { readonly kind: 'save'; readonly evenIfIdle: boolean };
 
@@ -50,7 +50,7 @@ export type UploadResult =
    */
   | {
       readonly kind: 'surveyed';
-      readonly survey: Survey;
+      readonly survey: PeerSurvey;
       readonly visible: readonly string[];
       readonly isSuperseded: boolean;
     }
@@ -59,7 +59,7 @@ export type UploadResult =
   | { readonly kind: 'forked' }
   | ({ readonly kind: 'opened'; readonly chain: string; readonly index: number } & Restorable)
   /** `keyId` identifies the existing backup's encryption key, or is empty. */
-  | ({ readonly kind: 'noChain'; readonly why: NoChain; readonly keyId: string } & Restorable)
+  | ({ readonly kind: 'noChain'; readonly cause: NewChainCause; readonly keyId: string } & Restorable)
   /** At most one file was saved. The chain has all writes up to `completeMs`, which is 0 if unknown. */
   | ({
       readonly kind: 'saved';
@@ -76,7 +76,7 @@ export type MaintenanceOperation =
   | { readonly kind: 'snapshot'; readonly chain: string; readonly nowMs: number }
   | { readonly kind: 'fingerprint' }
   | { readonly kind: 'verify'; readonly chain: string; readonly index: number }
-  | { readonly kind: 'markVerified'; readonly chain: string; readonly mark: Mark };
+  | { readonly kind: 'markVerified'; readonly chain: string; readonly mark: HistoryMark };
 
 export interface Inspection {
   readonly chain: Chain;
@@ -87,14 +87,14 @@ export interface Inspection {
   /** The time of this cluster's last point that a restore accepts. It is 0 if there is none, or it is not known. */
   readonly restorableMs: number;
   readonly verifiedMs: number;
-  readonly demands: MaintenanceInputs;
+  readonly inputs: MaintenanceInputs;
   readonly contents: BackupContents | undefined;
 }
 
 export type MaintenanceResult =
   | ({ readonly kind: 'inspected' } & Inspection)
   | { readonly kind: 'pruned'; readonly files: number }
-  | { readonly kind: 'snapshotSaved'; readonly file: string; readonly mark: Mark; readonly sizeBytes: number }
+  | { readonly kind: 'snapshotSaved'; readonly file: string; readonly mark: HistoryMark; readonly sizeBytes: number }
   | { readonly kind: 'fingerprinted'; readonly live: LiveState }
   | { readonly kind: 'verified'; readonly result: VerifyResult }
   | { readonly kind: 'markedVerified' }
@@ -116,7 +116,7 @@ export type UploaderEvent =
   | { readonly kind: 'finish' };
 
 /** Messages for the member's main thread. */
-export type Notice =
+export type MainThreadMessage =
   | { readonly kind: 'report'; readonly report: Report }
   /** Claims the uploader role for this long. A hung uploader loses the role when its claim expires. */
   | { readonly kind: 'claim'; readonly forMs: number }
@@ -129,4 +129,4 @@ export type Action =
   | { readonly kind: 'maintain'; readonly operation: MaintenanceOperation }
   /** Replaces the previous timer. */
   | { readonly kind: 'setTimer'; readonly afterMs: number }
-  | Notice;
+  | MainThreadMessage;

@@ -46,13 +46,13 @@ export class Status {
   }
 
   /** Records that the backup is good up to this time at most. */
-  limit(restorableMs: number): void {
+  capSavedMs(restorableMs: number): void {
     if (restorableMs < this.report.savedMs) this.update({ savedMs: restorableMs });
   }
 
   markBroken(broken: BrokenChain, restorableMs: number): void {
     this.broken = broken;
-    this.limit(restorableMs);
+    this.capSavedMs(restorableMs);
   }
 
   failed(task: Task, error: string, monotonicMs: number): void {

@@ -13,14 +13,14 @@
  * others repeat what it says. Members tell each other nothing about damage: the next chain records it.
  */
 import { check } from '../../base/check.js';
-import { forkText, isInDoubt } from '../chain.js';
+import { forkText, mayBeOutage } from '../chain.js';
 import type { ClockReading, PeerStatus, UploaderSettings } from '../member/source.js';
-import { type Ending, Maintenance, type Session } from './maintenance.js';
+import { Maintenance, type Session, type SessionEnd } from './maintenance.js';
 import { Peers } from './peers.js';
 import type {
   Action,
   BrokenChain,
-  NoChain,
+  NewChainCause,
   Restorable,
   UploaderEvent,
   UploadOperation,
@@ -37,7 +37,7 @@ type Role =
    * Each member claims the role before polling its peers again, so if two claim it at once, at least one sees the
    * other.
    */
-  | { readonly kind: 'claiming' | 'beginning'; readonly why: NoChain }
+  | { readonly kind: 'claiming' | 'beginning'; readonly cause: NewChainCause }
   | Active;
 
 /** The state of the active uploader. Times are monotonic. */
@@ -49,13 +49,13 @@ interface Active {
   /** Whether this session has advanced the time of the last good backup. */
   hasConfirmed: boolean;
   /** Takes effect when no upload is in flight. */
-  ending: Ending | undefined;
+  ending: SessionEnd | undefined;
 }
 
 /** A round is one poll while on standby, or one upload pass while active. */
 type Round =
   | { readonly kind: 'paused' | 'over' }
-  | { readonly kind: 'running'; readonly beganMs: number; readonly isLast: boolean; isHurried: boolean };
+  | { readonly kind: 'running'; readonly startedMs: number; readonly isLast: boolean; skipsPause: boolean };
 
 /** What has happened since the backup last made progress. */
 interface Attempts {
@@ -70,11 +70,11 @@ const backoffMax = 4;
 /** How many polls to wait for a member with a longer log before abandoning a chain. */
 const deferredPolls = 15;
 /** How many polls to wait before taking over from a less capable uploader. */
-const reliefPolls = 3;
+const replacePolls = 3;
 /**
  * Extends the claim while a member starts a chain, so that a slow store does not cause another member to start one too.
  */
-const beginningMs = 30_000;
+const newChainClaimMs = 30_000;
 /** An idle cluster writes a record whenever its idle period has grown by a quarter, and at least this often. */
 const idleRecordMsMax = 300_000;
 
@@ -113,10 +113,10 @@ export class Uploader {
   }
 
   #isEnding({ session, ending }: Active): boolean {
-    return ending !== undefined || this.#faultOf(session.chain) !== undefined;
+    return ending !== undefined || this.#brokenChain(session.chain) !== undefined;
   }
 
-  #faultOf(chain: string): BrokenChain | undefined {
+  #brokenChain(chain: string): BrokenChain | undefined {
     const { broken } = this.#status;
     return broken?.chain === chain ? broken : undefined;
   }
@@ -129,11 +129,11 @@ export class Uploader {
         const session = this.#session;
         const ending = this.#maintenance.completed(event.result, session, now);
         if (ending !== undefined && this.#role.kind === 'active') this.#role.ending = ending;
-        if (event.result.kind === 'snapshotSaved' || (session && this.#faultOf(session.chain))) this.#wake(now);
+        if (event.result.kind === 'snapshotSaved' || (session && this.#brokenChain(session.chain))) this.#wake(now);
         return;
       }
       case 'snapshotWanted':
-        this.#maintenance.hurry();
+        this.#maintenance.runSoon();
         return this.#wake(now);
       case 'saveWanted':
         this.#isSaveWanted = true;
@@ -147,9 +147,9 @@ export class Uploader {
   }
 
   #wake(now: ClockReading): void {
-    if (this.#round.kind === 'running') this.#round.isHurried = true;
+    if (this.#round.kind === 'running') this.#round.skipsPause = true;
     if (this.#round.kind !== 'paused') return;
-    this.#round = { kind: 'running', beganMs: now.monotonicMs, isLast: this.#isFinishing, isHurried: false };
+    this.#round = { kind: 'running', startedMs: now.monotonicMs, isLast: this.#isFinishing, skipsPause: false };
     if (this.#role.kind === 'active') this.#save(this.#role, now);
     else this.#survey();
   }
@@ -163,7 +163,7 @@ export class Uploader {
     const pauseMs = isSteady
       ? intervalMs
       : Math.min(intervalMs, 1000) * Math.max(1, Math.min(this.#attempts.failures, backoffMax));
-    const afterMs = round.isHurried ? 0 : Math.max(0, round.beganMs + pauseMs - now.monotonicMs);
+    const afterMs = round.skipsPause ? 0 : Math.max(0, round.startedMs + pauseMs - now.monotonicMs);
     if (!round.isLast) this.#status.emit({ kind: 'setTimer', afterMs });
   }
 
@@ -172,16 +172,16 @@ export class Uploader {
     switch (result.kind) {
       case 'surveyed':
         this.#peers.update(result.survey, result.visible, now.monotonicMs);
-        if (role.kind === 'active' && result.isSuperseded) return this.#standDown(now);
-        if (role.kind === 'active') return this.#yieldOrSettle(role, now);
-        return role.kind === 'claiming' ? this.#beginIfAlone(role.why, now) : this.#standBy(now);
+        if (role.kind === 'active' && result.isSuperseded) return this.#stepDown(now);
+        if (role.kind === 'active') return this.#yieldOrStay(role, now);
+        return role.kind === 'claiming' ? this.#beginIfAlone(role.cause, now) : this.#standBy(now);
       case 'linked':
         check(role.kind === 'linking', 'a link result arrives only while linking');
         this.#adopt(role.uploader);
-        return this.#standDown(now);
+        return this.#stepDown(now);
       case 'noChain':
         this.#compareEnd(result);
-        return this.#claimNewChain(result.why, result.keyId, now);
+        return this.#claimNewChain(result.cause, result.keyId, now);
       case 'opened':
         if (role.kind === 'searching') this.#compareEnd(result);
         return this.#activate(result, now);
@@ -193,7 +193,7 @@ export class Uploader {
         this.#status.markBroken({ chain: role.session.chain, reason: forkText }, 0);
         return this.#save(role, now);
       case 'failed':
-        this.#makeRoom(role, now);
+        this.#freeSpace(role, now);
         return this.#fail(result.error, now);
     }
   }
@@ -202,14 +202,14 @@ export class Uploader {
    * Repeats the uploader's time, whether it is later or earlier. While nobody uploads, the time can only go back, to the
    * earliest that a member reports.
    */
-  #repeat(uploader: PeerStatus | undefined): void {
+  #mirrorSavedMs(uploader: PeerStatus | undefined): void {
     const { report } = this.#status;
     if (uploader?.isActive !== true || !this.#peers.isShared(uploader)) {
       const times = [...this.#peers.sharing, ...(report.chain === '' ? [] : [report])].map(({ savedMs }) => savedMs);
       if (times.length > 0) this.#status.update({ savedMs: Math.min(...times) });
       return;
     }
-    this.#maintenance.soundChain = '';
+    this.#maintenance.healthyChain = '';
     if (uploader.savedMs > report.savedMs) {
       this.#status.handedOver();
       this.#attempts = { ...this.#attempts, failures: 0, hasDeferred: false };
@@ -220,27 +220,27 @@ export class Uploader {
   /** Takes the time back if a search has found less than was saved. No inspection runs while uploads fail. */
   #compareEnd({ end }: Restorable): void {
     if (end !== undefined && end.index >= this.#status.report.savedIndex) return;
-    this.#maintenance.soundChain = '';
-    this.#status.limit(end?.timeMs ?? 0);
+    this.#maintenance.healthyChain = '';
+    this.#status.capSavedMs(end?.timeMs ?? 0);
   }
 
   /** Runs retention after repeated write failures on a readable store, because it may be full. */
-  #makeRoom(role: Role, now: ClockReading): void {
+  #freeSpace(role: Role, now: ClockReading): void {
     if (this.#attempts.failures === 0 || this.#isFinishing) return;
-    if (role.kind === 'active') this.#maintenance.makeRoom(role.session.chain, this.#failingSinceMs, now);
-    else if (role.kind === 'beginning' && role.why.isOurs && this.#faultOf(role.why.previous) === undefined)
-      this.#maintenance.makeRoom(role.why.previous, this.#failingSinceMs, now);
+    if (role.kind === 'active') this.#maintenance.freeSpace(role.session.chain, this.#failingSinceMs, now);
+    else if (role.kind === 'beginning' && role.cause.isOurs && this.#brokenChain(role.cause.previous) === undefined)
+      this.#maintenance.freeSpace(role.cause.previous, this.#failingSinceMs, now);
   }
 
   #standBy(now: ClockReading): void {
     const peers = this.#peers;
     const { working } = peers;
     const uploader = working.find(({ isActive }) => isActive) ?? working[0];
-    this.#repeat(uploader);
-    const isVacant = working.every((peer) => peers.needsRelief(peer));
+    this.#mirrorSavedMs(uploader);
+    const isVacant = working.every((peer) => peers.shouldReplace(peer));
     const waited = isVacant ? this.#attempts.vacantPolls : -1;
     this.#attempts.vacantPolls = waited + 1;
-    if (uploader !== undefined && (waited < peers.rank + reliefPolls || this.#isFinishing))
+    if (uploader !== undefined && (waited < peers.rank + replacePolls || this.#isFinishing))
       return this.#follow(uploader, now);
     if (waited < peers.rank && !this.#isFinishing) return this.#endRound(now);
     this.#search();
@@ -254,14 +254,14 @@ export class Uploader {
   }
 
   #follow(uploader: PeerStatus, now: ClockReading): void {
-    if (!this.#peers.isShared(uploader)) return this.#standDown(now);
+    if (!this.#peers.isShared(uploader)) return this.#stepDown(now);
     const abandoned = this.#status.report.chain;
     if (abandoned === '' || abandoned === uploader.chain) this.#adopt(uploader);
     else if (uploader.isActive) {
       this.#release({ kind: 'linking', uploader });
       return this.#start({ kind: 'link', abandoned, current: uploader.chain });
     }
-    this.#standDown(now);
+    this.#stepDown(now);
   }
 
   #adopt({ chain, savedIndex, verifiedMs, timedIndex, timedMs, isActive }: PeerStatus): void {
@@ -275,29 +275,29 @@ export class Uploader {
     });
   }
 
-  #claimNewChain(why: NoChain, previousKeyId: string, now: ClockReading): void {
-    if (this.#isFinishing) return this.#standDown(now);
-    const refusal = this.#peers.keyRefusal(previousKeyId);
-    if (refusal !== undefined) return this.#fail(refusal, now);
-    if (why.lacksLog && this.#peers.all.length > 0 && !this.#attempts.hasDeferred) {
+  #claimNewChain(cause: NewChainCause, previousKeyId: string, now: ClockReading): void {
+    if (this.#isFinishing) return this.#stepDown(now);
+    const problem = this.#peers.checkKey(previousKeyId);
+    if (problem !== undefined) return this.#fail(problem, now);
+    if (cause.lacksLog && this.#peers.all.length > 0 && !this.#attempts.hasDeferred) {
       this.#attempts = { ...this.#attempts, vacantPolls: -deferredPolls, hasDeferred: true };
-      return this.#standDown(now);
+      return this.#stepDown(now);
     }
-    this.#role = { kind: 'claiming', why };
-    this.#claim(beginningMs);
+    this.#role = { kind: 'claiming', cause };
+    this.#claim(newChainClaimMs);
     this.#survey();
   }
 
-  #beginIfAlone(why: NoChain, now: ClockReading): void {
+  #beginIfAlone(cause: NewChainCause, now: ClockReading): void {
     const peers = this.#peers;
-    const refusal = peers.keyRefusal('');
-    if (refusal !== undefined) return this.#fail(refusal, now);
+    const problem = peers.checkKey('');
+    if (problem !== undefined) return this.#fail(problem, now);
     if (peers.working.some((peer) => !peers.lacksKey(peer))) {
       this.#attempts.vacantPolls = 0;
-      return this.#standDown(now);
+      return this.#stepDown(now);
     }
-    this.#role = { kind: 'beginning', why };
-    this.#start({ kind: 'begin', why });
+    this.#role = { kind: 'beginning', cause };
+    this.#start({ kind: 'begin', cause });
   }
 
   #leave({ chain, reason }: BrokenChain, now: ClockReading): void {
@@ -310,15 +310,15 @@ export class Uploader {
       return this.#search();
     }
     // Even a member that is stopping leaves a fork, because only the new chain shows readers that there is one.
-    const why = { previous: chain, isOurs: false, reason, lacksLog: false };
-    this.#role = { kind: 'beginning', why };
-    this.#claim(beginningMs);
-    this.#start({ kind: 'begin', why });
+    const cause = { previous: chain, isOurs: false, reason, lacksLog: false };
+    this.#role = { kind: 'beginning', cause };
+    this.#claim(newChainClaimMs);
+    this.#start({ kind: 'begin', cause });
   }
 
   #activate({ chain, index, end }: Extract<UploadResult, { kind: 'opened' }>, now: ClockReading): void {
     if (this.#role.kind === 'beginning') {
-      const { previous, reason } = this.#role.why;
+      const { previous, reason } = this.#role.cause;
       if (previous === '') this.#status.log('info', 'began a backup chain', { chain });
       else
         this.#status.log('warn', 'began a new backup chain, because the previous one cannot be continued', {
@@ -327,7 +327,7 @@ export class Uploader {
           reason,
         });
     } else this.#status.update({ savedIndex: index });
-    if (isInDoubt(this.#faultOf(chain)?.reason)) this.#status.broken = undefined;
+    if (mayBeOutage(this.#brokenChain(chain)?.reason)) this.#status.broken = undefined;
     const session = { chain, savedIndex: index, hasSnapshot: end !== undefined, isSettled: false, nextRoundMs: 0 };
     this.#role = {
       kind: 'active',
@@ -342,9 +342,9 @@ export class Uploader {
   }
 
   #save({ session, ending, changedMs, writtenMs }: Active, now: ClockReading): void {
-    const broken = this.#faultOf(session.chain);
+    const broken = this.#brokenChain(session.chain);
     if (broken !== undefined) return this.#leave(broken, now);
-    if (ending?.kind === 'superseded') return this.#standDown(now);
+    if (ending?.kind === 'superseded') return this.#stepDown(now);
     if (ending?.kind === 'failed') return this.#fail(ending.error, now);
     const isDue = now.monotonicMs - writtenMs >= Math.min((writtenMs - changedMs) / 4, idleRecordMsMax);
     this.#start({ kind: 'save', evenIfIdle: isDue || this.#isFinishing || this.#isSaveWanted });
@@ -365,7 +365,8 @@ export class Uploader {
       });
     status.succeeded('changes');
     status.update({ isActive: true, savedIndex, timedIndex, timedMs });
-    const isRestorable = this.#maintenance.soundChain === session.chain && session.hasSnapshot && !this.#isEnding(role);
+    const isRestorable =
+      this.#maintenance.healthyChain === session.chain && session.hasSnapshot && !this.#isEnding(role);
     if (isRestorable && completeMs > 0) {
       role.hasConfirmed = true;
       status.update({ savedMs: completeMs });
@@ -377,7 +378,7 @@ export class Uploader {
     else this.#survey();
   }
 
-  #yieldOrSettle({ session }: Active, now: ClockReading): void {
+  #yieldOrStay({ session }: Active, now: ClockReading): void {
     const peers = this.#peers;
     const rivals = peers.working.filter((peer) => peers.isShared(peer) && peers.precedes(peer));
     const uploader = rivals.find(({ isActive }) => isActive);
@@ -387,17 +388,17 @@ export class Uploader {
     }
     this.#status.log('info', 'another member is now the backup uploader', { 'remote-member-id': uploader.id });
     this.#attempts.vacantPolls = 0;
-    this.#repeat(uploader);
+    this.#mirrorSavedMs(uploader);
     this.#follow(uploader, now);
   }
 
   #fail(error: string, now: ClockReading): void {
     if (this.#attempts.failures++ === 0) this.#failingSinceMs = now.monotonicMs;
     this.#status.failed('changes', error, now.monotonicMs);
-    this.#standDown(now);
+    this.#stepDown(now);
   }
 
-  #standDown(now: ClockReading): void {
+  #stepDown(now: ClockReading): void {
     this.#release({ kind: 'standby' });
     this.#endRound(now);
   }

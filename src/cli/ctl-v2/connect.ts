@@ -1,15 +1,15 @@
 /** Connects to the cluster given by flags and environment variables. */
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { quote } from '../../base/go-text.js';
 import { silentLogger } from '../../base/logger.js';
 import { urlAddress, urlOf } from '../../base/urls.js';
 import { SecureDialing } from '../../net/tls/secure-dialing.js';
-import { askPassword } from '../ctl/ask-password.js';
+import { promptPassword } from '../ctl/ask-password.js';
 import { Cluster } from './client/cluster.js';
 import { ClusterUnavailable, NoResponse } from './client/errors.js';
-import type { Access, ApiRequest } from './client/exchange.js';
+import type { ApiRequest, ConnectOptions } from './client/exchange.js';
 import { listMembers } from './client/members.js';
-import { exitCode, Failure, refused, toFailure } from './failure.js';
+import { exitCode, Failure, failure, toFailure } from './failure.js';
 import type { Session } from './session.js';
 
 const defaultEndpoints = 'http://127.0.0.1:2379,http://127.0.0.1:4001';
@@ -31,7 +31,7 @@ export async function openCluster(session: Session): Promise<Cluster> {
 export async function openGivenCluster(session: Session): Promise<Cluster> {
   const endpoints = await endpointsOf(session);
   const access = {
-    ...accessOf(session),
+    ...connectOptionsOf(session),
     login: await loginOf(session),
     onRequest: session.isOn('debug')
       ? (apiRequest: ApiRequest, url: string) => session.output.err(curlCommand(apiRequest, url))
@@ -46,7 +46,7 @@ export function debugPrinter(session: Session): (line: string) => void {
 
 async function synchronize(session: Session, cluster: Cluster): Promise<void> {
   try {
-    const members = await listMembers(cluster, session.timeLimit());
+    const members = await listMembers(cluster, session.timeoutSignal());
     const urls = members.flatMap(({ clientURLs }) => clientURLs);
     if (urls.length === 0) throw noPublishedUrls(cluster.endpoints);
     cluster.useEndpoints(urls);
@@ -67,8 +67,8 @@ function noPublishedUrls(endpoints: readonly string[]): Failure {
 }
 
 function isDisconnected(cause: unknown): boolean {
-  if (cause instanceof ClusterUnavailable) return cause.faults.every(isDisconnected);
-  return cause instanceof NoResponse && cause.isConnection;
+  if (cause instanceof ClusterUnavailable) return cause.errors.every(isDisconnected);
+  return cause instanceof NoResponse && cause.isUnreachable;
 }
 
 /** Returns a flag's value, falling back to its environment variable. */
@@ -76,14 +76,14 @@ const setting = (session: Session, flag: string): string =>
   session.text(flag) || (process.env[`ETCDCTL_${flag.replaceAll('-', '_').toUpperCase()}`] ?? '');
 
 async function endpointsOf(session: Session): Promise<readonly string[]> {
-  const found = await discovered(session);
+  const found = await discoverEndpoints(session);
   const names = ['endpoints', 'endpoint', 'peers'];
   const given = names.map((flag) => setting(session, flag)).find((list) => list !== '') ?? defaultEndpoints;
   const endpoints = found.length > 0 ? found : given.split(',');
   return endpoints.map((endpoint) => {
     const url = endpoint.includes('://') ? endpoint : urlOf('http', endpoint);
-    if (!/^https?:/i.test(url)) throw refused(`unsupported protocol scheme ${quote(url.split(':', 1)[0] ?? '')}`);
-    if (!urlAddress(url).ok || !/^https?:\/\/[^/]/i.test(url)) throw refused(`parse ${quote(endpoint)}: invalid URL`);
+    if (!/^https?:/i.test(url)) throw failure(`unsupported protocol scheme ${quote(url.split(':', 1)[0] ?? '')}`);
+    if (!urlAddress(url).ok || !/^https?:\/\/[^/]/i.test(url)) throw failure(`parse ${quote(endpoint)}: invalid URL`);
     return url;
   });
 }
@@ -91,12 +91,12 @@ async function endpointsOf(session: Session): Promise<readonly string[]> {
 const acceptsInsecure = (session: Session): boolean =>
   session.isOn('insecure-discovery') || (process.env.ETCDCTL_INSECURE_DISCOVERY ?? '') !== '';
 
-async function discovered(session: Session): Promise<readonly string[]> {
+async function discoverEndpoints(session: Session): Promise<readonly string[]> {
   const domain = setting(session, 'discovery-srv');
   if (domain === '') return [];
   const { srvEndpoints } = await import('../../client/srv-endpoints.js');
   const found = await srvEndpoints(domain, process.env.ETCDCTL_DISCOVERY_SRV_NAME).catch((cause: unknown) => {
-    throw refused(faultText(cause));
+    throw failure(errorText(cause));
   });
   return found.flatMap(({ url }) => {
     if (acceptsInsecure(session) || !url.startsWith('http://')) return [url];
@@ -106,7 +106,7 @@ async function discovered(session: Session): Promise<readonly string[]> {
 }
 
 /** Returns the TLS settings, without login credentials. */
-export function accessOf(session: Session): Access {
+export function connectOptionsOf(session: Session): ConnectOptions {
   const [ca, cert, key] = ['ca-file', 'cert-file', 'key-file'].map((flag) => setting(session, flag) || undefined);
   const domain = acceptsInsecure(session) ? '' : setting(session, 'discovery-srv');
   return { dialing: dialingWith({ ca, cert, key }), domain: domain === '' ? undefined : domain };
@@ -116,7 +116,7 @@ function dialingWith(files: Record<'ca' | 'cert' | 'key', string | undefined>): 
   try {
     return new SecureDialing(files, silentLogger);
   } catch (cause) {
-    throw refused(faultText(cause));
+    throw failure(errorText(cause));
   }
 }
 
@@ -126,5 +126,5 @@ const curlCommand = ({ method, body }: ApiRequest, url: string): string =>
 async function loginOf(session: Session): Promise<string | undefined> {
   const user = setting(session, 'username');
   if (user === '' || user.includes(':')) return user || undefined;
-  return `${user}:${await askPassword(session.output, 'Password: ')}`;
+  return `${user}:${await promptPassword(session.output, 'Password: ')}`;
 }

@@ -6,7 +6,7 @@ import { apiVersion } from '../../base/version.js';
 import { honorNohup } from '../../host/process/signals.js';
 import type { CommandFlag, Output } from '../command-tree.js';
 import { closeInput } from '../ctl/stdin.js';
-import { duration, on, text } from '../flags.js';
+import { bool, duration, text } from '../flags.js';
 import { standardOutput } from '../standard-output.js';
 import type { Program } from './command-line/command.js';
 import { runLine } from './command-line/run-line.js';
@@ -26,14 +26,14 @@ const deprecated = 'DEPRECATED - "--endpoints" should be used instead';
 
 /** The global flags, which precede the command. Most can also be set by a variable such as `ETCDCTL_ENDPOINTS`. */
 const globalFlags: readonly CommandFlag[] = [
-  on('debug', 'output cURL commands which can be used to reproduce the request'),
-  on('no-sync', "don't synchronize cluster information before sending request"),
+  bool('debug', 'output cURL commands which can be used to reproduce the request'),
+  bool('no-sync', "don't synchronize cluster information before sending request"),
   {
     ...text('output', 'output response in the given format (`simple`, `extended` or `json`)', 'simple'),
     short: 'o',
   },
   { ...text('discovery-srv', 'domain name to query for SRV records describing cluster endpoints'), short: 'D' },
-  on('insecure-discovery', 'accept insecure SRV records describing cluster endpoints'),
+  bool('insecure-discovery', 'accept insecure SRV records describing cluster endpoints'),
   { ...text('peers', deprecated), short: 'C' },
   text('endpoint', deprecated),
   text(

@@ -56,12 +56,12 @@ export class Session {
   }
 
   /** Sends a request with `--total-timeout` as its deadline. */
-  async ask(apiRequest: ApiRequest, options: SendOptions = {}): Promise<Reply> {
+  async send(apiRequest: ApiRequest, options: SendOptions = {}): Promise<Reply> {
     const cluster = await this.cluster();
-    return cluster.ask(apiRequest, { signal: this.timeLimit(), ...options });
+    return cluster.send(apiRequest, { signal: this.timeoutSignal(), ...options });
   }
 
-  timeLimit(): AbortSignal {
+  timeoutSignal(): AbortSignal {
     const ms = this.durationMs('total-timeout');
     return ms > 0 ? AbortSignal.timeout(timerDelayMs(ms)) : AbortSignal.abort();
   }

@@ -6,28 +6,28 @@ import { readFileSync } from 'node:fs';
 import { type Bytes, concatBytes, plainBytes, text, utf8 } from '../../base/bytes.js';
 import { badArguments } from './failure.js';
 
-const replaced = '\ufffd';
+const replacementChar = '\ufffd';
 /** `unquote` represents the raw bytes 0x80 to 0xFF as U+DC80 to U+DCFF. The flag `u` keeps surrogate pairs whole. */
-const byteMarks = /([\udc80-\udcff])/u;
-let unread: Bytes[] | undefined;
+const escapedByte = /([\udc80-\udcff])/u;
+let unusedArgs: Bytes[] | undefined;
 
 /**
  * Returns an argument's raw bytes. Call it once per argument, left to right, because different bytes can decode to the
  * same string.
  */
 export function argumentBytes(word: string): Bytes {
-  if (byteMarks.test(word)) return concatBytes(word.split(byteMarks).map(markedBytes));
-  if (!word.includes(replaced)) return utf8(word);
-  unread ??= ofProcess();
-  const at = unread.findIndex((bytes) => text(bytes) === word);
+  if (escapedByte.test(word)) return concatBytes(word.split(escapedByte).map(unescapedBytes));
+  if (!word.includes(replacementChar)) return utf8(word);
+  unusedArgs ??= readCmdline();
+  const at = unusedArgs.findIndex((bytes) => text(bytes) === word);
   // There is no match if the word came from a transaction on standard input.
-  return at < 0 ? utf8(word) : (unread.splice(at, 1)[0] as Bytes);
+  return at < 0 ? utf8(word) : (unusedArgs.splice(at, 1)[0] as Bytes);
 }
 
-const markedBytes = (part: string): Bytes =>
-  byteMarks.test(part) ? Uint8Array.of(part.charCodeAt(0) & 0xff) : utf8(part);
+const unescapedBytes = (part: string): Bytes =>
+  escapedByte.test(part) ? Uint8Array.of(part.charCodeAt(0) & 0xff) : utf8(part);
 
-function ofProcess(): Bytes[] {
+function readCmdline(): Bytes[] {
   try {
     const line = readFileSync('/proc/self/cmdline', 'latin1');
     return line.split('\0').map((word) => plainBytes(Buffer.from(word, 'latin1')));

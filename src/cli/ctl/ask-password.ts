@@ -9,29 +9,29 @@ const eraseLine = '\u0015';
 const interrupt = '\u0003';
 const endOfInput = '\u0004';
 
-export async function askPassword(output: Output, prompt: string): Promise<string> {
+export async function promptPassword(output: Output, prompt: string): Promise<string> {
   if (process.stdin.isTTY && hasReadInput())
     throw badArguments('cannot ask for a password after typed input: pass one of them as an argument');
   // The prompt must reach the user, and stay out of a file such as an export.
-  const to = process.stdin.isTTY && !process.stdout.isTTY ? 'err' : 'out';
+  const stream = process.stdin.isTTY && !process.stdout.isTTY ? 'err' : 'out';
   // The echo is off before the prompt shows.
-  const line = process.stdin.isTTY ? hiddenLine() : readLine();
-  output[to](prompt);
+  const line = process.stdin.isTTY ? readHiddenLine() : readLine();
+  output[stream](prompt);
   const password = (await line).trim();
-  output[to]('\n');
+  output[stream]('\n');
   return password;
 }
 
 /** Reads a line without echoing it. This needs raw mode, in which we must handle Backspace and Ctrl-C ourselves. */
-function hiddenLine(): Promise<string> {
+function readHiddenLine(): Promise<string> {
   const { stdin } = process;
   return new Promise((resolve) => {
     let typed: string[] = [];
     const end = () => {
-      stdin.off('data', hear).setRawMode(false).pause();
+      stdin.off('data', onData).setRawMode(false).pause();
       resolve(typed.join(''));
     };
-    const hear = (chunk: Buffer) => {
+    const onData = (chunk: Buffer) => {
       for (const char of chunk.toString()) {
         if (enter.includes(char) || char === endOfInput) return end();
         if (char === interrupt) {
@@ -42,6 +42,6 @@ function hiddenLine(): Promise<string> {
         else typed.push(char);
       }
     };
-    stdin.setRawMode(true).resume().on('data', hear);
+    stdin.setRawMode(true).resume().on('data', onData);
   });
 }

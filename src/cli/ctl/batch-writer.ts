@@ -5,7 +5,7 @@ import { visibleText } from '../../base/visible-text.js';
 import type { Caller } from '../../client/caller.js';
 import { EtcdError, isTooLarge } from '../../client/errors.js';
 import { CompareCompareTarget, kvService, type RequestOp, type TxnRequest } from '../../gen/api.js';
-import { errorText, exitCode, Failure } from './failure.js';
+import { exitCode, Failure, goErrorText } from './failure.js';
 
 export interface Write {
   readonly key: Bytes;
@@ -19,7 +19,7 @@ export type WriteOutcome = 'written' | 'conflict' | 'leaseEnded';
 
 export class BatchWriter {
   readonly #caller: Pick<Caller, 'call'>;
-  readonly #done: (write: Write, outcome: WriteOutcome) => void;
+  readonly #onResult: (write: Write, outcome: WriteOutcome) => void;
   #batch: Write[] = [];
   #bytes = 0;
   /** Both batch limits shrink when the server rejects a batch for its size. */
@@ -29,13 +29,13 @@ export class BatchWriter {
   /** By default, a server accepts 128 operations per transaction, and nesting uses up one of them. */
   constructor(
     caller: Pick<Caller, 'call'>,
-    done: (write: Write, outcome: WriteOutcome) => void,
+    onResult: (write: Write, outcome: WriteOutcome) => void,
     writesMax = 127,
     bytesMax = 1 << 20,
   ) {
     this.#bytesMax = bytesMax;
     this.#caller = caller;
-    this.#done = done;
+    this.#onResult = onResult;
     this.#writesMax = writesMax;
   }
 
@@ -57,14 +57,14 @@ export class BatchWriter {
   async send(batch: readonly Write[]): Promise<void> {
     const [first] = batch;
     if (first === undefined) return;
-    if (batch.length === 1) return this.#done(first, await this.#sendAlone(first));
+    if (batch.length === 1) return this.#onResult(first, await this.#sendOne(first));
     try {
       const success = batch.map((write) =>
         write.modRevision === undefined ? opOf(write) : { requestTxn: txnOf(write) },
       );
       const { responses } = await this.#caller.call(kvService.txn, { success });
       for (const [i, write] of batch.entries())
-        this.#done(write, responses[i]?.responseTxn?.succeeded === false ? 'conflict' : 'written');
+        this.#onResult(write, responses[i]?.responseTxn?.succeeded === false ? 'conflict' : 'written');
     } catch (cause) {
       if (!(cause instanceof EtcdError)) throw cause;
       const half = Math.ceil(batch.length / 2);
@@ -77,7 +77,7 @@ export class BatchWriter {
     }
   }
 
-  async #sendAlone(write: Write): Promise<WriteOutcome> {
+  async #sendOne(write: Write): Promise<WriteOutcome> {
     try {
       const isWritten = await this.#caller.call(kvService.txn, txnOf(write)).then(
         ({ succeeded }) => succeeded,
@@ -86,7 +86,7 @@ export class BatchWriter {
       return isWritten ? 'written' : 'conflict';
     } catch (cause) {
       if (cause instanceof EtcdError && cause.is('leaseNotFound')) return 'leaseEnded';
-      throw isTooLarge(cause) ? new Failure(`${visibleText(write.key)}: ${errorText(cause)}`, exitCode.error) : cause;
+      throw isTooLarge(cause) ? new Failure(`${visibleText(write.key)}: ${goErrorText(cause)}`, exitCode.error) : cause;
     }
   }
 

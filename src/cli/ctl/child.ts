@@ -34,7 +34,7 @@ export async function runChild(
     stdio: childDescriptors(),
   });
   return new Promise((resolve) => {
-    child.once('error', (cause) => resolve({ exitCode: 1, text: startFaultText(program, cause) }));
+    child.once('error', (cause) => resolve({ exitCode: 1, text: spawnErrorText(program, cause) }));
     child.once('exit', (code, signal) => {
       if (code === 0) resolve(undefined);
       else resolve({ exitCode: code ?? 1, text: code === null ? `signal: ${signal}` : `exit status ${code}` });
@@ -106,6 +106,6 @@ function describe(descriptor: number): { readonly name: string; readonly flags: 
 }
 
 /** Why a program could not be started. */
-export function startFaultText(program: string, { code, message }: NodeJS.ErrnoException): string {
+export function spawnErrorText(program: string, { code, message }: NodeJS.ErrnoException): string {
   return `exec: ${quote(program)}: ${code === 'ENOENT' ? 'executable file not found in $PATH' : message}`;
 }

@@ -1,8 +1,8 @@
 /** Connects to the cluster given by the global flags. */
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { Channel } from '../../client/channel/channel.js';
 import { type ChannelOptions, channelDefaults } from '../../client/channel/options.js';
-import { askPassword } from './ask-password.js';
+import { promptPassword } from './ask-password.js';
 import { badArguments, exitCode, Failure } from './failure.js';
 import { checkedPassword, readPasswordFile } from './passwords.js';
 import type { Session } from './session.js';
@@ -32,7 +32,7 @@ export async function openChannel(
   try {
     return new Channel(options);
   } catch (cause) {
-    throw badArguments(faultText(cause));
+    throw badArguments(errorText(cause));
   }
 }
 
@@ -45,11 +45,11 @@ export function usesDiscovery(session: Session): boolean {
 /** Returns the endpoints from DNS or from `--endpoints`. */
 export async function endpointsOf(session: Session): Promise<readonly string[]> {
   const domain = session.text('discovery-srv');
-  const given = session.text('endpoints').split(',');
-  if (!usesDiscovery(session)) return given.map((endpoint) => endpoint.trim().replace(/^"(.*)"$/, '$1'));
+  const endpoints = session.text('endpoints').split(',');
+  if (!usesDiscovery(session)) return endpoints.map((endpoint) => endpoint.trim().replace(/^"(.*)"$/, '$1'));
   const { srvEndpoints } = await import('../../client/srv-endpoints.js');
   const found = await srvEndpoints(domain, session.text('discovery-srv-name')).catch((cause: unknown) => {
-    throw new Failure(faultText(cause), exitCode.error);
+    throw new Failure(errorText(cause), exitCode.error);
   });
   const urls = found.map(({ url }) => url);
   if (session.isOn('insecure-discovery')) return urls;
@@ -91,6 +91,6 @@ export async function identityOf(session: Session): Promise<Identity> {
 export async function userAndPassword(session: Session, user: string, password: string, prompt: string) {
   if (password !== '') return { user, password: checkedPassword(session, password) };
   const colon = user.indexOf(':');
-  if (colon < 0) return { user, password: await askPassword(session.output, prompt) };
+  if (colon < 0) return { user, password: await promptPassword(session.output, prompt) };
   return { user: user.slice(0, colon), password: checkedPassword(session, user.slice(colon + 1)) };
 }

@@ -2,14 +2,14 @@
  * Reads flags from the environment: `ETCDCTL_ENDPOINTS` or `QUORATECTL_ENDPOINTS` for `--endpoints`. Only flags that a
  * command inherits have variables, as in etcdctl.
  */
-import { hidden, redactValue } from '../../base/redact.js';
+import { redacted, redactValue } from '../../base/redact.js';
 import { normalizeValue, valueError } from '../command-flags.js';
 import type { CommandFlag, FlagValues } from '../command-tree.js';
 import { exitCode, Failure } from './failure.js';
 
 const prefixes = ['QUORATECTL_', 'ETCDCTL_'] as const;
 /** Variables that `watch` reads itself. */
-const ofWatch = ['WATCH_KEY', 'WATCH_RANGE_END'];
+const watchVariables = ['WATCH_KEY', 'WATCH_RANGE_END'];
 /** `ETCDCTL_API=3` is ignored without a warning, because many scripts still set it. */
 const isObsolete = (variable: string, value: string) => variable === 'ETCDCTL_API' && value === '3';
 
@@ -45,8 +45,8 @@ export function readVariables(
     const key = name.slice(name.indexOf('_') + 1);
     const flag = byVariable.get(key);
     if (flag === undefined) {
-      if (!ofWatch.includes(key) && !isObsolete(name, value))
-        warn('unrecognized environment variable', `${name}=${value && hidden}`);
+      if (!watchVariables.includes(key) && !isObsolete(name, value))
+        warn('unrecognized environment variable', `${name}=${value && redacted}`);
     } else if (given.has(flag.name)) {
       // The commands that we suggest name their cluster, also in a shell whose variables name the same one.
       if (given.get(flag.name) === (environment[`QUORATECTL_${key}`] || value)) continue;

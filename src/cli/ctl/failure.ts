@@ -1,5 +1,5 @@
 /** The errors and exit codes of commands, which match etcdctl's. */
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { EtcdError } from '../../client/errors.js';
 import { LeaseEndedError } from '../../client/lease/lease.js';
 import { LockEndedError } from '../../client/lock/lock-ended-error.js';
@@ -35,15 +35,15 @@ export const badFeature = (text: string): Failure => new Failure(text, exitCode.
 export const invalidInput = (text: string): Failure => new Failure(text, exitCode.invalidInput);
 
 /** Whether a call timed out or could not reach any member. */
-export function isUnanswered(cause: unknown): cause is EtcdError {
+export function isNoResponse(cause: unknown): cause is EtcdError {
   if (!(cause instanceof EtcdError)) return false;
   return cause.code === grpcCode.deadlineExceeded || (cause.code === grpcCode.unavailable && cause.error === undefined);
 }
 
 /** Formats an error as the Go client does: known etcd errors by their text, and others with their gRPC code. */
-export function errorText(cause: unknown): string {
-  if (isUnanswered(cause)) return 'context deadline exceeded';
-  if (!(cause instanceof EtcdError)) return cause instanceof Failure ? cause.message : faultText(cause);
+export function goErrorText(cause: unknown): string {
+  if (isNoResponse(cause)) return 'context deadline exceeded';
+  if (!(cause instanceof EtcdError)) return cause instanceof Failure ? cause.message : errorText(cause);
   const { code, text } = cause;
   const isKnown = code !== grpcCode.unknown && text.startsWith('etcdserver: ');
   return isKnown ? text : statusText({ code, text });
@@ -51,9 +51,9 @@ export function errorText(cause: unknown): string {
 
 /** Whether an error was caused by the user or the environment. Anything else is a bug, and gets a stack trace. */
 export function isExpected(cause: unknown): boolean {
-  const isOfSystem = cause instanceof Error && typeof (cause as NodeJS.ErrnoException).code === 'string';
-  const isOfClient = cause instanceof EtcdError || cause instanceof LockEndedError || cause instanceof LeaseEndedError;
-  return cause instanceof Failure || isOfClient || isOfSystem;
+  const fromSystem = cause instanceof Error && typeof (cause as NodeJS.ErrnoException).code === 'string';
+  const fromClient = cause instanceof EtcdError || cause instanceof LockEndedError || cause instanceof LeaseEndedError;
+  return cause instanceof Failure || fromClient || fromSystem;
 }
 
 export function exitCodeOf(cause: unknown): number {
@@ -64,4 +64,4 @@ export function exitCodeOf(cause: unknown): number {
 
 /** Adds a line to an expected error, to say how far the command got. */
 export const withNote = (cause: unknown, note: string): unknown =>
-  isExpected(cause) ? new Failure(`${errorText(cause)}\n${note}`, exitCodeOf(cause)) : cause;
+  isExpected(cause) ? new Failure(`${goErrorText(cause)}\n${note}`, exitCodeOf(cause)) : cause;

@@ -1,25 +1,25 @@
 /** The flags that every command accepts. They are listed only by `quoratectl options`. */
 import { flagTable } from '../command-help.js';
 import type { Command, CommandFlag } from '../command-tree.js';
-import { duration, int, on, text, texts } from '../flags.js';
+import { bool, duration, int, text, texts } from '../flags.js';
 import { formatFlag, formats } from '../formats.js';
 import { groups } from './groups.js';
 
 const flags: readonly CommandFlag[] = [
   texts('endpoints', 'gRPC endpoints', '127.0.0.1:2379'),
   text('context', 'use this saved context instead of the current one; "" means none'),
-  on('debug', 'enable client-side debug logging'),
+  bool('debug', 'enable client-side debug logging'),
   { ...formatFlag, choices: formats },
-  on('hex', 'print byte strings as hex encoded strings'),
+  bool('hex', 'print byte strings as hex encoded strings'),
   duration('dial-timeout', 'dial timeout for client connections', '2s'),
   duration('command-timeout', 'timeout for short running command (excluding dial timeout)', '5s'),
   duration('keepalive-time', 'keepalive time for client connections', '2s'),
   duration('keepalive-timeout', 'keepalive timeout for client connections', '6s'),
   int('max-request-bytes', 'client-side request send limit in bytes (if 0, it defaults to 2.0 MiB (2 * 1024 * 1024).)'),
   int('max-recv-bytes', 'client-side response receive limit in bytes (if 0, it defaults to "math.MaxInt32")'),
-  on('insecure-transport', 'disable transport security for client connections', 'true'),
-  on('insecure-discovery', 'accept insecure SRV records describing cluster endpoints', 'true'),
-  on(
+  bool('insecure-transport', 'disable transport security for client connections', 'true'),
+  bool('insecure-discovery', 'accept insecure SRV records describing cluster endpoints', 'true'),
+  bool(
     'insecure-skip-tls-verify',
     'skip server certificate verification (CAUTION: this option should be enabled only for testing purposes)',
   ),

@@ -13,13 +13,13 @@ interface Range {
 
 /** Parses an integer. Returns Go's error message if it is invalid or out of range. */
 function parse(word: string, radix: 10 | 16, { parser, min, max }: Range): bigint | string {
-  const refuse = (why: string) => `strconv.${parser}: parsing ${quote(word)}: ${why}`;
+  const errorFor = (reason: string) => `strconv.${parser}: parsing ${quote(word)}: ${reason}`;
   const [, sign = '', digits = ''] = /^([+-]?)(.*)$/s.exec(word) ?? [];
   const form = radix === 10 ? /^\d+$/ : /^[0-9a-f]+$/i;
-  if (!form.test(digits) || (sign !== '' && min === 0n)) return refuse('invalid syntax');
+  if (!form.test(digits) || (sign !== '' && min === 0n)) return errorFor('invalid syntax');
   const magnitude = BigInt(radix === 10 ? digits : `0x${digits}`);
   const value = sign === '-' ? -magnitude : magnitude;
-  return value < min || value > max ? refuse('value out of range') : value;
+  return value < min || value > max ? errorFor('value out of range') : value;
 }
 
 /** Parses a hexadecimal lease ID. `what` is the prefix of the error message. */

@@ -9,7 +9,7 @@ import type { Channel } from '../../client/channel/channel.js';
 import { EtcdError } from '../../client/errors.js';
 import { authService } from '../../gen/api.js';
 import type { Identity } from './connect.js';
-import { isUnanswered } from './failure.js';
+import { isNoResponse } from './failure.js';
 import { type LoginOptions as CallTarget, SlowLogin, waitWhileResponsive } from './slow-login.js';
 
 const localLogin = { ...authService.authenticate, path: localLoginPath };
@@ -18,9 +18,9 @@ const localLogin = { ...authService.authenticate, path: localLoginPath };
  * The result of a local login. Without a token, we fall back to the regular login, because the member's password may be
  * stale.
  */
-type Login = { readonly token?: string; readonly refusal?: EtcdError };
+type Login = { readonly token?: string; readonly error?: EtcdError };
 
-export const isAnsweredLocally = ({ path }: { readonly path: string }, request: object): boolean =>
+export const isServedLocally = ({ path }: { readonly path: string }, request: object): boolean =>
   localLoginMethods.has(path) && !('linearizable' in request && request.linearizable === true);
 
 export class MemberCalls {
@@ -47,7 +47,7 @@ export class MemberCalls {
       this.#callAt({ ...options, endpoint }, (via) => this.#channel.call(method, request, via)),
     );
     return Promise.any(calls).catch(({ errors }: AggregateError) => {
-      throw errors.find((cause) => !isUnanswered(cause)) ?? errors[0];
+      throw errors.find((cause) => !isNoResponse(cause)) ?? errors[0];
     });
   }
 
@@ -56,17 +56,17 @@ export class MemberCalls {
     call: (via: CallTarget) => Promise<Response>,
     isRetry = false,
   ): Promise<Response> {
-    const { token, refusal } = await waitWhileResponsive(this.#channel, via, { requireLeader: false }, (each) =>
+    const { token, error } = await waitWhileResponsive(this.#channel, via, { requireLeader: false }, (each) =>
       this.#logIn(each),
     );
     try {
       if (token === undefined) return await waitWhileResponsive(this.#channel, via, { requireLeader: true }, call);
       return await call({ ...via, token });
     } catch (cause) {
-      if (refusal !== undefined && (isUnanswered(cause) || cause instanceof SlowLogin)) throw refusal;
+      if (error !== undefined && (isNoResponse(cause) || cause instanceof SlowLogin)) throw error;
       // The token becomes invalid if the member restarts or auth is enabled.
-      const isEnded = token !== undefined && cause instanceof EtcdError && cause.is('invalidAuthToken', 'userEmpty');
-      if (!isEnded) throw cause;
+      const isStale = token !== undefined && cause instanceof EtcdError && cause.is('invalidAuthToken', 'userEmpty');
+      if (!isStale) throw cause;
       this.#logins.delete(via.endpoint);
       // Behind a load balancer, each connection may reach another member.
       if (isRetry) return waitWhileResponsive(this.#channel, via, { requireLeader: true }, call);
@@ -76,12 +76,12 @@ export class MemberCalls {
 
   /** Logs in at an endpoint and caches the result. Rejects if the member does not respond. */
   #logIn(via: CallTarget): Promise<Login> {
-    const login = this.#logins.get(via.endpoint) ?? this.#ask(via);
+    const login = this.#logins.get(via.endpoint) ?? this.#authenticate(via);
     this.#logins.set(via.endpoint, login);
     return login;
   }
 
-  async #ask(via: CallTarget): Promise<Login> {
+  async #authenticate(via: CallTarget): Promise<Login> {
     if (this.#account === undefined) return {};
     try {
       const { token } = await this.#channel.call(localLogin, this.#account, {
@@ -92,8 +92,8 @@ export class MemberCalls {
       return { token };
     } catch (cause) {
       if (cause instanceof EtcdError && cause.is('authNotEnabled')) return { token: '' };
-      if (cause instanceof EtcdError && cause.is('authFailed', 'noPasswordUser')) return { refusal: cause };
-      if (cause instanceof EtcdError && !isUnanswered(cause)) return {};
+      if (cause instanceof EtcdError && cause.is('authFailed', 'noPasswordUser')) return { error: cause };
+      if (cause instanceof EtcdError && !isNoResponse(cause)) return {};
       this.#logins.delete(via.endpoint);
       throw cause;
     }

@@ -3,9 +3,9 @@
 import { parseJson } from '../../base/json.js';
 import { silentLogger } from '../../base/logger.js';
 import { urlOf } from '../../base/urls.js';
-import { type RepairProgress, repairIn } from '../../diagnosis/repair.js';
-import { samplesIn, totalOf } from '../../diagnosis/vitals.js';
-import type { HttpReply, HttpRequest } from '../../net/http-client.js';
+import { parseRepair, type RepairProgress } from '../../diagnosis/repair.js';
+import { parseSamples, totalOf } from '../../diagnosis/vitals.js';
+import type { HttpClientResponse, HttpRequest } from '../../net/http-client.js';
 import { securityOf } from './connect.js';
 import type { Session } from './session.js';
 
@@ -22,24 +22,24 @@ export async function fetchPage(session: Session, endpoint: string, path: string
 export async function requestAt(
   session: Session,
   endpoint: string,
-  sent: Omit<HttpRequest, 'dialing'>,
-): Promise<HttpReply> {
-  return requestWith(securityOf(session).tls, endpoint, sent);
+  options: Omit<HttpRequest, 'dialing'>,
+): Promise<HttpClientResponse> {
+  return requestWith(securityOf(session).tls, endpoint, options);
 }
 
 /** The same for a cluster that has other TLS settings than the session. */
 export async function requestWith(
   tls: ReturnType<typeof securityOf>['tls'],
   endpoint: string,
-  sent: Omit<HttpRequest, 'dialing'>,
-): Promise<HttpReply> {
+  options: Omit<HttpRequest, 'dialing'>,
+): Promise<HttpClientResponse> {
   const { request } = await import('../../net/http-client.js');
   const { SecureDialing } = await import('../../net/tls/secure-dialing.js');
   const dialing = new SecureDialing(tls ?? {}, silentLogger);
   const { endpointsOf } = await import('../../client/channel/endpoint.js');
   // Pages come from the address that calls go to, which has the port 2379 by default.
   const [found] = endpointsOf(endpoint, tls !== undefined);
-  return request(found?.url ?? endpoint, { ...sent, dialing, serverName: found?.serverName });
+  return request(found?.url ?? endpoint, { ...options, dialing, serverName: found?.serverName });
 }
 
 /** Returns the member's repair progress, or undefined if it reports none. */
@@ -49,11 +49,11 @@ export const fetchRepairProgress = (
   timeoutMs: number,
 ): Promise<RepairProgress | undefined> =>
   fetchPage(session, endpoint, '/quorate/repair', timeoutMs).then(
-    (page) => repairIn(parseJson(page)),
+    (page) => parseRepair(parseJson(page)),
     () => undefined,
   );
 
 export async function fetchMetrics(session: Session, endpoint: string, timeoutMs: number): Promise<Metrics> {
-  const samplesOf = samplesIn(await fetchPage(session, endpoint, '/metrics', timeoutMs));
+  const samplesOf = parseSamples(await fetchPage(session, endpoint, '/metrics', timeoutMs));
   return (name) => totalOf(samplesOf(name));
 }

@@ -2,7 +2,7 @@
 
 import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import { countText } from '../../base/count-text.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { parseJson } from '../../base/json.js';
 import { Channel } from '../../client/channel/channel.js';
 import { EtcdError } from '../../client/errors.js';
@@ -11,9 +11,9 @@ import { pagesOf } from '../../client/kv/pages.js';
 import { paced } from '../../client/paced-caller.js';
 import { Backoff } from '../../client/retry.js';
 import { authService, type Event, EventEventType, type KeyValue } from '../../gen/api.js';
-import { pageHeader } from '../../http/page-requests.js';
+import { dashboardHeader } from '../../http/page-requests.js';
 import type { Command } from '../command-tree.js';
-import { int, on, text, uint } from '../flags.js';
+import { bool, int, text, uint } from '../flags.js';
 import { argumentBytes } from './argument-bytes.js';
 import { BatchWriter, type Write } from './batch-writer.js';
 import { userAndPassword } from './connect.js';
@@ -22,9 +22,9 @@ import { groups } from './groups.js';
 import { requestWith } from './metrics.js';
 import { forecastTimeoutMs, pairsUnder, warnOfQuotas } from './quota-forecast.js';
 import { inSession, type Session } from './session.js';
-import { aheadBytes, cancellationOf, ResponseWatch } from './watch/response-watch.js';
+import { cancellationOf, ResponseWatch, readAheadBytes } from './watch/response-watch.js';
 
-const reportMs = 30_000;
+const reportIntervalMs = 30_000;
 /** On a thin link, a keepalive ping would time out behind a larger batch. */
 const batchBytesMax = 64 << 10;
 
@@ -37,11 +37,11 @@ export const makeMirrorCommand: Command = {
     int('rev', 'Specify the kv revision to start to mirror'),
     uint('max-txn-ops', 'Maximum number of operations permitted in a transaction during syncing updates.', '128'),
     text('dest-prefix', 'destination prefix to mirror a prefix to a different prefix in the destination cluster'),
-    on('no-dest-prefix', 'mirror key-values to the root of the destination cluster'),
+    bool('no-dest-prefix', 'mirror key-values to the root of the destination cluster'),
     text('dest-cert', 'Identify secure client using this TLS certificate file for the destination cluster'),
     text('dest-key', 'Identify secure client using this TLS key file'),
     text('dest-cacert', 'Verify certificates of TLS enabled secure servers using this CA bundle'),
-    on('dest-insecure-transport', 'Disable transport security for client connections', 'true'),
+    bool('dest-insecure-transport', 'Disable transport security for client connections', 'true'),
     text('dest-user', 'Destination username[:password] for authentication (prompt if password is not supplied)'),
     text(
       'dest-password',
@@ -55,7 +55,7 @@ export const makeMirrorCommand: Command = {
     const { target, get } = await openTarget(session, destination);
     const mirror = new Mirror(session, target);
     session.output.becomeLog?.();
-    const report = setInterval(() => session.print(`${mirror.total}\n`), reportMs);
+    const report = setInterval(() => session.print(`${mirror.total}\n`), reportIntervalMs);
     try {
       await mirror.forecast(target, get);
       await mirror.run();
@@ -96,7 +96,7 @@ async function openTarget(session: Session, endpoint: string): Promise<{ target:
           method: 'GET',
           path,
           timeoutMs,
-          headers: { [pageHeader]: 'quoratectl', ...more },
+          headers: { [dashboardHeader]: 'quoratectl', ...more },
         });
       const reply = await send();
       if (!login || ![401, 403].includes(reply.status)) return parseJson(reply.body);
@@ -109,7 +109,7 @@ async function openTarget(session: Session, endpoint: string): Promise<{ target:
     };
     return { target, get };
   } catch (cause) {
-    throw badArguments(faultText(cause));
+    throw badArguments(errorText(cause));
   }
 }
 
@@ -127,27 +127,27 @@ class Mirror {
   constructor(session: Session, target: Channel) {
     this.#session = session;
     this.#txnOpsMax = Math.max(1, session.number('max-txn-ops'));
-    this.#writer = new BatchWriter(this.#patient(target), () => this.total++, this.#txnOpsMax, batchBytesMax);
+    this.#writer = new BatchWriter(this.#withRetries(target), () => this.total++, this.#txnOpsMax, batchBytesMax);
     this.#prefix = argumentBytes(session.text('prefix'));
     this.#range = spanOf({ prefix: this.#prefix }, noBytes);
-    const given = session.text('dest-prefix');
-    const isSame = given === '' && !session.isOn('no-dest-prefix');
-    this.#targetPrefix = isSame ? this.#prefix : argumentBytes(given);
+    const destPrefix = session.text('dest-prefix');
+    const isSame = destPrefix === '' && !session.isOn('no-dest-prefix');
+    this.#targetPrefix = isSame ? this.#prefix : argumentBytes(destPrefix);
   }
 
   /**
    * Once the mirror has begun, it waits for a cluster that is away, because a new start would miss the deletions until then.
    * As in etcdctl, calls have no deadline. A write that may still be applied is not repeated, since it could overtake a later one.
    */
-  #patient(channel: Channel): Pick<Channel, 'call'> {
+  #withRetries(channel: Channel): Pick<Channel, 'call'> {
     return paced({
       call: async (method, request, options) => {
         for (const backoff = new Backoff(); ; await backoff.pause()) {
           try {
             return await channel.call(method, request, { ...options, timeoutMs: 0 });
           } catch (cause) {
-            const isAway = cause instanceof EtcdError && cause.is('unreachable') && !cause.is('outcomeUnknown');
-            if (!isAway || (this.total === 0 && !this.#isWatching)) throw cause;
+            const isUnreachable = cause instanceof EtcdError && cause.is('unreachable') && !cause.is('outcomeUnknown');
+            if (!isUnreachable || (this.total === 0 && !this.#isWatching)) throw cause;
             this.#session.warn('waiting for the cluster', { error: cause.message });
           }
         }
@@ -167,15 +167,15 @@ class Mirror {
   }
 
   async run(): Promise<never> {
-    const given = this.#session.number('rev');
+    const fromRevision = this.#session.number('rev');
     const source = await this.#session.channel();
-    const pages = pagesOf(this.#patient(source), this.#range, {})[Symbol.asyncIterator]();
-    const first = given > 1 ? [] : await readAhead(pages);
-    const startRevision = given > 1 ? given : (first[0]?.revision ?? 0) + 1;
+    const pages = pagesOf(this.#withRetries(source), this.#range, {})[Symbol.asyncIterator]();
+    const first = fromRevision > 1 ? [] : await readAhead(pages);
+    const startRevision = fromRevision > 1 ? fromRevision : (first[0]?.revision ?? 0) + 1;
     const watch = new ResponseWatch(source, { ...this.#range, startRevision });
     try {
-      for (let some = first; some.length > 0; some = await readAhead(pages))
-        for (const { kvs } of some.splice(0)) for (const pair of kvs) await this.#writer.add(this.#put(pair));
+      for (let batch = first; batch.length > 0; batch = await readAhead(pages))
+        for (const { kvs } of batch.splice(0)) for (const pair of kvs) await this.#writer.add(this.#put(pair));
       await this.#writer.flush();
       this.#isWatching = true;
       for (let response = await watch.next(); response !== undefined; response = await watch.next()) {
@@ -226,7 +226,7 @@ async function readAhead<Page extends { readonly kvs: readonly KeyValue[] }>(
   pages: AsyncIterator<Page>,
 ): Promise<Page[]> {
   const read: Page[] = [];
-  for (let bytes = 0; bytes < aheadBytes; ) {
+  for (let bytes = 0; bytes < readAheadBytes; ) {
     const next = await pages.next();
     if (next.done === true) break;
     read.push(next.value);

@@ -5,7 +5,7 @@
 import { readFlags } from '../command-flags.js';
 import { nameOf } from '../command-help.js';
 import { type Command, type CommandFlag, findCommand, flagsOf } from '../command-tree.js';
-import { on, text } from '../flags.js';
+import { bool, text } from '../flags.js';
 
 const texts = (...names: readonly string[]) => names.map((name) => text(name, ''));
 
@@ -18,8 +18,8 @@ const offlineFlags: ReadonlyMap<string, readonly CommandFlag[]> = new Map([
     [
       ...texts('data-dir', 'wal-dir', 'name', 'initial-cluster', 'initial-cluster-token'),
       ...texts('initial-advertise-peer-urls', 'initial-memory-map-size', 'bump-revision'),
-      on('skip-hash-check', ''),
-      on('mark-compacted', ''),
+      bool('skip-hash-check', ''),
+      bool('mark-compacted', ''),
     ],
   ],
 ]);
@@ -32,6 +32,6 @@ export function offlineArguments(root: Command, argv: readonly string[]): readon
   if (own === undefined) return undefined;
   const read = readFlags(words, [...flagsOf(path), ...own]);
   if (typeof read === 'string' || (names[0] === 'defrag' && !read.values.get('data-dir'))) return undefined;
-  const kept = [...own.map(({ name }) => name), 'write-out', 'help'].filter((name) => read.given.has(name));
-  return [...names, ...kept.map((name) => `--${name}=${read.values.get(name)}`), '--', ...read.args];
+  const forwarded = [...own.map(({ name }) => name), 'write-out', 'help'].filter((name) => read.given.has(name));
+  return [...names, ...forwarded.map((name) => `--${name}=${read.values.get(name)}`), '--', ...read.args];
 }

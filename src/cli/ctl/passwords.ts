@@ -1,23 +1,23 @@
 /** Reads and checks the passwords that users give in flags and files. */
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { visibleText } from '../../base/visible-text.js';
 import { readPassword } from '../../host/credentials/password-file.js';
 import { badArguments } from './failure.js';
 import type { Session } from './session.js';
 
 /** Where warnings go. */
-export type Speaker = Pick<Session, 'output'>;
+export type HasOutput = Pick<Session, 'output'>;
 
 /** Returns the password unchanged, but warns of a space at its end, which is easy to paste and hard to see. */
-export function checkedPassword({ output }: Speaker, password: string, subject = 'the password'): string {
+export function checkedPassword({ output }: HasOutput, password: string, subject = 'the password'): string {
   if (/\s$/.test(password)) output.err(`Warning: ${subject} ends with white space, which counts as part of it.\n`);
   return password;
 }
 
-export function readPasswordFile(session: Speaker, path: string): string {
+export function readPasswordFile(session: HasOutput, path: string): string {
   try {
     return checkedPassword(session, readPassword(path), `the password in ${visibleText(path)}`);
   } catch (cause) {
-    throw badArguments(faultText(cause));
+    throw badArguments(errorText(cause));
   }
 }

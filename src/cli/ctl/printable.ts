@@ -24,20 +24,20 @@ export function messageFormats<T>(table: Table<T>, message: T): Pick<Printable, 
   return { json: () => messageJson(table, message), protobuf: () => encode(table, message as Init<T>) };
 }
 
-export function formatted(shown: Printable, format: Format): Text {
+export function formatted(printable: Printable, format: Format): Text {
   switch (format) {
     case 'simple':
-      return shown.simple();
+      return printable.simple();
     case 'fields':
-      return shown.fields?.() ?? unsupported(format);
+      return printable.fields?.() ?? unsupported(format);
     case 'protobuf':
-      return shown.protobuf?.() ?? unsupported(format);
+      return printable.protobuf?.() ?? unsupported(format);
     case 'json': {
-      const json = shown.json?.();
+      const json = printable.json?.();
       return json === undefined ? unsupported(format) : `${jsonText(json)}\n`;
     }
     case 'table': {
-      const [headings, ...rows] = shown.table?.() ?? unsupported(format);
+      const [headings, ...rows] = printable.table?.() ?? unsupported(format);
       return drawTable(headings as readonly string[], rows);
     }
   }

@@ -52,9 +52,9 @@ import { watchCommand } from './watch/watch.js';
 export const quoratectl: Command = {
   use: 'quoratectl',
   short: 'A simple command line client for etcd3.',
-  wording: {
+  helpLayout: {
     groups: Object.values(groups),
-    helpEnd: 'Use "quoratectl options" for a list of global command-line options (applies to all commands).',
+    footer: 'Use "quoratectl options" for a list of global command-line options (applies to all commands).',
   },
   flags: globalFlags,
   commands: [

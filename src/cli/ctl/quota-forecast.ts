@@ -9,12 +9,12 @@ import { spanOf } from '../../client/kv/keys.js';
 import { pagesOf } from '../../client/kv/pages.js';
 import { amountText } from '../../diagnosis/quotas.js';
 import { type KeyValue, kvService } from '../../gen/api.js';
-import type { QuotaRoom } from '../../http/ui-api/quota-room-view.js';
+import type { Headroom } from '../../http/ui-api/quota-room-view.js';
 import { marginOf } from '../../quotas/tenant.js';
 import type { Write } from './batch-writer.js';
-import { drive, lookUp } from './data/relocation.js';
+import { lookUp, runSteps } from './data/relocation.js';
 import type { Session } from './session.js';
-import { ViewApi } from './view-api.js';
+import { QuorateApi } from './view-api.js';
 
 export const forecastTimeoutMs = 2000;
 /** What a stored pair has beside its key and value, roughly. */
@@ -28,7 +28,7 @@ export interface PlannedWrite extends Write {
   readonly source?: { readonly key: Bytes; readonly isDeleted: boolean } | undefined;
 }
 
-type Limit = QuotaRoom['limits'][number];
+type Limit = Headroom['limits'][number];
 type Sizes = { keys: number; liveBytes: number };
 type Cluster = Parameters<typeof pagesOf>[0];
 
@@ -44,9 +44,9 @@ class Projection {
   readonly #initial: ReadonlyMap<string, Sizes>;
   readonly #exceeded = new Map<string, { tenant: string; limit: Limit; needed: number }>();
 
-  constructor({ limits, tenants }: QuotaRoom) {
-    const ofText = (text: string) => chars(utf8(text));
-    this.#limits = limits.map((each) => ({ ...each, prefix: ofText(each.prefix), except: each.except.map(ofText) }));
+  constructor({ limits, tenants }: Headroom) {
+    const charsOf = (text: string) => chars(utf8(text));
+    this.#limits = limits.map((each) => ({ ...each, prefix: charsOf(each.prefix), except: each.except.map(charsOf) }));
     this.#initial = new Map(tenants.map(([name, keys, liveBytes]) => [atob(name), { keys, liveBytes }]));
   }
 
@@ -105,22 +105,22 @@ export interface BulkWrite {
   readonly target?: { readonly cluster: Cluster; get(path: string): Promise<unknown> };
 }
 
-async function roomOf(session: Session, { under, target }: Omit<BulkWrite, 'writes'>): Promise<QuotaRoom> {
+async function fetchQuotas(session: Session, { under, target }: Omit<BulkWrite, 'writes'>): Promise<Headroom> {
   const path = `/quorate/quota-room?under=${Buffer.from(under).toString('hex').replace(/../g, '%$&')}`;
-  const answer = target?.get(path) ?? new ViewApi(session, 'quotas').ask('GET', path, forecastTimeoutMs);
-  return { limits: [], tenants: [], rates: [], ...Object(await answer.catch(() => undefined)) };
+  const response = target?.get(path) ?? new QuorateApi(session, 'quotas').fetch('GET', path, forecastTimeoutMs);
+  return { limits: [], tenants: [], rates: [], ...Object(await response.catch(() => undefined)) };
 }
 
 export async function warnOfQuotas(session: Session, bulk: BulkWrite): Promise<void> {
   await session.channel();
-  const room = await roomOf(session, bulk);
-  if (room.limits.every(({ limit }) => limit === 'bytesPerSecond')) return;
+  const quotas = await fetchQuotas(session, bulk);
+  if (quotas.limits.every(({ limit }) => limit === 'bytesPerSecond')) return;
   try {
     // If it fits even with every key new, the destination need not be read.
-    const most = new Projection(room);
-    for await (const { key, put } of bulk.writes()) most.resize(chars(key), 0, sizeOf(key, put));
-    if (most.warnings.length === 0) return;
-    const { warnings } = await project(room, bulk.writes(), bulk.target?.cluster ?? session.bulkCaller());
+    const worstCase = new Projection(quotas);
+    for await (const { key, put } of bulk.writes()) worstCase.resize(chars(key), 0, sizeOf(key, put));
+    if (worstCase.warnings.length === 0) return;
+    const { warnings } = await project(quotas, bulk.writes(), bulk.target?.cluster ?? session.bulkCaller());
     for (const warning of warnings) session.output.err(warning);
   } catch (cause) {
     if (!(cause instanceof EtcdError)) throw cause;
@@ -128,10 +128,10 @@ export async function warnOfQuotas(session: Session, bulk: BulkWrite): Promise<v
   }
 }
 
-async function project(room: QuotaRoom, writes: AsyncIterable<PlannedWrite>, cluster: Cluster): Promise<Projection> {
-  const projection = new Projection(room);
+async function project(quotas: Headroom, writes: AsyncIterable<PlannedWrite>, cluster: Cluster): Promise<Projection> {
+  const projection = new Projection(quotas);
   const add = async (batch: readonly PlannedWrite[]) => {
-    const existing = await drive(lookUp(batch.map(({ key }) => key)), (txn) => cluster.call(kvService.txn, txn));
+    const existing = await runSteps(lookUp(batch.map(({ key }) => key)), (txn) => cluster.call(kvService.txn, txn));
     for (const [at, { key, put, modRevision, source }] of batch.entries())
       if (modRevision !== 0 || existing[at] === undefined)
         projection.resize(chars(key), sizeOf(key, existing[at]), sizeOf(key, put), source);
@@ -149,13 +149,13 @@ export async function warnOfLoad(
   load: { readonly keys: number; readonly bytesEach: number; readonly perSecond: number },
 ): Promise<void> {
   const under = utf8(prefix);
-  const room = await roomOf(session, { under });
-  for (const { rule, max } of room.rates)
+  const quotas = await fetchQuotas(session, { under });
+  for (const { rule, max } of quotas.rates)
     if (load.perSecond > max)
       session.output.err(
         `${warningStart} your user needs ${load.perSecond}, but may use ${max} (requestsPerSecond, rule ${rule}).\n`,
       );
-  const projection = new Projection(room);
+  const projection = new Projection(quotas);
   const bytes = pairBytes + under.length + load.bytesEach;
   projection.add(chars(under), { keys: load.keys, liveBytes: load.keys * bytes }, load.perSecond * bytes);
   for (const warning of projection.warnings) session.output.err(warning);

@@ -20,13 +20,13 @@ import type { Command, CommandLine, FlagValues, Output } from '../command-tree.j
 import { type Format, formats, isFormat } from '../formats.js';
 import { contextSettings, type Identity, identityOf, openChannel } from './connect.js';
 import { readVariables, variablesText } from './environment.js';
-import { badArguments, badFeature, errorText, exitCodeOf, isExpected, isUnanswered } from './failure.js';
-import { isAnsweredLocally, MemberCalls } from './member-calls.js';
+import { badArguments, badFeature, exitCodeOf, goErrorText, isExpected, isNoResponse } from './failure.js';
+import { isServedLocally, MemberCalls } from './member-calls.js';
 import { type Text, textBytes } from './output-text.js';
 import { formatted, type Printable } from './printable.js';
 import { closeInput, promptBeforeTyping } from './stdin.js';
 
-const reopenMs = 100;
+const retryDelayMs = 100;
 
 /** The default request size limit of etcd's clients. Servers accept 1.5 MiB by default. */
 const requestBytesMax = 2 * 1024 * 1024;
@@ -55,9 +55,9 @@ export class Session {
   }
 
   /** The argument of a command that takes exactly one. */
-  onlyArgument(refusal: string): string {
+  onlyArgument(message: string): string {
     const [word] = this.args;
-    if (word === undefined || this.args.length !== 1) throw badArguments(refusal);
+    if (word === undefined || this.args.length !== 1) throw badArguments(message);
     return word;
   }
 
@@ -110,17 +110,17 @@ export class Session {
     this.#isConfigured = true;
     const inherited = this.line.path.slice(0, -1).flatMap(({ flags }) => flags);
     const typed = new Map([...this.#flags].filter(([flag]) => this.line.given.has(flag)));
-    const ofVariables = readVariables(process.env, inherited, typed, (text, variable) =>
+    const fromEnv = readVariables(process.env, inherited, typed, (text, variable) =>
       this.warn(text, { 'environment-variable': variable }),
     );
-    this.#give(ofVariables);
-    this.#give(contextSettings(this));
+    this.#setFlags(fromEnv);
+    this.#setFlags(contextSettings(this));
     if (this.isOn('debug')) this.output.err(variablesText(inherited, this.#flags));
     if (!isFormat(this.text('write-out')))
       throw badFeature(`unsupported output format\nHint: use one of ${formats.join(', ')}.`);
   }
 
-  #give(values: FlagValues): void {
+  #setFlags(values: FlagValues): void {
     for (const [flag, value] of values) this.#flags.set(flag, value);
     this.#given = new Set([...this.#given, ...values.keys()]);
   }
@@ -179,7 +179,7 @@ export class Session {
     options: CallOptions = {},
     defaultBytesMax = requestBytesMax,
   ): Promise<Response> {
-    const isLocal = isAnsweredLocally(method, request as object);
+    const isLocal = isServedLocally(method, request as object);
     const caller = await (isLocal ? this.memberCalls() : this.channel());
     checkSize('trying to send', encode(method.request, request), this.number('max-request-bytes') || defaultBytesMax);
     const timeoutMs = this.durationMs('command-timeout');
@@ -192,7 +192,7 @@ export class Session {
       if (maxBytes > 0) checkSize('grpc: received', encode(method.response, response as Init<Response>), maxBytes);
       return response;
     } catch (cause) {
-      if (isUnanswered(cause)) this.warn('no answer', { error: cause.message });
+      if (isNoResponse(cause)) this.warn('no answer', { error: cause.message });
       throw cause;
     }
   }
@@ -212,18 +212,18 @@ export class Session {
     await this.#logIn();
     let { timeoutMs = this.durationMs('command-timeout') } = options;
     const endMs = performance.now() + timeoutMs;
-    for (let hasBegun = false; ; await sleep(reopenMs)) {
+    for (let hasStarted = false; ; await sleep(retryDelayMs)) {
       try {
         for await (const response of responsesTo(channel, method, request, { ...options, timeoutMs })) {
-          hasBegun = true;
+          hasStarted = true;
           yield response;
         }
         return;
       } catch (cause) {
-        if (hasBegun || !(cause instanceof EtcdError && isLeaderless(cause))) throw cause;
+        if (hasStarted || !(cause instanceof EtcdError && isLeaderless(cause))) throw cause;
         if (timeoutMs === 0) continue;
-        timeoutMs = Math.floor(endMs - performance.now()) - reopenMs;
-        if (timeoutMs < reopenMs) throw cause;
+        timeoutMs = Math.floor(endMs - performance.now()) - retryDelayMs;
+        if (timeoutMs < retryDelayMs) throw cause;
       }
     }
   }
@@ -232,8 +232,8 @@ export class Session {
     this.output.out(textBytes(text));
   }
 
-  show(shown: Printable): void {
-    this.print(formatted(shown, this.format));
+  show(printable: Printable): void {
+    this.print(formatted(printable, this.format));
   }
 
   warn(text: string, fields: Readonly<Record<string, string>>): void {
@@ -254,15 +254,15 @@ function checkSize(what: string, { length }: Bytes, maxBytes: number): void {
     throw new EtcdError(grpcCode.resourceExhausted, `${what} message larger than max (${length} vs. ${maxBytes})`);
 }
 
-type Act = (session: Session) => Promise<void>;
+type Action = (session: Session) => Promise<void>;
 
 /** Wraps a command's action: creates its session, reports errors and returns the exit code. */
-export function inSession(act: Act): NonNullable<Command['run']> {
+export function inSession(action: Action): NonNullable<Command['run']> {
   return async (args, flags, output, line) => {
     const session = new Session(args, flags, output, line);
     promptBeforeTyping(() => session.channel());
     try {
-      await act(session);
+      await action(session);
       session.warnOfUnusedFormat();
       return 0;
     } catch (cause) {
@@ -275,7 +275,7 @@ export function inSession(act: Act): NonNullable<Command['run']> {
 
 function report(cause: unknown, output: Output): number {
   if (!isExpected(cause)) throw cause;
-  const text = errorText(cause);
+  const text = goErrorText(cause);
   if (text !== '') output.err(`Error: ${text}\n`);
   return exitCodeOf(cause);
 }

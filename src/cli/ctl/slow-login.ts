@@ -5,7 +5,7 @@ import type { Channel } from '../../client/channel/channel.js';
 import { EtcdError } from '../../client/errors.js';
 import { maintenanceService } from '../../gen/api.js';
 import { grpcCode } from '../../wire/grpc/service.js';
-import { exitCode, Failure, isUnanswered } from './failure.js';
+import { exitCode, Failure, isNoResponse } from './failure.js';
 
 export interface LoginOptions extends CallOptions {
   readonly endpoint: string;
@@ -35,26 +35,26 @@ export async function waitWhileResponsive<T>(
   attempt: (via: LoginOptions) => Promise<T>,
 ): Promise<T> {
   if (via.loginMs === undefined) return attempt(via);
-  const ending = new AbortController();
-  const { signal } = ending;
-  let hasAnswered = false;
-  async function untilSilent(): Promise<never> {
+  const controller = new AbortController();
+  const { signal } = controller;
+  let hasResponded = false;
+  async function probe(): Promise<never> {
     for (;;) {
       await setTimeout(probeEveryMs, undefined, { signal });
       // An authentication error also proves that the member is alive.
       await channel.call(maintenanceService.status, {}, { ...via, token: '', requireLeader, signal }).catch((cause) => {
-        if (signal.aborted || isUnanswered(cause)) throw cause;
+        if (signal.aborted || isNoResponse(cause)) throw cause;
       });
-      hasAnswered = true;
+      hasResponded = true;
     }
   }
   const attempted = attempt({ ...via, timeoutMs: via.loginMs }).catch((cause: unknown) => {
-    const isLate = cause instanceof EtcdError && cause.code === grpcCode.deadlineExceeded;
-    throw isLate && hasAnswered ? new SlowLogin(via.endpoint) : cause;
+    const isTimeout = cause instanceof EtcdError && cause.code === grpcCode.deadlineExceeded;
+    throw isTimeout && hasResponded ? new SlowLogin(via.endpoint) : cause;
   });
   try {
-    return await Promise.race([attempted, untilSilent()]);
+    return await Promise.race([attempted, probe()]);
   } finally {
-    ending.abort();
+    controller.abort();
   }
 }

@@ -1,6 +1,6 @@
 /** Reads standard input, either all at once or line by line. */
 
-import { encodingOf, savedText } from '../../base/saved-text.js';
+import { decodeTextFile, encodingOf } from '../../base/saved-text.js';
 import { invalidInput } from './failure.js';
 
 let input: AsyncIterator<Buffer> | undefined;
@@ -8,9 +8,12 @@ let unread: Buffer = Buffer.alloc(0);
 let lineNumber = 0;
 let prompt = async (): Promise<unknown> => undefined;
 
-/** A terminal that is being read, or has sent Ctrl-D, cannot be asked for a password any more. So `ask` runs before that. */
-export function promptBeforeTyping(ask: () => Promise<unknown>): void {
-  prompt = ask;
+/**
+ * A terminal that is being read, or has sent Ctrl-D, cannot be asked for a password any more. So `callback` runs before
+ * that.
+ */
+export function promptBeforeTyping(callback: () => Promise<unknown>): void {
+  prompt = callback;
 }
 
 export const hasReadInput = (): boolean => input !== undefined;
@@ -57,7 +60,7 @@ export async function peekLine(): Promise<string> {
 }
 
 function decode(bytes: Uint8Array): string {
-  const text = savedText(bytes, lineNumber);
+  const text = decodeTextFile(bytes, lineNumber);
   if (!text.ok) throw invalidInput(`standard input: ${text.why}`);
   return text.value;
 }

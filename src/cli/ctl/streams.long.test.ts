@@ -20,10 +20,10 @@ async function ctl(endpoints: readonly string[], ...args: string[]): Promise<str
 
 const expired = encode(LeaseKeepAliveResponse, { ID: 1n, TTL: 0 });
 
-for (const refusal of ['noLeader', 'notPrimaryLessor', 'notSupportedForLearner'] as const)
-  test(`after ${refusal}, a stream goes to the next member`, async () => {
+for (const error of ['noLeader', 'notPrimaryLessor', 'notSupportedForLearner'] as const)
+  test(`after ${error}, a stream goes to the next member`, async () => {
     await using member = await startMember();
-    await using first = await ScriptedServer.start(paths, () => refusal);
+    await using first = await ScriptedServer.start(paths, () => error);
     const [, lease = ''] = (await ctl([member.clientUrl], 'lease', 'grant', '600')).split(' ');
     await ctl([member.clientUrl], 'put', 'a', '1');
     const both = [first.url, member.clientUrl];
@@ -65,12 +65,12 @@ test('a stream that has begun is not repeated', async () => {
   equal(server.calls.length, 1);
 });
 
-for (const answer of ['silence', 'timeout'] as const)
-  test(`keep-alive leaves a member after ${answer}`, async () => {
+for (const behavior of ['silence', 'timeout'] as const)
+  test(`keep-alive leaves a member after ${behavior}`, async () => {
     await using first: ScriptedServer = await ScriptedServer.start(paths, (_, call) => {
       const renewed = encode(LeaseKeepAliveResponse, { ID: 1n, TTL: 3 });
       if (first.calls.length === 1) call.send(renewed, 0, renewed.length);
-      return answer;
+      return behavior;
     });
     await using second = await ScriptedServer.start(paths, (_, call) => void call.send(expired));
     match(await ctl([first.url, second.url], 'lease', 'keep-alive', '1'), /TTL\(3\)\n.*expired or revoked/);
@@ -78,8 +78,8 @@ for (const answer of ['silence', 'timeout'] as const)
 
 test('keep-alive accepts answers that take longer than a third of the TTL', async () => {
   await using server: ScriptedServer = await ScriptedServer.start(paths, (_, call) => {
-    const answer = encode(LeaseKeepAliveResponse, { ID: 1n, TTL: server.calls.length === 1 ? 6 : 0 });
-    setTimeout(() => call.send(answer, 0, answer.length), 2200).unref();
+    const response = encode(LeaseKeepAliveResponse, { ID: 1n, TTL: server.calls.length === 1 ? 6 : 0 });
+    setTimeout(() => call.send(response, 0, response.length), 2200).unref();
     return 'silence';
   });
   match(await ctl([server.url], 'lease', 'keep-alive', '1'), /TTL\(6\)\n.*expired or revoked/);

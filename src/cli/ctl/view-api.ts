@@ -3,13 +3,13 @@ import { parseJson } from '../../base/json.js';
 import { visibleText } from '../../base/visible-text.js';
 import { EtcdError } from '../../client/errors.js';
 import { authService } from '../../gen/api.js';
-import { pageHeader } from '../../http/page-requests.js';
+import { dashboardHeader } from '../../http/page-requests.js';
 import { endpointsOf } from './connect.js';
-import { errorText, exitCode, Failure } from './failure.js';
+import { exitCode, Failure, goErrorText } from './failure.js';
 import { requestAt } from './metrics.js';
 import type { Session } from './session.js';
 
-export class ViewApi {
+export class QuorateApi {
   readonly #session: Session;
   /** Names the requested information in error messages. */
   readonly #subject: string;
@@ -24,17 +24,17 @@ export class ViewApi {
     this.#endpoints = preferred;
   }
 
-  async ask(method: string, path: string, timeoutMs = this.#session.durationMs('command-timeout')): Promise<unknown> {
-    let [why, isRefused] = ['', false];
+  async fetch(method: string, path: string, timeoutMs = this.#session.durationMs('command-timeout')): Promise<unknown> {
+    let [reason, isDenied] = ['', false];
     for (const endpoint of new Set([...this.#endpoints, ...(await endpointsOf(this.#session))])) {
       const send = () =>
         requestAt(this.#session, endpoint, {
           method,
           path,
           timeoutMs,
-          // The member accepts certificate authentication here only if `pageHeader` is present.
-          headers: { [pageHeader]: 'quoratectl', ...(this.#token !== '' && { Authorization: this.#token }) },
-        }).catch((cause: unknown) => ({ status: 0, body: errorText(cause) }));
+          // The member accepts certificate authentication here only if `dashboardHeader` is present.
+          headers: { [dashboardHeader]: 'quoratectl', ...(this.#token !== '' && { Authorization: this.#token }) },
+        }).catch((cause: unknown) => ({ status: 0, body: goErrorText(cause) }));
       let reply = await send();
       if ([401, 403].includes(reply.status) && (await this.#logIn())) reply = await send();
       if (reply.status === 200) {
@@ -42,11 +42,11 @@ export class ViewApi {
         return parseJson(reply.body);
       }
       // A refusal says more than a later endpoint that is down.
-      if (isRefused) continue;
-      isRefused = reply.status === 403;
-      why = `${endpoint}: ${reply.status === 404 ? 'the endpoint is etcd, a proxy or an older Quorate release' : reply.body.trim().slice(0, 400)}`;
+      if (isDenied) continue;
+      isDenied = reply.status === 403;
+      reason = `${endpoint}: ${reply.status === 404 ? 'the endpoint is etcd, a proxy or an older Quorate release' : reply.body.trim().slice(0, 400)}`;
     }
-    throw new Failure(visibleText(`cannot fetch ${this.#subject} from ${why}`), exitCode.error);
+    throw new Failure(visibleText(`cannot fetch ${this.#subject} from ${reason}`), exitCode.error);
   }
 
   async #logIn(): Promise<boolean> {

@@ -26,16 +26,16 @@ export function memberConfigsOf(
 }
 
 /** Returns one line for each port that is not free. */
-export async function portFaults(configs: readonly MemberConfig[]): Promise<readonly string[]> {
-  const wanted = configs.flatMap(({ name, clientPort, peerPort }) => [
+export async function checkPorts(configs: readonly MemberConfig[]): Promise<readonly string[]> {
+  const ports = configs.flatMap(({ name, clientPort, peerPort }) => [
     { port: clientPort, what: `clients of ${name}` },
     { port: peerPort, what: `peers of ${name}` },
   ]);
-  const asked = wanted.map(async ({ port, what }) => {
-    const why = await portError(port);
-    return why === undefined ? [] : [`port ${port} (${what}) ${why}`];
+  const checks = ports.map(async ({ port, what }) => {
+    const reason = await portError(port);
+    return reason === undefined ? [] : [`port ${port} (${what}) ${reason}`];
   });
-  return (await Promise.all(asked)).flat();
+  return (await Promise.all(checks)).flat();
 }
 
 export class DevCluster {
@@ -64,7 +64,7 @@ export class DevCluster {
   }
 
   /** Resolves `2`, `m2`, `leader` or `all`. Returns an error text if no member matches. */
-  async named(word: string | undefined): Promise<readonly MemberProcess[] | string> {
+  async select(word: string | undefined): Promise<readonly MemberProcess[] | string> {
     if (word === undefined) return `which member? ${this.members.map(({ name }) => name).join(', ')}, leader or all`;
     if (word === 'all') return this.members;
     if (word === 'leader') {

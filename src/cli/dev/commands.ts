@@ -9,7 +9,7 @@ export type Print = (text: string) => void;
 interface Command {
   readonly usage: string;
   readonly about: string;
-  run(cluster: DevCluster, word: string | undefined, say: Print): Promise<void>;
+  run(cluster: DevCluster, word: string | undefined, print: Print): Promise<void>;
 }
 
 /** Runs `act` on each selected member, one after the other, and reports what was done. */
@@ -17,10 +17,10 @@ function eachMember(usage: string, about: string, act: (member: MemberProcess) =
   const command: Command = {
     usage,
     about,
-    async run(cluster, word, say) {
-      const meant = await cluster.named(word);
-      if (typeof meant === 'string') return say(meant);
-      for (const member of meant) say(`${member.name} ${await act(member)}`);
+    async run(cluster, word, print) {
+      const selected = await cluster.select(word);
+      if (typeof selected === 'string') return print(selected);
+      for (const member of selected) print(`${member.name} ${await act(member)}`);
     },
   };
   return command;
@@ -30,23 +30,23 @@ export const commands: Readonly<Record<string, Command>> = {
   status: {
     usage: 'status',
     about: 'show role, term, index and revision of each member',
-    async run(cluster, _word, say) {
-      for (const line of statusTable(await cluster.statuses()).split('\n')) say(line);
+    async run(cluster, _word, print) {
+      for (const line of statusTable(await cluster.statuses()).split('\n')) print(line);
     },
   },
   leader: {
     usage: 'leader [N]',
     about: 'show the leader, or transfer leadership to member N',
-    async run(cluster, word, say) {
+    async run(cluster, word, print) {
       const statuses = await cluster.statuses();
       const leader = await leaderAmong(statuses);
-      if (leader === undefined) return say('there is no leader');
-      if (word === undefined) return say(`${leader.name} is the leader`);
-      const meant = await cluster.named(word);
-      if (typeof meant === 'string') return say(meant);
-      const target = statuses.find(({ member }) => member === meant[0]);
-      const failed = target === undefined ? 'there is no such member' : await moveLeader(leader, target);
-      say(failed === undefined ? `${meant[0]?.name} is now the leader` : `leadership transfer failed: ${failed}`);
+      if (leader === undefined) return print('there is no leader');
+      if (word === undefined) return print(`${leader.name} is the leader`);
+      const selected = await cluster.select(word);
+      if (typeof selected === 'string') return print(selected);
+      const target = statuses.find(({ member }) => member === selected[0]);
+      const error = target === undefined ? 'there is no such member' : await moveLeader(leader, target);
+      print(error === undefined ? `${selected[0]?.name} is now the leader` : `leadership transfer failed: ${error}`);
     },
   },
   kill: eachMember('kill N', 'kill member N immediately, simulating a crash', async (member) => {
@@ -78,8 +78,8 @@ export const commands: Readonly<Record<string, Command>> = {
   help: {
     usage: 'help',
     about: 'show this help',
-    async run(_cluster, _word, say) {
-      for (const line of helpLines()) say(line);
+    async run(_cluster, _word, print) {
+      for (const line of helpLines()) print(line);
     },
   },
 };
@@ -94,11 +94,11 @@ export function helpLines(): readonly string[] {
 }
 
 /** Runs one typed line. The caller handles `quit`. */
-export async function runCommand(line: string, cluster: DevCluster, say: Print): Promise<void> {
+export async function runCommand(line: string, cluster: DevCluster, print: Print): Promise<void> {
   const [name = '', word, ...more] = line.trim().split(/\s+/);
   if (name === '') return;
   const command = Object.hasOwn(commands, name) ? commands[name] : undefined;
-  if (command === undefined) return say(`'${name}' is not a command; type help for a list`);
-  if (more.length > 0) return say(`too many arguments; ${command.usage}`);
-  await command.run(cluster, word, say);
+  if (command === undefined) return print(`'${name}' is not a command; type help for a list`);
+  if (more.length > 0) return print(`too many arguments; ${command.usage}`);
+  await command.run(cluster, word, print);
 }

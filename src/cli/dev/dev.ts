@@ -7,14 +7,14 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { createInterface, type Interface } from 'node:readline';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { idToHex } from '../../base/ids.js';
 import { shellCommand } from '../../base/shell-word.js';
 import { memberIdOf } from '../../cluster/ids.js';
 import { reopenOutputPipes } from '../../host/process/output-pipes.js';
 import { ctlInvocation } from '../ctl-invocation.js';
 import { makeCertificates } from './certificates.js';
-import { clusterToken, DevCluster, memberConfigsOf, portFaults } from './cluster.js';
+import { checkPorts, clusterToken, DevCluster, memberConfigsOf } from './cluster.js';
 import { runCommand } from './commands.js';
 import { Demo } from './demo.js';
 import type { MemberConfig, MemberProcess } from './member-process.js';
@@ -34,12 +34,12 @@ export async function runDev(argv: readonly string[]): Promise<void> {
     process.stdout.write(devHelp);
     return;
   }
-  if (read.kind === 'wrong') return end(`quorate dev: ${read.why}\n\n${devHelp}`, 2);
+  if (read.kind === 'invalid') return fail(`quorate dev: ${read.reason}\n\n${devHelp}`, 2);
   const { options } = read;
-  const ports = await portFaults(memberConfigsOf(options, ''));
-  if (ports.length > 0) {
-    const lines = ports.map((fault) => `quorate dev: ${fault}\n`).join('');
-    return end(`${lines}Choose another --base-port, or stop the process that uses the port.\n`, 1);
+  const errors = await checkPorts(memberConfigsOf(options, ''));
+  if (errors.length > 0) {
+    const lines = errors.map((error) => `quorate dev: ${error}\n`).join('');
+    return fail(`${lines}Choose another --base-port, or stop the process that uses the port.\n`, 1);
   }
   try {
     const dir = options.dataDir === undefined ? mkdtempSync(join(tmpdir(), 'quorate-dev-')) : resolve(options.dataDir);
@@ -47,7 +47,7 @@ export async function runDev(argv: readonly string[]): Promise<void> {
     checkTls(dir, options.tls);
     await new Session(options, dir).run();
   } catch (cause) {
-    end(`quorate dev: ${faultText(cause)}\n`, 1);
+    fail(`quorate dev: ${errorText(cause)}\n`, 1);
   }
 }
 
@@ -59,7 +59,7 @@ function checkTls(dir: string, tls: boolean): void {
   );
 }
 
-function end(text: string, exitCode: number): void {
+function fail(text: string, exitCode: number): void {
   process.stderr.write(text);
   process.exitCode = exitCode;
 }
@@ -94,7 +94,8 @@ class Session {
     this.#cluster = new DevCluster(this.#configs, options, {
       line: (member, line) => this.#memberLine(member, line),
       killed: (member) => this.#restartInDemo(member),
-      ended: (member, how) => this.#say(`${member.name} exited ${how}; type "restart ${member.name}" to bring it back`),
+      exited: (member, how) =>
+        this.#status(`${member.name} exited ${how}; type "restart ${member.name}" to bring it back`),
     });
     const isTerminal = process.stdout.isTTY === true;
     this.#view = {
@@ -117,27 +118,27 @@ class Session {
   }
 
   #listen(): void {
-    const isTyped = process.stdin.isTTY === true && process.stdout.isTTY === true;
-    const input = createInterface({ input: process.stdin, ...(isTyped && { output: process.stdout, prompt }) });
+    const isInteractive = process.stdin.isTTY === true && process.stdout.isTTY === true;
+    const input = createInterface({ input: process.stdin, ...(isInteractive && { output: process.stdout, prompt }) });
     this.#input = input;
-    let before = Promise.resolve();
+    let queue = Promise.resolve();
     input.on('line', (line) => {
-      before = before.then(() => this.#typed(line));
+      queue = queue.then(() => this.#onCommand(line));
     });
     // In a terminal, readline delivers Ctrl-C here instead of as a signal.
     input.on('SIGINT', () => this.#close());
-    if (!isTyped) return;
+    if (!isInteractive) return;
     input.on('close', () => this.#close());
     input.prompt();
   }
 
-  async #typed(line: string): Promise<void> {
+  async #onCommand(line: string): Promise<void> {
     if (this.#closing !== undefined) return;
     if (line.trim() === 'quit' || line.trim() === 'exit') return this.#close();
     try {
-      await runCommand(line, this.#cluster, (text) => this.#say(text));
+      await runCommand(line, this.#cluster, (text) => this.#status(text));
     } catch (cause) {
-      this.#say(faultText(cause));
+      this.#status(errorText(cause));
     }
     this.#input?.prompt(true);
   }
@@ -160,17 +161,17 @@ class Session {
     if (this.#options.auth && first !== undefined) await enableAuth(first);
     if (this.#options.demo) await this.#startDemo();
     const leader = await leaderAmong(await this.#cluster.statuses());
-    this.#say(
+    this.#status(
       `all ${this.#configs.length} members serve${leader === undefined ? '' : `, ${leader.name} leads`}; type help`,
     );
     if (this.#options.demo)
-      this.#say(`open ${first?.clientUrl}/ui/, then type "kill leader" here to watch an election`);
+      this.#status(`open ${first?.clientUrl}/ui/, then type "kill leader" here to watch an election`);
   }
 
   async #startDemo(): Promise<void> {
     if (this.#closing !== undefined) return;
     this.#demo = new Demo(this.#configs);
-    await this.#demo.start().catch((cause) => this.#say(`the demo did not start: ${faultText(cause)}`));
+    await this.#demo.start().catch((cause) => this.#status(`the demo did not start: ${errorText(cause)}`));
   }
 
   /** Acts as a supervisor would, so that a dashboard that the killed member served also gets to show the new leader. */
@@ -179,25 +180,25 @@ class Session {
     const other = this.#cluster.members.find(({ state }) => state === 'running');
     const meanwhile = other === undefined ? '' : `; meanwhile, ${other.config.clientUrl}/ui/ shows the cluster`;
     // This follows the response to the command.
-    setImmediate(() => this.#say(`${member.name} restarts in ${demoRestartSeconds} s${meanwhile}`));
+    setImmediate(() => this.#status(`${member.name} restarts in ${demoRestartSeconds} s${meanwhile}`));
     const restart = () => {
       if (member.state !== 'killed' || this.#closing !== undefined) return;
       member.start();
-      this.#say(`${member.name} started`);
+      this.#status(`${member.name} started`);
     };
     clearTimeout(this.#restarts.get(member));
     this.#restarts.set(member, setTimeout(restart, demoRestartSeconds * 1000).unref());
   }
 
-  #say(text: string): void {
+  #status(text: string): void {
     this.#print(statusLine(text, this.#view));
   }
 
   /** Prints a line above the prompt, preserving what the user is typing. */
   #print(line: string): void {
-    const isTyped = this.#input?.terminal === true && this.#closing === undefined;
-    process.stdout.write(isTyped ? `\r\x1b[K${line}\n` : `${line}\n`);
-    if (isTyped) this.#input?.prompt(true);
+    const isInteractive = this.#input?.terminal === true && this.#closing === undefined;
+    process.stdout.write(isInteractive ? `\r\x1b[K${line}\n` : `${line}\n`);
+    if (isInteractive) this.#input?.prompt(true);
   }
 
   #close(): void {
@@ -205,7 +206,7 @@ class Session {
   }
 
   async #stop(): Promise<void> {
-    this.#say('stopping all members');
+    this.#status('stopping all members');
     await this.#demo?.stop();
     // A temporary data directory is deleted anyway, so its members need no clean shutdown.
     if (this.#options.dataDir === undefined) await this.#cluster.kill();
@@ -221,9 +222,9 @@ class Session {
 function introduction({ dataDir, auth }: DevOptions, configs: readonly MemberConfig[], dir: string): readonly string[] {
   const endpoints = configs.map(({ clientUrl }) => clientUrl).join(',');
   const flags = { endpoints, ...configs[0]?.certificates?.clientFlags, user: auth && rootLogin };
-  const kept = dataDir === undefined ? ', removed on exit' : '';
+  const suffix = dataDir === undefined ? ', removed on exit' : '';
   return [
-    `${configs.length === 1 ? 'A member' : `A cluster of ${configs.length} members`}, data in ${dir}${kept}`,
+    `${configs.length === 1 ? 'A member' : `A cluster of ${configs.length} members`}, data in ${dir}${suffix}`,
     '',
     ...configs.map(({ name, clientUrl, peerUrl }) => `  ${name}  clients ${clientUrl}  peers ${peerUrl}`),
     '',

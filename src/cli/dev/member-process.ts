@@ -29,7 +29,7 @@ export interface MemberListener {
   /** Called when the user has killed the process. */
   killed(member: MemberProcess): void;
   /** Called when the process exits unexpectedly. */
-  ended(member: MemberProcess, how: string): void;
+  exited(member: MemberProcess, how: string): void;
 }
 
 const program = fileURLToPath(new URL('./child.js', import.meta.url));
@@ -76,7 +76,7 @@ export class MemberProcess {
     for (const stream of [child.stdout, child.stderr]) {
       if (stream !== null) createInterface({ input: stream }).on('line', (line) => this.#listener.line(this, line));
     }
-    this.#exited = once(child, 'exit').then(([code, signal]) => this.#ended(child, code, signal));
+    this.#exited = once(child, 'exit').then(([code, signal]) => this.#onExit(child, code, signal));
   }
 
   /** Shuts the member down cleanly. */
@@ -85,9 +85,9 @@ export class MemberProcess {
     this.resume();
     this.state = 'stopped';
     if (this.#child?.connected === true) this.#child.disconnect();
-    const late = setTimeout(() => this.#child?.kill('SIGKILL'), timeoutMs);
+    const killTimer = setTimeout(() => this.#child?.kill('SIGKILL'), timeoutMs);
     await this.#exited;
-    clearTimeout(late);
+    clearTimeout(killTimer);
   }
 
   /** Kills the member immediately, simulating a crash. */
@@ -121,14 +121,14 @@ export class MemberProcess {
     this.#waker = undefined;
   }
 
-  #ended(child: ChildProcess, code: unknown, signal: unknown): void {
+  #onExit(child: ChildProcess, code: unknown, signal: unknown): void {
     if (child !== this.#child) return;
     this.#child = undefined;
     this.#dismissWaker();
     if (this.state === 'killed') this.#listener.killed(this);
     if (!this.isAlive) return;
     this.state = 'ended';
-    this.#listener.ended(this, signal === null ? `with code ${code}` : `on ${signal}`);
+    this.#listener.exited(this, signal === null ? `with code ${code}` : `on ${signal}`);
   }
 }
 

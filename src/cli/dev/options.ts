@@ -21,7 +21,7 @@ export interface DevOptions {
 export type DevArguments =
   | { readonly kind: 'run'; readonly options: DevOptions }
   | { readonly kind: 'help' }
-  | { readonly kind: 'wrong'; readonly why: string };
+  | { readonly kind: 'invalid'; readonly reason: string };
 
 export const demoRestartSeconds = 10;
 const membersMax = 9;
@@ -65,23 +65,23 @@ export function parseDevArguments(argv: readonly string[]): DevArguments {
   try {
     values = read(own);
   } catch (cause) {
-    return { kind: 'wrong', why: cause instanceof Error ? (cause.message.split('. ')[0] ?? '') : String(cause) };
+    return { kind: 'invalid', reason: cause instanceof Error ? (cause.message.split('. ')[0] ?? '') : String(cause) };
   }
   if (values.help) return { kind: 'help' };
   const members = Number(values.members);
   if (!Number.isInteger(members) || members < 1 || members > membersMax) {
-    return { kind: 'wrong', why: `--members must be a number from 1 to ${membersMax}, not '${values.members}'` };
+    return { kind: 'invalid', reason: `--members must be a number from 1 to ${membersMax}, not '${values.members}'` };
   }
   const basePort = Number(values['base-port']);
   const lastPort = basePort + 2 * members - 1;
   if (!Number.isInteger(basePort) || basePort < 1 || lastPort > portMax) {
     return {
-      kind: 'wrong',
-      why: `--base-port must be a port number low enough for ${members} members: '${values['base-port']}'`,
+      kind: 'invalid',
+      reason: `--base-port must be a port number low enough for ${members} members: '${values['base-port']}'`,
     };
   }
   const logs = logsShown.find((each) => each === values.logs);
-  if (logs === undefined) return { kind: 'wrong', why: `--logs must be one of ${logsShown.join(', ')}` };
+  if (logs === undefined) return { kind: 'invalid', reason: `--logs must be one of ${logsShown.join(', ')}` };
   const dataDir = values['data-dir'] === '' ? undefined : values['data-dir'];
   return {
     kind: 'run',

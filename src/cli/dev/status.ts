@@ -1,5 +1,5 @@
 /** Status of the members of `quorate dev`, fetched through the client API. */
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { idToHex, noMember } from '../../base/ids.js';
 import { silentLogger } from '../../base/logger.js';
 import { maintenanceService, type StatusResponse } from '../../gen/api.js';
@@ -14,24 +14,24 @@ const moveTimeoutMs = 10_000;
 
 export type MemberStatus =
   | { readonly ok: true; readonly member: MemberProcess; readonly status: StatusResponse }
-  | { readonly ok: false; readonly member: MemberProcess; readonly why: string };
+  | { readonly ok: false; readonly member: MemberProcess; readonly reason: string };
 
 export function statusesOf(members: readonly MemberProcess[]): Promise<readonly MemberStatus[]> {
   return Promise.all(members.map(statusOf));
 }
 
 async function statusOf(member: MemberProcess): Promise<MemberStatus> {
-  if (member.state !== 'running') return { ok: false, member, why: member.state };
+  if (member.state !== 'running') return { ok: false, member, reason: member.state };
   try {
     using client = clientOf(member.config);
     await client.logIn();
     const status = await client.call(maintenanceService.status, {}, { timeoutMs });
     return { ok: true, member, status };
   } catch (cause) {
-    const what = /user name is empty|authentication failed/.test(faultText(cause))
+    const what = /user name is empty|authentication failed/.test(errorText(cause))
       ? 'requires a login'
       : 'is not responding';
-    return { ok: false, member, why: `${what}: ${faultText(cause)}` };
+    return { ok: false, member, reason: `${what}: ${errorText(cause)}` };
   }
 }
 
@@ -58,14 +58,14 @@ function isLeader({ header, leader }: StatusResponse): boolean {
 
 /** Transfers leadership. Returns an error message on failure. */
 export async function moveLeader(from: MemberProcess, to: MemberStatus): Promise<string | undefined> {
-  if (!to.ok) return `${to.member.name} ${to.why}`;
+  if (!to.ok) return `${to.member.name} ${to.reason}`;
   try {
     using client = clientOf(from.config);
     const targetID = to.status.header?.memberId ?? noMember;
     await client.call(maintenanceService.moveLeader, { targetID }, { timeoutMs: moveTimeoutMs });
     return undefined;
   } catch (cause) {
-    return faultText(cause);
+    return errorText(cause);
   }
 }
 
@@ -87,7 +87,7 @@ export function statusTable(statuses: readonly MemberStatus[]): string {
 
 function statusRow(each: MemberStatus): readonly string[] {
   const { name, config } = each.member;
-  if (!each.ok) return [name, each.why, '', '', '', '', '', '', config.clientUrl];
+  if (!each.ok) return [name, each.reason, '', '', '', '', '', '', config.clientUrl];
   const { header, isLearner, leader, raftTerm, raftIndex, dbSize, errors } = each.status;
   const role = isLearner
     ? 'learner'

@@ -27,7 +27,7 @@ const levelColors: Readonly<Record<string, string>> = {
  * Fields to omit after the message. The first four are shown elsewhere in the line, and the rest are noise in `quorate
  * dev`.
  */
-const leftOut = new Set(['level', 'ts', 'logger', 'msg', 'caller', 'stacktrace', 'cluster-id', 'local-member-id']);
+const omitted = new Set(['level', 'ts', 'logger', 'msg', 'caller', 'stacktrace', 'cluster-id', 'local-member-id']);
 const levelWidth = 5;
 /** Shorter IDs are not replaced by names, because they could match unrelated text. */
 const minIdLength = 8;
@@ -38,12 +38,12 @@ type Piece = { readonly text: string; readonly color: string };
 export function memberLine(name: string, index: number, line: string, options: ViewOptions): string {
   const memberColor = memberColors[index % memberColors.length] ?? '';
   const pieces: Piece[] = [{ text: `${name} │ `, color: memberColor }, ...piecesOf(line)];
-  return joined(pieces, options);
+  return render(pieces, options);
 }
 
 /** Formats a line from `quorate dev` itself. */
 export function statusLine(text: string, options: ViewOptions): string {
-  return joined([{ text: `── ${text}`, color: '\x1b[1m' }], { ...options, columns: Number.POSITIVE_INFINITY });
+  return render([{ text: `── ${text}`, color: '\x1b[1m' }], { ...options, columns: Number.POSITIVE_INFINITY });
 }
 
 /** Returns the message of a member's log line as `Log` writes it, or undefined for any other output. */
@@ -52,7 +52,7 @@ export function messageOf(line: string): string | undefined {
   return fields === undefined ? undefined : scalarText(fields.msg);
 }
 
-const moves =
+const clusterEvents =
   /elected leader|lost leader|changed leader|became leader|ready to serve|(added|removed|promoted|updated) member|snapshot|closed etcd|cluster version|lease|alarm|corrupt/;
 /** Warnings to hide, because they matter only in production or repeat what another line says. */
 const knownWarnings =
@@ -79,7 +79,7 @@ export function isNotable(line: string): boolean {
   const fields = fieldsOf(line);
   if (fields === undefined) return true;
   const message = scalarText(fields.msg);
-  return fields.level === 'info' ? moves.test(message) : !knownWarnings.test(message);
+  return fields.level === 'info' ? clusterEvents.test(message) : !knownWarnings.test(message);
 }
 
 function piecesOf(line: string): readonly Piece[] {
@@ -89,11 +89,11 @@ function piecesOf(line: string): readonly Piece[] {
   const time = scalarText(fields.ts).slice(11, 23);
   const logger = fields.logger === undefined ? '' : `${scalarText(fields.logger)}: `;
   const color = levelColors[level] ?? '';
-  const rest = Object.entries(fields).filter(([name]) => !leftOut.has(name));
+  const rest = Object.entries(fields).filter(([name]) => !omitted.has(name));
   return [
     { text: `${time} `, color: dim },
     { text: `${level.padEnd(levelWidth)} ${logger}${scalarText(fields.msg)}`, color },
-    { text: rest.map(([name, value]) => `  ${name}=${shown(value)}`).join(''), color: dim },
+    { text: rest.map(([name, value]) => `  ${name}=${formatValue(value)}`).join(''), color: dim },
   ];
 }
 
@@ -103,17 +103,17 @@ function fieldsOf(line: string): Readonly<Record<string, unknown>> | undefined {
   return typeof value === 'object' && value !== null && 'msg' in value && 'level' in value ? { ...value } : undefined;
 }
 
-function shown(value: unknown): string {
+function formatValue(value: unknown): string {
   if (typeof value !== 'object' || value === null) return String(value);
-  return Array.isArray(value) ? value.map(shown).join(',') : JSON.stringify(value);
+  return Array.isArray(value) ? value.map(formatValue).join(',') : JSON.stringify(value);
 }
 
-function joined(pieces: readonly Piece[], { color, columns }: ViewOptions): string {
+function render(pieces: readonly Piece[], { color, columns }: ViewOptions): string {
   let left = columns;
   let line = '';
   for (const piece of pieces) {
-    const whole = visibleText(piece.text.replaceAll('\t', ' '));
-    const text = whole.length > left ? `${whole.slice(0, Math.max(0, left - 1))}…` : whole;
+    const full = visibleText(piece.text.replaceAll('\t', ' '));
+    const text = full.length > left ? `${full.slice(0, Math.max(0, left - 1))}…` : full;
     if (left <= 0 || text === '') break;
     left -= text.length;
     line += color && piece.color !== '' ? `${piece.color}${text}${reset}` : text;

@@ -6,7 +6,7 @@
  */
 
 import { randomUUID } from 'node:crypto';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { silentLogger } from '../../base/logger.js';
 import { visibleText } from '../../base/visible-text.js';
 import { RegistryClient } from '../../host/bootstrap/discovery/registry-client.js';
@@ -82,11 +82,11 @@ async function withRegistry(
     output.out(await use(registry));
     return 0;
   } catch (cause) {
-    return failed(output, faultText(cause));
+    return failed(output, errorText(cause));
   }
 }
 
-function failed(output: Output, why: string): number {
-  output.err(`Error: ${why}\n`);
+function failed(output: Output, reason: string): number {
+  output.err(`Error: ${reason}\n`);
   return 1;
 }

@@ -1,7 +1,7 @@
 /** Parses the flags of `quorate grpc-proxy start`, using etcd's error messages where they exist. */
-import { type Parsed, parseDurationMs, parsed, quote, refused } from '../../base/go-text.js';
+import { type Parsed, parseDurationMs, parsed, parseFailure, quote } from '../../base/go-text.js';
 import { splitHostPort } from '../../base/urls.js';
-import { cipherFault } from '../../net/tls/cipher-suites.js';
+import { checkCipherSuites } from '../../net/tls/cipher-suites.js';
 import type { TlsSettings, TlsVersion } from '../../net/tls/tls-settings.js';
 import type { FlagValues } from '../command-tree.js';
 
@@ -26,7 +26,7 @@ export interface GrpcProxySettings {
   readonly hasPprof: boolean;
   readonly sentBytesMax: number;
   readonly receivedBytesMax: number;
-  readonly ofClients: {
+  readonly clientLimits: {
     readonly minTimeMs: number;
     readonly intervalMs: number;
     readonly timeoutMs: number;
@@ -55,8 +55,8 @@ export function readGrpcProxySettings(flags: FlagValues): Parsed<GrpcProxySettin
   const file = (name: string): string | undefined => value(name) || undefined;
   const list = (name: string): readonly string[] => value(name).split(',').filter(Boolean);
   const ms = (name: string): number => parseDurationMs(value(name)) ?? 0;
-  const why = faultOf(value, list('listen-cipher-suites'));
-  if (why !== undefined) return refused(why);
+  const error = validateFlags(value, list('listen-cipher-suites'));
+  if (error !== undefined) return parseFailure(error);
   const upstream = { cert: file('cert'), key: file('key'), ca: file('cacert') };
   const listen = { cert: file('cert-file'), key: file('key-file'), ca: file('trusted-ca-file') };
   const versions = {
@@ -86,7 +86,7 @@ export function readGrpcProxySettings(flags: FlagValues): Parsed<GrpcProxySettin
     // As in etcd, 0 selects the default limit.
     sentBytesMax: Number(value('max-send-bytes')) || 2 << 20,
     receivedBytesMax: Number(value('max-recv-bytes')) || 0x7fff_ffff,
-    ofClients: {
+    clientLimits: {
       minTimeMs: ms('grpc-keepalive-min-time'),
       intervalMs: ms('grpc-keepalive-interval') || Number.POSITIVE_INFINITY,
       timeoutMs: ms('grpc-keepalive-timeout') || Number.POSITIVE_INFINITY,
@@ -107,7 +107,7 @@ export function readGrpcProxySettings(flags: FlagValues): Parsed<GrpcProxySettin
 const isGiven = (files: TlsSettings): boolean => Object.values(files).some((file) => file !== undefined);
 
 /** Returns the first validation error, checking in the same order as etcd. */
-function faultOf(value: (name: string) => string, ciphers: readonly string[]): string | undefined {
+function validateFlags(value: (name: string) => string, ciphers: readonly string[]): string | undefined {
   const [prefix, ttl, url] = [value('resolver-prefix'), Number(value('resolver-ttl')), value('advertise-client-url')];
   if (prefix !== '' && ttl < 1) return `invalid resolver-ttl ${ttl}`;
   if (prefix === '' && ttl > 0) return `invalid resolver-prefix ${quote(prefix)}`;
@@ -127,5 +127,5 @@ function faultOf(value: (name: string) => string, ciphers: readonly string[]): s
     return '--experimental-leasing-prefix is not supported: remove it, and the cluster will serve linearizable reads';
   const address = splitHostPort(value('listen-addr'));
   if (address === undefined) return `listen tcp: address ${value('listen-addr')}: missing port in address`;
-  return cipherFault(ciphers);
+  return checkCipherSuites(ciphers);
 }

@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { performance } from 'node:perf_hooks';
 import { allowAllGuard } from '../../auth/guard.js';
 import { ClientCounters } from '../../base/counters.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
 import { splitHostPort, urlOf } from '../../base/urls.js';
 import { Channel } from '../../client/channel/channel.js';
@@ -11,20 +11,20 @@ import type { ChannelOptions } from '../../client/channel/options.js';
 import { connect } from '../../client/connect.js';
 import { srvEndpoints } from '../../client/srv-endpoints.js';
 import { authService } from '../../gen/api.js';
-import { ownCertificate } from '../../host/credentials/own-certificate.js';
+import { ensureSelfSigned } from '../../host/credentials/own-certificate.js';
 import { openLogger } from '../../host/logging/open-logger.js';
 import { exitOnUncaughtError } from '../../host/process/crash.js';
 import { limitGarbage } from '../../host/process/garbage-limit.js';
-import { followedConnectionBytes, followedMemoryLimit } from '../../host/process/memory-limit.js';
+import { trackConnectionBytes, trackMemoryLimit } from '../../host/process/memory-limit.js';
 import { notifyReady } from '../../host/process/notify-init.js';
 import { processMemory } from '../../host/process/process-memory.js';
 import { fdLimit, ProcessWatch } from '../../host/process/process-stats.js';
 import { stopOnSignals } from '../../host/process/signals.js';
-import { type DebugParts, debugRoutes } from '../../http/debug/debug-pages.js';
+import { type DebugDeps, debugRoutes } from '../../http/debug/debug-pages.js';
 import { processFamilies } from '../../http/metrics/process-metrics.js';
 import type { Routes } from '../../http/router.js';
 import { addressOfUrl, resolveAddress } from '../../net/address.js';
-import { shareDescriptors } from '../../net/connections.js';
+import { createLimiters } from '../../net/connections.js';
 import { resolver } from '../../net/dns/resolver.js';
 import { systemSrv } from '../../net/srv-records.js';
 import { commonNameIn } from '../../net/tls/certificate-files.js';
@@ -50,19 +50,19 @@ export async function startGrpcProxy(flags: FlagValues, output: Output): Promise
     await run(settings.value, log);
     return 0;
   } catch (cause) {
-    output.err(`${faultText(cause)}\n`);
+    output.err(`${errorText(cause)}\n`);
     return 1;
   }
 }
 
 async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
-  const { listenAddr, metricsAddr, upstreamTls, advertised, ofClients, hasPprof } = settings;
+  const { listenAddr, metricsAddr, upstreamTls, advertised, clientLimits, hasPprof } = settings;
   const listenTls = listenTlsOf(settings, log);
-  const memoryLimitBytes = followedMemoryLimit();
-  const { clients: connections } = shareDescriptors({
+  const memoryLimitBytes = trackMemoryLimit();
+  const { clients: connections } = createLimiters({
     limit: fdLimit(),
     files: () => 0,
-    memoryBytes: followedConnectionBytes(),
+    memoryBytes: trackConnectionBytes(),
     processMemory: processMemory(memoryLimitBytes),
     isSecure: listenTls !== undefined,
     counters: new ClientCounters(),
@@ -71,8 +71,8 @@ async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
   });
   const watch = new ProcessWatch({ clientConnections: () => connections.count, waitingPasswords: () => 0 });
   const channel = new Channel({ ...(await endpointsOf(settings, log)), ...upstreamOf(settings, log) }, upstreamLimits);
-  await Promise.all(channel.endpoints.map((endpoint) => refuseLoop(endpoint, listenAddr)));
-  const { minTimeMs, intervalMs, timeoutMs, streamsMax } = ofClients;
+  await Promise.all(channel.endpoints.map((endpoint) => rejectLoop(endpoint, listenAddr)));
+  const { minTimeMs, intervalMs, timeoutMs, streamsMax } = clientLimits;
   limitGarbage(memoryLimitBytes);
   const proxy = new GrpcProxy({
     ...settings,
@@ -84,7 +84,7 @@ async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
       keepalive: { permitWithoutStream: false, minTimeMs, intervalMs, timeoutMs },
     },
     connections,
-    pages: hasPprof ? await profilePages(watch, channel) : new Map(),
+    pages: hasPprof ? await pprofRoutes(watch, channel) : new Map(),
     self: advertised === '' ? undefined : connect(advertised, { tls: listenTls, log }),
     families: () => processFamilies(watch.stats()),
     log,
@@ -96,34 +96,34 @@ async function run(settings: GrpcProxySettings, log: Logger): Promise<void> {
   await proxy.listen(urlOf(listenTls === undefined ? 'http' : 'https', listenAddr), listenTls);
   log.info('listening for gRPC proxy client requests', { address: listenAddr });
   if (metricsAddr !== '') {
-    await proxy.listenToScrapers(metricsAddr, metricsAddr.startsWith('https:') ? listenTls : undefined);
+    await proxy.listenForMetrics(metricsAddr, metricsAddr.startsWith('https:') ? listenTls : undefined);
     log.info('gRPC proxy listening for metrics', { address: metricsAddr });
   }
   log.info('started gRPC proxy', { address: listenAddr });
   notifyReady(log, process.env);
 }
 
-async function profilePages({ argv, gzip }: ProcessWatch, channel: Channel): Promise<Routes> {
+async function pprofRoutes({ argv, gzip }: ProcessWatch, channel: Channel): Promise<Routes> {
   const { V8Profiler } = await import('../../host/process/profiler.js');
   const profiler = new V8Profiler(({ url, lineNumber }) => ({ url, lineNumber }));
   // Heap profiles expose clients' credentials, so only root may fetch them. Listing users tests for that role.
-  const askCluster: DebugParts['askCluster'] = (token = '', answered) =>
+  const askCluster: DebugDeps['askCluster'] = (token = '', done) =>
     void channel.call(authService.userList, {}, { token }).then(
-      () => answered(undefined),
-      (cause: unknown) => answered(faultText(cause)),
+      () => done(undefined),
+      (cause: unknown) => done(errorText(cause)),
     );
-  return debugRoutes({ profiler, gzip, argv, askCluster, guard: allowAllGuard, beforeStandstill: (ready) => ready() });
+  return debugRoutes({ profiler, gzip, argv, askCluster, guard: allowAllGuard, beforePause: (ready) => ready() });
 }
 
 function listenTlsOf({ listenTls, autoTls, listenAddr }: GrpcProxySettings, log: Logger): TlsSettings | undefined {
   if (autoTls === undefined) return listenTls;
   const hosts = [splitHostPort(listenAddr)?.host ?? ''].filter(Boolean);
-  return { ...ownCertificate({ ...autoTls, traffic: 'proxy', hosts }, log), isSelfSigned: true };
+  return { ...ensureSelfSigned({ ...autoTls, traffic: 'proxy', hosts }, log), isSelfSigned: true };
 }
 
 function upstreamOf(settings: GrpcProxySettings, log: Logger): ChannelOptions {
   const { upstreamTls: tls, syncIntervalMs, keepaliveTimeMs, keepaliveTimeoutMs } = settings;
-  if (tls?.cert !== undefined) refuseNamed(String(tls.cert));
+  if (tls?.cert !== undefined) rejectCommonName(String(tls.cert));
   if (tls?.isSelfSigned === true)
     log.warn(
       '--insecure-skip-tls-verify was given, this grpc proxy process skips authentication of etcd server TLS certificates. This option should be enabled only for testing purposes.',
@@ -132,7 +132,7 @@ function upstreamOf(settings: GrpcProxySettings, log: Logger): ChannelOptions {
 }
 
 /** Rejects a certificate with a common name, because members would treat every client without a token as that user. */
-function refuseNamed(path: string): void {
+function rejectCommonName(path: string): void {
   const name = commonNameIn({ name: path, content: readFileSync(path) });
   if (name !== '') throw new Error(`cert has non empty Common Name (${name}): ${path}`);
 }
@@ -141,14 +141,14 @@ function refuseNamed(path: string): void {
 const lookupMsMax = 1000;
 
 /** Rejects an endpoint that is the proxy's own address, which would forward calls in a loop. */
-async function refuseLoop(endpoint: string, listenAddr: string): Promise<void> {
+async function rejectLoop(endpoint: string, listenAddr: string): Promise<void> {
   const [listening, { host, port }] = [addressOfUrl(urlOf('http', listenAddr)), addressOfUrl(endpoint)];
   if (port !== listening.port) return;
-  const own = new OwnAddress((await resolveAddress(listening)).host, port);
+  const ownAddress = new OwnAddress((await resolveAddress(listening)).host, port);
   const found = await resolver()
     .addressesOf(host, AbortSignal.timeout(lookupMsMax))
     .catch(() => []);
-  if (found.some((address) => own.isAt(address, port)))
+  if (found.some((address) => ownAddress.isAt(address, port)))
     throw new Error(`endpoint ${endpoint} is the address of this proxy (${listenAddr})`);
 }
 

@@ -6,7 +6,7 @@
 import { readlinkSync } from 'node:fs';
 import { connect, createServer } from 'node:net';
 
-const answer = 'ok\n';
+const response = 'ok\n';
 /** Shorter than the image's health check timeout, so that the failure reason is recorded. */
 const timeoutMs = 4000;
 
@@ -22,10 +22,10 @@ function socketName(): string {
   }
 }
 
-export function answerHealthChecks(): void {
+export function serveHealthChecks(): void {
   const server = createServer((socket) => {
     socket.on('error', () => {});
-    socket.end(answer, () => socket.destroy());
+    socket.end(response, () => socket.destroy());
   });
   // Ignore errors: another process in this container may already be listening.
   server.on('error', () => {});
@@ -34,8 +34,8 @@ export function answerHealthChecks(): void {
 
 /** Exits with 0 if the container is healthy, and with 1 otherwise. */
 export function checkHealth(): void {
-  const fail = (why: string) => {
-    console.error(`unhealthy: ${why}`);
+  const fail = (reason: string) => {
+    console.error(`unhealthy: ${reason}`);
     process.exit(1);
   };
   setTimeout(fail, timeoutMs, `the member has not responded for ${timeoutMs / 1000} s`);

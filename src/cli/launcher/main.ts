@@ -7,7 +7,7 @@ import { subscribe } from 'node:diagnostics_channel';
 import { existsSync, readdirSync, readFileSync, readlinkSync, realpathSync, writeFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { basename, delimiter, dirname, isAbsolute, join, resolve, sep } from 'node:path';
-import { followedMemoryLimit } from '../../host/process/memory-limit.js';
+import { trackMemoryLimit } from '../../host/process/memory-limit.js';
 import { readyChannel } from '../../host/process/ready-channel.js';
 import type { ImageDefaults } from '../server/sources/image-defaults.js';
 import { findInstallation } from './installation.js';
@@ -25,9 +25,9 @@ if (process.pid === 1) {
     process.on(signal, () => process.listenerCount(signal) === 1 && process.exit(code));
 }
 
-const calledAs = onPath(process.argv0);
+const invokedPath = onPath(process.argv0);
 // Without /proc, Node knows only the name that it was called by.
-const installation = findInstallation(realpathSync(isAbsolute(process.execPath) ? process.execPath : calledAs));
+const installation = findInstallation(realpathSync(isAbsolute(process.execPath) ? process.execPath : invokedPath));
 if (!installation.ok) {
   console.error(`Error: ${installation.error}`);
   process.exit(1);
@@ -38,7 +38,7 @@ process.execArgv = [];
 const lib = join(dirname(process.execPath), 'lib');
 const load = createRequire(join(lib, 'package.json'));
 
-void main(nameOf(calledAs, linkTarget), process.argv.slice(2));
+void main(nameOf(invokedPath, linkTarget), process.argv.slice(2));
 
 async function main(name: string, args: readonly string[]): Promise<void> {
   if (name === healthCheckName) return (await import('./health.js')).checkHealth();
@@ -52,9 +52,9 @@ async function main(name: string, args: readonly string[]): Promise<void> {
   await run(invocationOf(name, args), args);
 }
 
-async function run({ name, args, hasImageDefaults }: Invocation, given: readonly string[]): Promise<void> {
+async function run({ name, args, hasImageDefaults }: Invocation, originalArgs: readonly string[]): Promise<void> {
   const program = programs.get(name);
-  showAs(name);
+  setProcessName(name);
   // Worker threads would still read NODE_OPTIONS. quoratectl has no workers, and keeps it for the commands that it
   // runs.
   if (program !== 'quoratectl') delete process.env.NODE_OPTIONS;
@@ -63,11 +63,11 @@ async function run({ name, args, hasImageDefaults }: Invocation, given: readonly
   // it.
   if (!isMember) setTimeout(() => void limitOwnGarbage(), 100).unref();
   // Only the container's main process serves health checks, not a tool run by `docker exec`.
-  const isMainProgram = program === 'quorate' || args.length < given.length;
+  const isMainProgram = program === 'quorate' || args.length < originalArgs.length;
   if (isMainProgram && existsSync(join('/usr/local/bin', healthCheckName))) {
-    const { answerHealthChecks } = await import('./health.js');
-    if (isMember) subscribe(readyChannel, answerHealthChecks);
-    else answerHealthChecks();
+    const { serveHealthChecks } = await import('./health.js');
+    if (isMember) subscribe(readyChannel, serveHealthChecks);
+    else serveHealthChecks();
   }
   process.argv = [process.execPath, join(dirname(process.execPath), name), ...args];
   if (!(isMember && hasImageDefaults)) return void load(`./bin/${program}.js`);
@@ -77,11 +77,11 @@ async function run({ name, args, hasImageDefaults }: Invocation, given: readonly
 
 async function limitOwnGarbage(): Promise<void> {
   const { limitGarbage } = await import('../../host/process/garbage-limit.js');
-  limitGarbage(followedMemoryLimit());
+  limitGarbage(trackMemoryLimit());
 }
 
 /** Sets the process name for `top` and `pgrep`, which Node overwrites. `process.title` would also erase the arguments. */
-function showAs(name: string): void {
+function setProcessName(name: string): void {
   try {
     writeFileSync('/proc/self/comm', name);
   } catch {

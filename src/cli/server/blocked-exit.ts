@@ -23,9 +23,9 @@ export function killIfExitBlocks(log: LineLogger): void {
   /** Waits without the event loop, because a member that has failed must not run again. */
   function onExit(code: number): void {
     for (const { worker } of threads) void worker.terminate();
-    const untilMs = performance.now() + graceMs;
+    const deadlineMs = performance.now() + graceMs;
     while ([...threads].some(({ procPath }) => existsSync(procPath))) {
-      if (performance.now() >= untilMs) return kill(code);
+      if (performance.now() >= deadlineMs) return kill(code);
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pollMs);
     }
   }

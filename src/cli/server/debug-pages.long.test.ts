@@ -41,18 +41,18 @@ test('with the flag', async () => {
   using client = await UserClient.dial(url);
   let profile: CpuProfile | undefined;
   // Long enough that the second request arrives while it lasts.
-  const recording = page('cpu.cpuprofile?seconds=10').then(async (answer) => {
-    profile = (await answer.json()) as CpuProfile;
+  const recording = page('cpu.cpuprofile?seconds=10').then(async (response) => {
+    profile = (await response.json()) as CpuProfile;
   });
   let puts = 0;
-  let refused = '';
+  let rejected = '';
   for (; profile === undefined; puts++) {
-    equal(await client.call(KV.method.put, { key: utf8('a'), value: utf8(`${puts}`) }).refusal, '');
-    if (puts === 1) refused = await (await page('profile?seconds=1')).text();
+    equal(await client.call(KV.method.put, { key: utf8('a'), value: utf8(`${puts}`) }).rejection, '');
+    if (puts === 1) rejected = await (await page('profile?seconds=1')).text();
   }
   await recording;
   ok(puts > 1, `${puts} puts during the recording`);
-  equal(refused, 'Could not enable CPU profiling: cpu profiling already in use\n');
+  equal(rejected, 'Could not enable CPU profiling: cpu profiling already in use\n');
   const urls = new Set(
     profile.nodes.map(({ callFrame }) => callFrame.url.replace(/^.*\/dist\/(.*)\.js$/, 'src/$1.ts')),
   );
@@ -65,9 +65,9 @@ test('with the flag', async () => {
   for (const path of ['heap', 'profile?seconds=1'])
     deepEqual([...new Uint8Array(await (await page(path)).arrayBuffer()).subarray(0, 2)], [0x1f, 0x8b], path);
 
-  for (const name of ['root', 'ada']) await client.call(Auth.method.userAdd, { name, password: name }).refusal;
-  await client.call(Auth.method.userGrantRole, { user: 'root', role: 'root' }).refusal;
-  await client.call(Auth.method.authEnable, {}).refusal;
+  for (const name of ['root', 'ada']) await client.call(Auth.method.userAdd, { name, password: name }).rejection;
+  await client.call(Auth.method.userGrantRole, { user: 'root', role: 'root' }).rejection;
+  await client.call(Auth.method.authEnable, {}).rejection;
   const snapshotFor = (headers: Record<string, string>) => page('heap.heapsnapshot', headers);
   equal((await snapshotFor({})).status, 403);
   using ada = await UserClient.login(url, 'ada', 'ada');

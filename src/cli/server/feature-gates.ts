@@ -1,6 +1,6 @@
 /** Feature gates, which toggle alpha and beta features: `--feature-gates A=true,B=false`. */
-import { type Parsed, parseBoolean, parsed, quote, refused } from '../../base/go-text.js';
-import { nearest } from '../../base/nearest.js';
+import { type Parsed, parseBoolean, parsed, parseFailure, quote } from '../../base/go-text.js';
+import { closestName } from '../../base/nearest.js';
 
 export type Stage = 'ALPHA' | 'BETA';
 
@@ -58,18 +58,19 @@ function parseNamed(text: string): Parsed<FeatureGates> {
     if (item === '') continue;
     const equals = item.indexOf('=');
     const name = (equals < 0 ? item : item.slice(0, equals)).trim();
-    if (equals < 0) return refused(`missing bool value for ${name}`);
+    if (equals < 0) return parseFailure(`missing bool value for ${name}`);
     const value = item.slice(equals + 1).trim();
     const on = parseBoolean(value);
     if (on === undefined) {
-      return refused(
+      return parseFailure(
         `invalid value of ${name}=${value}, err: strconv.ParseBool: parsing ${quote(value)}: invalid syntax`,
       );
     }
     named.set(name, on);
   }
-  const stranger = [...named.keys()].find((name) => !isFeature(name));
-  if (stranger !== undefined) return refused(`unrecognized feature gate: ${stranger}`, nearest(stranger, featureNames));
+  const unknown = [...named.keys()].find((name) => !isFeature(name));
+  if (unknown !== undefined)
+    return parseFailure(`unrecognized feature gate: ${unknown}`, closestName(unknown, featureNames));
   return parsed(Object.fromEntries(named));
 }
 

@@ -85,14 +85,14 @@ function oldRow({ flag, fileKeys, meaning, type }: OldOption): readonly string[]
     case 'gate':
       return [names, `the feature gate \`${meaning.name}\``];
     case 'none':
-      return [names, `no effect${meaning.refusal ? ', or refused (see below)' : ''}: ${meaning.why}`];
+      return [names, `no effect${meaning.validate ? ', or refused (see below)' : ''}: ${meaning.reason}`];
   }
 }
 
 function oldOptionsSection(): string {
-  const values = oldValues.map(({ name, value, why }) => [
+  const values = oldValues.map(({ name, value, reason }) => [
     `\`--${anyOption(name).flag}=${value}\``,
-    `no effect: ${why}`,
+    `no effect: ${reason}`,
   ]);
   return `## Options of etcd 3.4 to 3.6
 

@@ -4,17 +4,17 @@ import { existsSync, readdirSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isatty } from 'node:tty';
 import { isBug } from '../../base/check.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { quote } from '../../base/go-text.js';
 import { changeLevel, type Fields, type Logger } from '../../base/logger.js';
 import { Unservable } from '../../base/unservable.js';
 import { DamagedFile } from '../../disk/damage.js';
-import { missingData, removeEmptyMemberDir, takeDataDir } from '../../disk/data-dir.js';
+import { acquireDataDir, missingDataError, removeEmptyMemberDir } from '../../disk/data-dir.js';
 import { DirectoryLost } from '../../disk/own-directory.js';
 import { DiskFull } from '../../disk/space/room.js';
 import { diskFailedExitCode } from '../../disk/wal.js';
 import { DiscoveryFailed } from '../../host/bootstrap/discovery/joining.js';
-import { ListenerFault } from '../../host/listener-fault.js';
+import { ListenerError } from '../../host/listener-fault.js';
 import type { LineLogger } from '../../host/logging/logger.js';
 import { type LogSettings, openLogger } from '../../host/logging/open-logger.js';
 import { exitOnUncaughtError, exitWithPanic } from '../../host/process/crash.js';
@@ -31,8 +31,8 @@ import { type Note, noteText } from './validation/note.js';
 import { failedToVerify, type StartDecision } from './validation/server-config.js';
 
 /** etcd exits at its next purge of files, which is up to this far away. */
-const vacantExitMs = 30_000;
-const vacantCheckMs = 100;
+const restoreWaitMs = 30_000;
+const restorePollMs = 100;
 /** A member logs a few more lines just after it is ready, and the summary should follow them. */
 const summaryDelayMs = 500;
 
@@ -64,9 +64,9 @@ export async function launch(start: StartDecision, startMember: StartMember, sta
   killIfExitBlocks(log);
   handleLogSignals(log);
   try {
-    const use = useOf(config, log);
-    if (use === 'proxy') await run(start, log, startProxy);
-    else if (use === 'member') await runMember(start, log, startMember, startProxy);
+    const mode = modeOf(config, log);
+    if (mode === 'proxy') await run(start, log, startProxy);
+    else if (mode === 'member') await runMember(start, log, startMember, startProxy);
   } catch (cause) {
     if (isBug(cause)) exitWithPanic(log, cause, 'start');
     reportFailure(log, failureOf(cause, config, log));
@@ -76,7 +76,7 @@ export async function launch(start: StartDecision, startMember: StartMember, sta
 
 /** Chooses the line that etcd ends with, and logs those that come with it. */
 function failureOf(cause: unknown, config: Config, log: LineLogger): Failure {
-  const error = faultText(cause);
+  const error = errorText(cause);
   const fatal = (msg: string, whatToDo = startAdvice(error, config.dataDir)): Failure => ({
     level: 'fatal',
     msg,
@@ -96,7 +96,7 @@ function failureOf(cause: unknown, config: Config, log: LineLogger): Failure {
     return { ...fatal('failed to start', 'check the --backup-* flags; see docs/how-to/backups.md'), level: 'warn' };
   if (cause instanceof DiscoveryFailed) return tokenFailure(config, log, error);
   if (error.includes('include') && error.includes('--initial-cluster')) return clusterFailure(config, log, error);
-  return fatal(cause instanceof ListenerFault ? 'listener failed' : 'discovery failed');
+  return fatal(cause instanceof ListenerError ? 'listener failed' : 'discovery failed');
 }
 
 /** Runs the member, or falls back to a proxy if the discovered cluster is full and `--discovery-fallback` allows it. */
@@ -106,7 +106,7 @@ async function runMember(
   startMember: StartMember,
   startProxy: StartMember,
 ): Promise<void> {
-  const lock = await takeDataDir(config.dataDir, log);
+  const lock = await acquireDataDir(config.dataDir, log);
   await run({ config, origins }, log, async () => {
     try {
       return await startMember(config, log, origins);
@@ -123,7 +123,7 @@ async function runMember(
       // A supervisor would at once found an empty cluster in the place where someone is about to restore.
       lock.release();
       log.warn('no data is in its place; exiting in 30 s, so that a restart finds what is restored meanwhile');
-      for (let ms = 0; ms < vacantExitMs && !cause.isBack(); ms += vacantCheckMs) await sleep(vacantCheckMs);
+      for (let ms = 0; ms < restoreWaitMs && !cause.isBack(); ms += restorePollMs) await sleep(restorePollMs);
     }
     throw cause;
   });
@@ -150,7 +150,7 @@ async function run({ config, origins }: Running, log: LineLogger, startMember: S
   } catch (cause) {
     if (cause instanceof Unservable || cause instanceof DamagedFile || cause instanceof DiskFull) throw cause;
     if (cause instanceof DiskFailure || isBug(cause)) exitWithPanic(log, cause, 'repair');
-    throw new ListenerFault(faultText(cause), { cause });
+    throw new ListenerError(errorText(cause), { cause });
   }
 }
 
@@ -163,7 +163,7 @@ function logNotes(start: StartDecision): LineLogger | undefined {
       log.log(note.level, note.msg, note === rejection ? { ...note.fields, 'what-to-do': optionsAdvice } : note.fields);
   };
   write(early, start.early);
-  const log = start.logging === undefined ? early : openOr(early, start.logging);
+  const log = start.logging === undefined ? early : tryOpenLogger(early, start.logging);
   if (log === undefined) return undefined;
   write(log, start.late);
   if (rejection !== undefined) printFailure(noteText(rejection), optionsAdvice);
@@ -172,16 +172,16 @@ function logNotes(start: StartDecision): LineLogger | undefined {
 
 const isRejection = ({ level, msg }: Note): boolean => level === 'fatal' || msg === failedToVerify;
 
-function openOr(early: LineLogger, settings: LogSettings): LineLogger | undefined {
+function tryOpenLogger(early: LineLogger, settings: LogSettings): LineLogger | undefined {
   try {
     return openLogger(settings);
   } catch (cause) {
-    const why = faultText(cause);
-    const path = /^open (.*): [^:]+$/.exec(why)?.[1] ?? '';
+    const reason = errorText(cause);
+    const path = /^open (.*): [^:]+$/.exec(reason)?.[1] ?? '';
     reportFailure(early, {
       level: 'warn',
       msg: failedToVerify,
-      fields: { error: `open sink ${quote(path)}: ${why}` },
+      fields: { error: `open sink ${quote(path)}: ${reason}` },
       whatToDo: "in --log-outputs, name a file that the server's user can write, in a directory that exists",
     });
     process.exitCode = 1;
@@ -193,16 +193,16 @@ function openOr(early: LineLogger, settings: LogSettings): LineLogger | undefine
  * Decides whether to run as a member or a proxy. An existing data directory overrides the flags. If the directory is
  * unusable, this sets the exit code and returns undefined.
  */
-function useOf(config: Config, log: LineLogger): 'member' | 'proxy' | undefined {
+function modeOf(config: Config, log: LineLogger): 'member' | 'proxy' | undefined {
   const dir = config.dataDir;
-  const refuse = (msg: string, whatToDo: string, fields?: Fields) => {
+  const fail = (msg: string, whatToDo: string, fields?: Fields) => {
     reportFailure(log, { level: 'fatal', msg, fields, whatToDo });
     process.exitCode = 1;
     return undefined;
   };
   const listed = listDir(dir);
   if (listed.error !== undefined)
-    return refuse('failed to list data directory', startAdvice(listed.error, dir), { dir, error: listed.error });
+    return fail('failed to list data directory', startAdvice(listed.error, dir), { dir, error: listed.error });
   const { names } = listed;
   for (const filename of names) {
     if (filename === 'member' || filename === 'proxy') continue;
@@ -210,17 +210,17 @@ function useOf(config: Config, log: LineLogger): 'member' | 'proxy' | undefined 
   }
   const [member, proxy] = [names.includes('member'), names.includes('proxy')];
   if (member && proxy)
-    return refuse(
+    return fail(
       'invalid datadir; both member and proxy directories exist',
       `move the folder proxy out of ${dir} to run a member, or the folder member to run a proxy`,
     );
-  const use = member ? 'member' : proxy ? 'proxy' : undefined;
-  if (use !== undefined) {
-    log.info('server has already been initialized', { 'data-dir': dir, 'dir-type': use });
-    return use;
+  const mode = member ? 'member' : proxy ? 'proxy' : undefined;
+  if (mode !== undefined) {
+    log.info('server has already been initialized', { 'data-dir': dir, 'dir-type': mode });
+    return mode;
   }
   // Refuse before anything is created, because a wrapper script may take any file for a member's data.
-  if (config.requireData) throw missingData(dir);
+  if (config.requireData) throw missingDataError(dir);
   log.info('Initialize and start etcd server', { 'data-dir': dir, 'dir-type': 'empty' });
   return config.proxy === 'off' ? 'member' : 'proxy';
 }
@@ -231,7 +231,7 @@ function listDir(path: string): { readonly names: readonly string[]; readonly er
     return { names: readdirSync(path) };
   } catch (cause) {
     const isMissing = cause instanceof Error && 'code' in cause && cause.code === 'ENOENT';
-    return isMissing ? { names: [] } : { names: [], error: faultText(cause) };
+    return isMissing ? { names: [] } : { names: [], error: errorText(cause) };
   }
 }
 
@@ -251,12 +251,12 @@ function tokenFailure(config: Config, log: LineLogger, error: string): Failure {
 }
 
 function clusterFailure(config: Config, log: LineLogger, error: string): Failure {
-  const own = config.advertisePeerUrls.map((url) => `${config.name}=${url}`).join(',');
+  const defaultCluster = config.advertisePeerUrls.map((url) => `${config.name}=${url}`).join(',');
   const warnings: Note[] = [{ level: 'warn', msg: 'failed to start', fields: { error } }];
   const hint = (msg: string) => warnings.push({ level: 'warn', msg });
-  if (config.initialCluster === own) hint('forgot to set --initial-cluster?');
+  if (config.initialCluster === defaultCluster) hint('forgot to set --initial-cluster?');
   if (config.advertisePeerUrls.join() === 'http://localhost:2380') hint('forgot to set --initial-advertise-peer-urls?');
-  if (config.initialCluster === own && config.discoveryEndpoints.length === 0)
+  if (config.initialCluster === defaultCluster && config.discoveryEndpoints.length === 0)
     hint('V3 discovery settings (i.e., --discovery-token, --discovery-endpoints) are not set');
   const last = warnings.pop() as Note;
   for (const { msg, fields } of warnings) log.warn(msg, fields);

@@ -3,9 +3,9 @@
  * loading the server.
  */
 import { readFileSync } from 'node:fs';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { withoutCredentials } from '../../base/redact.js';
-import { savedText } from '../../base/saved-text.js';
+import { decodeTextFile } from '../../base/saved-text.js';
 import { printFailure } from '../../host/process/failure.js';
 import { defaultHost } from '../../net/default-host.js';
 import { usage } from './help.js';
@@ -36,10 +36,10 @@ export function readOptions(argv: readonly string[], imageDefaults?: ImageDefaul
 
 export function readFile(path: string): FileContent {
   try {
-    const text = savedText(readFileSync(path));
+    const text = decodeTextFile(readFileSync(path));
     return text.ok ? { ok: true, content: text.value } : { ok: false, why: `${path}: ${text.why}` };
   } catch (cause) {
     const isDirectory = cause instanceof Error && 'code' in cause && cause.code === 'EISDIR';
-    return { ok: false, why: isDirectory ? `read ${path}: is a directory` : faultText(cause) };
+    return { ok: false, why: isDirectory ? `read ${path}: is a directory` : errorText(cause) };
   }
 }

@@ -89,20 +89,20 @@ describe('a member that crashes at every start', { concurrency: true }, () => {
       using client = await first.dial();
       for (const key of ['a', 'b']) await client.call('/etcdserverpb.KV/Put', put(key));
       // The client must not be told that the request succeeded.
-      const answer = await client.call('/etcdserverpb.KV/Put', put('poison')).then(String, String);
-      match(answer, /connection/);
+      const response = await client.call('/etcdserverpb.KV/Put', put('poison')).then(String, String);
+      match(response, /connection/);
     }
     deepEqual(await first.ended, [2, null]);
     const again = faulty(fault);
     deepEqual(await again.ended, [2, null]);
-    const told = await again.line('a committed request cannot be applied');
-    equal(told.request, 'put:<key:"poison" value_size:5>');
-    equal(told.error, 'a planted fault');
+    const logged = await again.line('a committed request cannot be applied');
+    equal(logged.request, 'put:<key:"poison" value_size:5>');
+    equal(logged.error, 'a planted fault');
     match(
-      String(told['what-to-do']),
+      String(logged['what-to-do']),
       /--plain-index.*all members with --skip-entries=\d+:[0-9a-f]{8}; .*docs\/how-to\/recovery\.md/,
     );
-    return String(told.entry);
+    return String(logged.entry);
   }
 
   test('a fault in the index: --plain-index keeps all data', async () => {
@@ -129,9 +129,9 @@ describe('a member that crashes at every start', { concurrency: true }, () => {
     deepEqual(await first.stop(), [null, 'SIGTERM']);
     const again = new Program(data, [], module);
     deepEqual(await again.ended, [2, null]);
-    const told = await again.line('panic: the server cannot continue');
-    deepEqual([told.error, told.origin], ['a planted fault', 'start']);
-    match(String(told['what-to-do']), /--plain-index.*docs\/how-to\/recovery\.md/);
+    const logged = await again.line('panic: the server cannot continue');
+    deepEqual([logged.error, logged.origin], ['a planted fault', 'start']);
+    match(String(logged['what-to-do']), /--plain-index.*docs\/how-to\/recovery\.md/);
     const program = new Program(data, ['--plain-index'], module);
     equal((await keysOf(program)).length, 10_240);
     await program.stop();
@@ -149,8 +149,8 @@ describe('a member that crashes at every start', { concurrency: true }, () => {
     }
     deepEqual(await program.ended, [2, null]);
     // The flag that the log suggests now covers both requests.
-    const told = String((await program.line('a committed request cannot be applied'))['what-to-do']);
-    const flag = /--skip-entries=[^;]*/.exec(told)?.[0] ?? '';
+    const logged = String((await program.line('a committed request cannot be applied'))['what-to-do']);
+    const flag = /--skip-entries=[^;]*/.exec(logged)?.[0] ?? '';
     match(flag, new RegExp(`=${entry},\\d+:[0-9a-f]{8}$`));
     const both = faulty('request', [flag]);
     deepEqual(await keysOf(both), ['a', 'b', 'c']);
@@ -199,10 +199,10 @@ test('--force-new-cluster is refused while another member runs, because that one
   });
   await first.line('serving client traffic');
   await first.stop();
-  const refused = start('--force-new-cluster');
-  const { error } = await refused.line('this data must not be served');
+  const rejected = start('--force-new-cluster');
+  const { error } = await rejected.line('this data must not be served');
   equal(error, `--force-new-cluster would remove members that are still running: other (${others})`);
-  await refused.ended;
+  await rejected.ended;
   await other.close();
   await start('--force-new-cluster').line('serving client traffic');
 });

@@ -1,5 +1,5 @@
 /** Parses the flags of `quorate gateway start`, using etcd's error messages. */
-import { type Parsed, parseDurationMs, parsed, quote, refused } from '../../base/go-text.js';
+import { type Parsed, parseDurationMs, parsed, parseFailure, quote } from '../../base/go-text.js';
 import { splitHostPort } from '../../base/urls.js';
 import type { NetAddress } from '../../net/address.js';
 import type { Endpoint } from '../../proxy/tcp/remotes.js';
@@ -36,7 +36,7 @@ export function readGatewaySettings(flags: FlagValues): Parsed<GatewaySettings> 
   }
   const listenAddr = value('listen-addr');
   const listen = hostAndPort(listenAddr);
-  if (listen === undefined) return refused(`failed to validate listen address: ${listenAddr}`);
+  if (listen === undefined) return parseFailure(`failed to validate listen address: ${listenAddr}`);
   return parsed({
     ...{ listenAddr, endpoints, domain, ca },
     address: { ...listen, path: '', secure: false },
@@ -53,10 +53,10 @@ export function readGatewaySettings(flags: FlagValues): Parsed<GatewaySettings> 
 function endpointOf(text: string, hasCas: boolean): Parsed<Endpoint> {
   const [, scheme, address = text] = /^([a-z]+):\/\/([^/]*)/i.exec(text.trim()) ?? [];
   const target = hostAndPort(address.trim());
-  if (target === undefined || target.port === 0) return refused(`error parsing endpoint ${quote(address)}`);
+  if (target === undefined || target.port === 0) return parseFailure(`error parsing endpoint ${quote(address)}`);
   if (hasCas && scheme === 'http')
-    return refused(`${quote(text)} is insecure, and --trusted-ca-file requires a certificate`);
-  return parsed({ ...target, priority: 0, weight: 0, needsProof: hasCas });
+    return parseFailure(`${quote(text)} is insecure, and --trusted-ca-file requires a certificate`);
+  return parsed({ ...target, priority: 0, weight: 0, mustVerify: hasCas });
 }
 
 /** Splits an address. Returns undefined for a non-numeric port, which Go would read as 0. */

@@ -42,10 +42,10 @@ test('help and errors', async () => {
   match(help.out, /^gateway related command\n\nUsage:\n {2}quorate gateway \[command\]\n/);
   equal((await read('st')).out, help.out, 'names cannot be shortened');
   const wrong = await read('start', '--retry-delay=5');
-  const why = 'invalid argument "5" for "--retry-delay" flag: time: missing unit in duration "5"';
+  const message = 'invalid argument "5" for "--retry-delay" flag: time: missing unit in duration "5"';
   equal(wrong.code, 1);
   equal(
-    wrong.err.startsWith(`Error: ${why}\nUsage:`) && wrong.err.includes(`\n${why}\nHint: expected a duration`),
+    wrong.err.startsWith(`Error: ${message}\nUsage:`) && wrong.err.includes(`\n${message}\nHint: expected a duration`),
     true,
   );
   match(wrong.err, /--endpoints strings +comma separated etcd cluster endpoints \(default \[127\.0\.0\.1:2379\]\)\n/);

@@ -7,7 +7,7 @@
 
 import { honorNohup } from '../../host/process/signals.js';
 import { type Command, runCommand } from '../command-tree.js';
-import { duration, on, text, texts } from '../flags.js';
+import { bool, duration, text, texts } from '../flags.js';
 import { standardOutput } from '../standard-output.js';
 import { startGateway } from './start-gateway.js';
 
@@ -18,7 +18,7 @@ const startCommand: Command = {
     text('listen-addr', 'listen address', '127.0.0.1:23790'),
     text('discovery-srv', 'DNS domain used to bootstrap initial cluster'),
     text('discovery-srv-name', 'service name to query when using DNS discovery'),
-    on('insecure-discovery', 'accept insecure SRV records'),
+    bool('insecure-discovery', 'accept insecure SRV records'),
     text(
       'trusted-ca-file',
       'path to the client server TLS CA file for verifying the endpoints, however they were found',
@@ -33,7 +33,7 @@ export const quorate: Command = {
   use: 'quorate',
   short: 'quorate server',
   flags: [],
-  isLikeServer: true,
+  mimicsServer: true,
   commands: [
     {
       use: 'gateway',

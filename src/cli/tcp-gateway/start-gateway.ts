@@ -1,10 +1,10 @@
 /** Starts the gateway and runs it until the process is signaled. */
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
 import { redactArguments } from '../../base/redact.js';
 import { openLogger } from '../../host/logging/open-logger.js';
 import { exitOnUncaughtError } from '../../host/process/crash.js';
-import { followedConnectionBytes } from '../../host/process/memory-limit.js';
+import { trackConnectionBytes } from '../../host/process/memory-limit.js';
 import { notifyReady } from '../../host/process/notify-init.js';
 import { fdLimit } from '../../host/process/process-stats.js';
 import { stopOnSignals } from '../../host/process/signals.js';
@@ -21,8 +21,8 @@ import { defaultLogSettings } from '../server/settings/log-settings.js';
 import { type GatewaySettings, readGatewaySettings } from './gateway-settings.js';
 
 /** A startup error that is printed to stdout, as in etcd. */
-class Refusal extends Error {
-  override readonly name = 'Refusal';
+class StartupError extends Error {
+  override readonly name = 'StartupError';
 }
 
 /** Returns 0 once the gateway is running, or 1 if it fails to start. */
@@ -32,12 +32,12 @@ export async function startGateway(flags: FlagValues, output: Output): Promise<n
   log.info('Running: ', { args: redactArguments(process.argv.slice(1)) });
   try {
     const settings = readGatewaySettings(flags);
-    if (!settings.ok) throw new Refusal(settings.why);
+    if (!settings.ok) throw new StartupError(settings.why);
     await run(settings.value, log);
     return 0;
   } catch (cause) {
-    if (cause instanceof Refusal) output.out(`${cause.message}\n`);
-    else output.err(`${faultText(cause)}\n`);
+    if (cause instanceof StartupError) output.out(`${cause.message}\n`);
+    else output.err(`${errorText(cause)}\n`);
     return 1;
   }
 }
@@ -47,21 +47,21 @@ async function run(settings: GatewaySettings, log: Logger): Promise<void> {
   const dialing = new SecureDialing({ ca }, log);
   const srv = domain === '' ? undefined : new SrvEndpoints({ domain, srvName, isInsecure, log });
   if (srv !== undefined) dialing.requireDomain(domain);
-  const endpoints = (await srv?.look()) ?? settings.endpoints;
+  const endpoints = (await srv?.lookUp()) ?? settings.endpoints;
   const address = await resolveAddress(settings.address).catch(() => {
-    throw new Refusal(`failed to resolve listen host: ${settings.address.host}`);
+    throw new StartupError(`failed to resolve listen host: ${settings.address.host}`);
   });
   const own = new OwnAddress(address.host, address.port);
-  await Promise.all(endpoints.map((endpoint) => refuseLoop(endpoint, own, settings)));
-  if (endpoints.length === 0) throw new Refusal('no endpoints found');
+  await Promise.all(endpoints.map((endpoint) => rejectLoop(endpoint, own, settings)));
+  if (endpoints.length === 0) throw new StartupError('no endpoints found');
   const gateway = await TcpGateway.listen({
     ...{ address, endpoints, dialing, retryDelayMs, log },
     descriptorsMax: fdLimit(),
-    connectionBytes: followedConnectionBytes(),
+    connectionBytes: trackConnectionBytes(),
   });
-  const following = srv?.follow(retryDelayMs, (changed) => void gateway.use(changed));
+  const srvTimer = srv?.follow(retryDelayMs, (changed) => void gateway.use(changed));
   stopOnSignals(log, () => {
-    clearInterval(following);
+    clearInterval(srvTimer);
     return gateway.close();
   });
   await gateway.retry();
@@ -70,10 +70,10 @@ async function run(settings: GatewaySettings, log: Logger): Promise<void> {
 }
 
 /** Fails at startup if an endpoint is the gateway's own address. Each connection is checked again later. */
-async function refuseLoop(endpoint: Endpoint, own: OwnAddress, { listenAddr }: GatewaySettings): Promise<void> {
+async function rejectLoop(endpoint: Endpoint, own: OwnAddress, { listenAddr }: GatewaySettings): Promise<void> {
   const found = endpoint.host === '' ? [''] : await addressesOf(endpoint.host);
   const loop = found.find((address) => own.isAt(address, endpoint.port));
-  if (loop !== undefined) throw new Refusal(loopText(endpoint, loop, listenAddr));
+  if (loop !== undefined) throw new StartupError(loopText(endpoint, loop, listenAddr));
 }
 
 /** Limits DNS lookups, so that one hanging name does not block startup. */
@@ -85,6 +85,6 @@ async function addressesOf(host: string): Promise<readonly string[]> {
     return await resolver().addressesOf(host, signal);
   } catch {
     if (signal.aborted) return [];
-    throw new Refusal(`failed to resolve endpoint host: ${host}`);
+    throw new StartupError(`failed to resolve endpoint host: ${host}`);
   }
 }

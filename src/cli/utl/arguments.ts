@@ -13,19 +13,19 @@ export interface Requirements {
 }
 
 /** Wraps a command so that it runs only if its required flags and arguments are present. */
-export function withRequirements(demands: Requirements, run: Run): Run {
+export function withRequirements(requirements: Requirements, run: Run): Run {
   return async (args, flags, output, line) => {
-    const refusal = refusalOf(demands, args, line);
-    return refusal === undefined ? run(args, flags, output, line) : reportUsageError(line.path, refusal, output);
+    const error = checkRequirements(requirements, args, line);
+    return error === undefined ? run(args, flags, output, line) : reportUsageError(line.path, error, output);
   };
 }
 
-function refusalOf(
+function checkRequirements(
   { flags = [], args }: Requirements,
-  given: readonly string[],
+  actual: readonly string[],
   line: CommandLine,
 ): string | undefined {
-  if (args !== undefined && given.length !== args) return `accepts ${args} arg(s), received ${given.length}`;
+  if (args !== undefined && actual.length !== args) return `accepts ${args} arg(s), received ${actual.length}`;
   const missing = flags.filter((flag) => !line.given.has(flag));
   return missing.length === 0 ? undefined : `required flag(s) ${missing.map(quote).join(', ')} not set`;
 }

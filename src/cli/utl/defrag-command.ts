@@ -1,6 +1,6 @@
 /** `quorateutl defrag`: returns the space of deleted data to the file system while the member is stopped. */
 import { statSync } from 'node:fs';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { printBytes, printDuration } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
 import { defragment } from '../../disk/defragmentation.js';
@@ -26,7 +26,7 @@ export const defragCommand: Command = {
       await withDataDir(dataDir, flags.get('timeout') ?? '', defragmentStopped);
       return 0;
     } catch (cause) {
-      return failed(output, exitCode.failed, `Failed to defragment etcd data[${dataDir}] (${faultText(cause)})`);
+      return failed(output, exitCode.failed, `Failed to defragment etcd data[${dataDir}] (${errorText(cause)})`);
     }
   }),
 };
@@ -46,7 +46,7 @@ async function defragmentStopped(dataDir: string, log: Logger): Promise<void> {
 }
 
 function defragmentDatabase(path: string, log: Logger): void {
-  const beganMs = performance.now();
+  const startedMs = performance.now();
   const before = statSync(path).size;
   log.info('defragmenting', { path, 'current-db-size-bytes': before, 'current-db-size': printBytes(before) });
   const line = new ProgressLine(`writing ${path}`);
@@ -58,6 +58,6 @@ function defragmentDatabase(path: string, log: Logger): void {
     'current-db-size-bytes-diff': size - before,
     'current-db-size-bytes': size,
     'current-db-size': printBytes(size),
-    took: printDuration(performance.now() - beganMs),
+    took: printDuration(performance.now() - startedMs),
   });
 }

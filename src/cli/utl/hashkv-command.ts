@@ -1,8 +1,8 @@
 /** `quorateutl hashkv`: hashes the key history in a database, for comparison with a running member. */
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { faultText } from '../../base/fault.js';
-import { databaseIn, refuseDatabasePlaceholder } from '../../disk/go-data-dir.js';
+import { errorText } from '../../base/fault.js';
+import { databaseIn, rejectDatabasePlaceholder } from '../../disk/go-data-dir.js';
 import { databaseHash, hashErrorText } from '../../disk/offline/database-hash.js';
 import { stoppedHash } from '../../disk/offline/rescue.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
@@ -25,15 +25,15 @@ export const hashkvCommand: Command = {
     let hash: KvHash | ErrorName;
     try {
       const revision = Number(flags.get('rev'));
-      refuseDatabasePlaceholder(path);
+      rejectDatabasePlaceholder(path);
       if (!isDirectory(path)) hash = databaseHash(path, revision);
       else {
-        const refusal = await dataDirError(path);
-        if (refusal !== undefined) return failed(output, exitCode.failed, refusal);
+        const error = await dataDirError(path);
+        if (error !== undefined) return failed(output, exitCode.failed, error);
         hash = await stoppedHash(path, revision);
       }
     } catch (cause) {
-      return failed(output, exitCode.failed, faultText(cause));
+      return failed(output, exitCode.failed, errorText(cause));
     }
     if (typeof hash === 'string') return failed(output, exitCode.failed, hashErrorText(hash));
     if (format === 'protobuf') return failed(output, exitCode.badFeature, 'protobuf not supported as output format');

@@ -1,10 +1,10 @@
 /** `quorateutl migrate`: lets an older or a newer server start on the data of a stopped member. */
-import { faultText } from '../../base/fault.js';
-import { type Parsed, parsed, quote, refused } from '../../base/go-text.js';
+import { errorText } from '../../base/fault.js';
+import { type Parsed, parsed, parseFailure, quote } from '../../base/go-text.js';
 import { compareVersions, type Version } from '../../cluster/version.js';
 import { migrateStorage, oldestStorage } from '../../disk/offline/storage-version.js';
 import type { Command } from '../command-tree.js';
-import { on, text } from '../flags.js';
+import { bool, text } from '../flags.js';
 import { withRequirements } from './arguments.js';
 import { exitCode, failed } from './failure.js';
 import { withDataDir } from './stopped-directory.js';
@@ -18,34 +18,35 @@ export const migrateCommand: Command = {
       'target-version',
       'Target etcd version to migrate contents of data dir. Minimal value 3.5. Format "X.Y" for example 3.6.',
     ),
-    on('force', 'Ignore migration failure and forcefully override storage version. Not recommended.'),
+    bool('force', 'Ignore migration failure and forcefully override storage version. Not recommended.'),
   ],
   run: withRequirements({ flags: ['data-dir', 'target-version'] }, async (_args, flags, output) => {
     const target = targetOf(flags.get('target-version') ?? '');
     if (!target.ok) return failed(output, exitCode.badArguments, target.why);
     const force = flags.get('force') === 'true';
     try {
-      const refusal = await withDataDir(flags.get('data-dir') ?? '', flags.get('timeout') ?? '', (dataDir, log) =>
+      const error = await withDataDir(flags.get('data-dir') ?? '', flags.get('timeout') ?? '', (dataDir, log) =>
         migrateStorage({ dataDir, target: target.value, force, log }),
       );
-      return refusal === undefined ? 0 : failed(output, exitCode.failed, refusal);
+      return error === undefined ? 0 : failed(output, exitCode.failed, error);
     } catch (cause) {
-      return failed(output, exitCode.failed, faultText(cause));
+      return failed(output, exitCode.failed, errorText(cause));
     }
   }),
 };
 
 function targetOf(text: string): Parsed<Version> {
-  if (text.split('.').length !== 2) return refused(`wrong target version format, expected "X.Y", got ${quote(text)}`);
+  if (text.split('.').length !== 2)
+    return parseFailure(`wrong target version format, expected "X.Y", got ${quote(text)}`);
   // Strip any pre-release or build suffix.
   const [plain = ''] = `${text}.0`.split(/[+-]/);
   const parts = plain.split('.');
-  if (parts.length < 3) return refused(`failed to parse target version: ${plain} is not in dotted-tri format`);
+  if (parts.length < 3) return parseFailure(`failed to parse target version: ${plain} is not in dotted-tri format`);
   const wrong = parts.find((part) => !/^\d+$/.test(part));
   if (wrong !== undefined)
-    return refused(`failed to parse target version: strconv.ParseInt: parsing ${quote(wrong)}: invalid syntax`);
+    return parseFailure(`failed to parse target version: strconv.ParseInt: parsing ${quote(wrong)}: invalid syntax`);
   const [major, minor] = parts.map(Number) as [number, number];
   const target = { major, minor, patch: 0 };
   if (compareVersions(target, oldestStorage) >= 0) return parsed(target);
-  return refused(`target version ${quote(`${major}.${minor}`)} not supported. Minimal "3.5"`);
+  return parseFailure(`target version ${quote(`${major}.${minor}`)} not supported. Minimal "3.5"`);
 }

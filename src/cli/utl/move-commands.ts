@@ -1,15 +1,20 @@
 /** `quorateutl adopt` and `quorateutl export`: convert a member's data directory from etcd to Quorate, and back. */
 
 import { quotaAdvice } from '../../apply/quota.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { idToHex } from '../../base/ids.js';
 import { shellCommand } from '../../base/shell-word.js';
 import { Unservable } from '../../base/unservable.js';
 import { visibleText } from '../../base/visible-text.js';
 import { shortVersion } from '../../cluster/version.js';
-import { adopt, exportDirectory, type MovedDirectory, type MoveOptions } from '../../disk/offline/moved-directory.js';
+import {
+  adopt,
+  type ConvertedDirectory,
+  type ConvertOptions,
+  exportDirectory,
+} from '../../disk/offline/moved-directory.js';
 import type { Command, CommandFlag } from '../command-tree.js';
-import { on, text } from '../flags.js';
+import { bool, text } from '../flags.js';
 import { exitCode, failed } from './failure.js';
 import { ProgressLine } from './progress-line.js';
 import { dataDirError, walDirFlag } from './stopped-directory.js';
@@ -19,7 +24,7 @@ export const adoptCommand = moveCommand({
   short: 'Converts the data directory of a stopped Go etcd for Quorate',
   program: 'quorate',
   move: adopt,
-  flags: [on('enable-v2', 'Keep the keys and users of the v2 API')],
+  flags: [bool('enable-v2', 'Keep the keys and users of the v2 API')],
 });
 
 export const exportCommand = moveCommand({
@@ -36,7 +41,7 @@ interface Move {
   /** The program that can run on the converted directory. */
   readonly program: string;
   readonly flags: readonly CommandFlag[];
-  readonly move: (options: MoveOptions) => Promise<MovedDirectory>;
+  readonly move: (options: ConvertOptions) => Promise<ConvertedDirectory>;
 }
 
 function moveCommand({ name, short, program, move, flags }: Move): Command {
@@ -55,8 +60,8 @@ function moveCommand({ name, short, program, move, flags }: Move): Command {
         );
       if (to === '')
         return failed(output, exitCode.badArguments, `${name} requires --data-dir, the directory to create`);
-      const refusal = await dataDirError(from);
-      if (refusal !== undefined) return failed(output, exitCode.failed, refusal);
+      const error = await dataDirError(from);
+      if (error !== undefined) return failed(output, exitCode.failed, error);
       const line = new ProgressLine(`writing ${to}`);
       try {
         const { identity, applied, last, clusterVersion, hasV2Store, sizeBytes } = await move({
@@ -89,7 +94,7 @@ function moveCommand({ name, short, program, move, flags }: Move): Command {
       } catch (cause) {
         line.end();
         const advice = cause instanceof Unservable ? `; ${cause.whatToDo}` : '';
-        return failed(output, exitCode.failed, faultText(cause) + advice);
+        return failed(output, exitCode.failed, errorText(cause) + advice);
       }
     },
   };

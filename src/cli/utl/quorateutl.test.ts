@@ -38,9 +38,9 @@ function snapshotFile(name: string, authEnabled = false): { path: string; bytes:
   const leases = { has: () => true, attach() {}, detach() {} };
   const values = new MemoryValues();
   const store = new Store({ index: new PlainIndex(), values, leases });
-  const change = (act: (txn: ReturnType<Store['begin']>) => void) => {
+  const change = (action: (txn: ReturnType<Store['begin']>) => void) => {
     const txn = store.begin();
-    act(txn);
+    action(txn);
     txn.end();
   };
   const lease = noLease as LeaseId;

@@ -32,7 +32,7 @@ import { walCommand } from './wal-command.js';
 const backupCommand: Command = {
   use: 'backup <subcommand>',
   short: 'Lists, verifies and restores continuous backups',
-  isOwn: true,
+  isExtension: true,
   flags: [],
   commands: [diffCommand, fetchCommand, listCommand, restoreCommand, restoreOnceCommand, verifyBackupCommand],
 };

@@ -11,7 +11,7 @@ import { idToHex } from '../../base/ids.js';
 import { withoutPassword } from '../../base/redact.js';
 import { visibleText } from '../../base/visible-text.js';
 import { decodeContext } from '../../cluster/member.js';
-import { entryMark } from '../../member/applying/entry-mark.js';
+import { entryRef } from '../../member/applying/entry-mark.js';
 import { isV2 } from '../../raft/conf-change.js';
 import { decodeConfChange } from '../../raft/conf-change-codec.js';
 import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
@@ -70,14 +70,14 @@ function contentOf(entry: Entry): string {
   const { field, bytes, start, end } = request;
   const text =
     entryText(field, bytes, start, end) || (kindOf(field)?.name ?? `a request of kind ${field}, which changes nothing`);
-  return `${text}  [${entryMark(entry)}]`;
+  return `${text}  [${entryRef(entry)}]`;
 }
 
 function changeText({ type, nodeId, context }: ConfChange): string {
   const id = idToHex(nodeId);
   if (type === confChangeType.removeNode) return `remove member ${id}`;
   const urls = context === undefined || context.length === 0 ? [] : decodeContext(context).member.peerUrls;
-  const place = urls.length === 0 ? '' : ` at ${urls.map((url) => visibleText(withoutPassword(url))).join(', ')}`;
-  if (type === confChangeType.updateNode) return `member ${id} is now${place}`;
-  return `add ${type === confChangeType.addLearnerNode ? 'learner' : 'member'} ${id}${place}`;
+  const location = urls.length === 0 ? '' : ` at ${urls.map((url) => visibleText(withoutPassword(url))).join(', ')}`;
+  if (type === confChangeType.updateNode) return `member ${id} is now${location}`;
+  return `add ${type === confChangeType.addLearnerNode ? 'learner' : 'member'} ${id}${location}`;
 }

@@ -2,12 +2,12 @@
 import { type Parsed, parsed } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
 import { parseMemberUrls } from '../../base/urls.js';
-import { bootstrapMembers, type Named } from '../../cluster/initial.js';
+import { bootstrapMembers, type InitialCluster } from '../../cluster/initial.js';
 import type { RestoreOptions } from '../../disk/offline/restore-directory.js';
 import { openLogger } from '../../host/logging/open-logger.js';
 import { resolverFor } from '../../net/resolve-urls.js';
 import type { CommandFlag, FlagValues } from '../command-tree.js';
-import { on, text, uint } from '../flags.js';
+import { bool, text, uint } from '../flags.js';
 
 const peerUrl = 'http://localhost:2380';
 
@@ -22,20 +22,20 @@ export const restoreFlags: readonly CommandFlag[] = [
     peerUrl,
   ),
   text('name', 'Human-readable name for this member', 'default'),
-  on('skip-hash-check', 'Ignore snapshot integrity hash value (required if copied from data directory)'),
+  bool('skip-hash-check', 'Ignore snapshot integrity hash value (required if copied from data directory)'),
   uint('initial-memory-map-size', 'Accepted for compatibility with etcdutl and ignored', '10737418240'),
   uint('bump-revision', 'How much to increase the latest revision after restore'),
-  on(
+  bool(
     'mark-compacted',
     'Mark the latest revision after restore as the point of scheduled compaction (required if --bump-revision > 0, disallowed otherwise)',
   ),
-  on('without-auth', 'Turn auth off in the restored data, for example because the root password is lost'),
+  bool('without-auth', 'Turn auth off in the restored data, for example because the root password is lost'),
 ];
 
 export async function restoreTarget(flags: FlagValues): Promise<Parsed<Omit<RestoreOptions, 'file' | 'bumpRevision'>>> {
   const log = openLogger({ level: 'info', format: 'console', outputs: ['stderr'] });
-  const named = await foundersOf(flags, log);
-  if (!named.ok) return named;
+  const bootstrap = await foundersOf(flags, log);
+  if (!bootstrap.ok) return bootstrap;
   const dataDir = stringFlag(flags, 'data-dir') || `${stringFlag(flags, 'name')}.etcd`;
   const walDir = stringFlag(flags, 'wal-dir') || `${dataDir}/member/wal`;
   const skipHashCheck = stringFlag(flags, 'skip-hash-check') === 'true';
@@ -43,15 +43,15 @@ export async function restoreTarget(flags: FlagValues): Promise<Parsed<Omit<Rest
   return parsed({
     dataDir,
     walDir,
-    own: named.value.own,
-    founders: named.value.members,
+    own: bootstrap.value.own,
+    founders: bootstrap.value.members,
     skipHashCheck,
     withoutAuth,
     log,
   });
 }
 
-async function foundersOf(flags: FlagValues, log: Logger): Promise<Parsed<Named>> {
+async function foundersOf(flags: FlagValues, log: Logger): Promise<Parsed<InitialCluster>> {
   const urls = parseMemberUrls(stringFlag(flags, 'initial-advertise-peer-urls').split(','));
   if (!urls.ok) return urls;
   const local = {
@@ -65,7 +65,7 @@ async function foundersOf(flags: FlagValues, log: Logger): Promise<Parsed<Named>
   const resolve = await resolverFor([...urls.value, ...initial], {
     log,
     waitMs: 0,
-    isEnough: (known) => bootstrapMembers(local, known).ok,
+    canStop: (known) => bootstrapMembers(local, known).ok,
   });
   const found = bootstrapMembers(local, resolve);
   // Strip the server's error prefix, which etcdutl does not print.

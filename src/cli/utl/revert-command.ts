@@ -1,6 +1,6 @@
 /** `quorateutl revert`: lets etcd start on the data directory of a stopped member. */
 
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { Unservable } from '../../base/unservable.js';
 import { parseVersion, type Version } from '../../cluster/version.js';
 import { exportAside, finishRevert, revertStateOf, revertStep } from '../../disk/offline/revert.js';
@@ -14,11 +14,11 @@ import { dataDirFlag, withDataDir } from './stopped-directory.js';
 export const revertCommand: Command = {
   use: 'revert --data-dir {data dir} --etcd-version {version}',
   short: "Converts a stopped member's data directory for Go etcd in place, unless it is etcd's already",
-  isOwn: true,
+  isExtension: true,
   flags: [dataDirFlag, text('etcd-version', 'The version of etcd that will run on it, such as 3.5')],
   run: withRequirements({ flags: ['data-dir', 'etcd-version'], args: 0 }, async (_args, flags, output) => {
-    const given = flags.get('etcd-version') ?? '';
-    const etcd = parseVersion(given) ?? parseVersion(`${given}.0`);
+    const version = flags.get('etcd-version') ?? '';
+    const etcd = parseVersion(version) ?? parseVersion(`${version}.0`);
     if (etcd === undefined)
       return failed(output, exitCode.badArguments, '--etcd-version must be a version such as 3.5');
     try {
@@ -26,14 +26,14 @@ export const revertCommand: Command = {
       return 0;
     } catch (cause) {
       const advice = cause instanceof Unservable ? `; ${cause.whatToDo}` : '';
-      return failed(output, exitCode.failed, faultText(cause) + advice);
+      return failed(output, exitCode.failed, errorText(cause) + advice);
     }
   }),
 };
 
 async function revert(dataDir: string, etcd: Version, timeout: string): Promise<string> {
   const step = revertStep(revertStateOf(dataDir));
-  if (typeof step !== 'string') throw new Error(`${dataDir} ${step.refusal}; nothing was changed`);
+  if (typeof step !== 'string') throw new Error(`${dataDir} ${step.error}; nothing was changed`);
   const done = `etcd can start on ${dataDir}.`;
   if (step === 'finish') finishRevert(dataDir);
   if (step !== 'export') return `${done}\n`;

@@ -44,10 +44,10 @@ async function reverts(dir: string, names: readonly string[]): Promise<void> {
   deepEqual(readdirSync(dir).sort(), names);
 }
 
-async function refuses(dir: string, why: RegExp, version?: string): Promise<void> {
+async function assertRejected(dir: string, reason: RegExp, version?: string): Promise<void> {
   const before = readdirSync(dir);
   const { code, err } = await revert(dir, version);
-  match(err, why);
+  match(err, reason);
   equal(code, 1);
   deepEqual(readdirSync(dir), before);
 }
@@ -82,7 +82,7 @@ test('a run that was interrupted between its renames is completed, and no member
 
 test('it refuses an older etcd, a running member, an outdated database and an empty directory', async () => {
   const dir = await filled();
-  await refuses(dir, /version 3\.7, which this etcd cannot run/, '3.6');
+  await assertRejected(dir, /version 3\.7, which this etcd cannot run/, '3.6');
   {
     await using _ = await startMember({ dir });
     const { code, err } = await runUtility('revert', '--data-dir', dir, '--etcd-version=3.7', '--timeout=1ms');
@@ -93,8 +93,8 @@ test('it refuses an older etcd, a running member, an outdated database and an em
   await addKeys(dir, 100, 100);
   rmSync(databaseIn(dir), { force: true, recursive: true });
   cpSync(databaseIn(join(dir, 'reverting')), databaseIn(dir));
-  await refuses(dir, /older than Quorate's data/);
-  await refuses(mkdtempSync(join(home, 'empty-')), /has no member's data/);
+  await assertRejected(dir, /older than Quorate's data/);
+  await assertRejected(mkdtempSync(join(home, 'empty-')), /has no member's data/);
 });
 
 test('--require-data starts only on data', async () => {
@@ -114,7 +114,7 @@ test('--require-data starts only on data', async () => {
 test('a member with a separate WAL is referred to a command that converts it', async () => {
   const dir = await filled();
   renameSync(join(dir, 'member', 'wal'), `${dir}.wal`);
-  await refuses(dir, /use "quorateutl export" with --wal-dir/);
+  await assertRejected(dir, /use "quorateutl export" with --wal-dir/);
   equal((await runUtility('export', dir, '--wal-dir', `${dir}.wal`, '--data-dir', `${dir}.new`)).code, 0);
 });
 
@@ -142,14 +142,14 @@ test('an outdated log in the folder "wal" is not used', async () => {
   cpSync(join(dir, 'member', 'wal'), join(dir, 'wal'), { recursive: true });
   await addKeys(dir, 100, 100);
   rmSync(join(dir, 'member', 'wal'), { recursive: true });
-  await refuses(dir, /log/);
+  await assertRejected(dir, /log/);
 });
 
 test('a folder "wal" that is a link is refused before anything changes', async () => {
   const dir = await filled();
   renameSync(join(dir, 'member', 'wal'), `${dir}.wal`);
   symlinkSync(`${dir}.wal`, join(dir, 'wal'));
-  await refuses(dir, /is a link or a mount point.*"quorateutl export" with --wal-dir/);
+  await assertRejected(dir, /is a link or a mount point.*"quorateutl export" with --wal-dir/);
 });
 
 test('an old log in member/wal beside the one in use is named as a cause', async () => {
@@ -159,7 +159,7 @@ test('an old log in member/wal beside the one in use is named as a cause', async
   await addKeys(dir, 10, 100);
   renameSync(inMember, join(dir, 'wal'));
   renameSync(`${dir}.old`, inMember);
-  await refuses(dir, /both hold a log.*move .*member.wal aside/);
+  await assertRejected(dir, /both hold a log.*move .*member.wal aside/);
 });
 
 const ownMounts = ['--map-root-user', '--mount'];

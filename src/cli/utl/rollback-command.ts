@@ -1,7 +1,7 @@
 /** `quorateutl rollback`: lets an older release of Quorate start on the data of a stopped member. */
 
 import { quotaAdvice } from '../../apply/quota.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { Unservable } from '../../base/unservable.js';
 import { type OlderFormat, rollBack, rollBackPlaceholder } from '../../disk/offline/rollback.js';
 import type { Command } from '../command-tree.js';
@@ -36,8 +36,8 @@ export const rollbackCommand: Command = {
     const format = Number(flags.get('to-format') ?? defaultFormat);
     if (format !== 2 && format !== 3 && format !== 4)
       return failed(output, exitCode.failed, '--to-format must be 2, 3 or 4');
-    const refusal = await dataDirError(dataDir);
-    if (refusal !== undefined) return failed(output, exitCode.failed, refusal);
+    const error = await dataDirError(dataDir);
+    if (error !== undefined) return failed(output, exitCode.failed, error);
     const line = new ProgressLine(`reading ${dataDir}`);
     try {
       if (format === 4) {
@@ -58,7 +58,7 @@ export const rollbackCommand: Command = {
       return 0;
     } catch (cause) {
       const advice = cause instanceof Unservable ? `; ${cause.whatToDo}` : '';
-      return failed(output, exitCode.failed, faultText(cause) + advice);
+      return failed(output, exitCode.failed, errorText(cause) + advice);
     }
   }),
 };

@@ -53,9 +53,9 @@ async function marksOf(dir: string) {
 
 const rollBack = (dir: string, ...flags: string[]) => runUtility('rollback', '--data-dir', dir, ...flags);
 
-async function refuses(dir: string, why: RegExp): Promise<void> {
+async function assertRejected(dir: string, reason: RegExp): Promise<void> {
   const { code, err } = await rollBack(dir);
-  match(err, why);
+  match(err, reason);
   equal(code, 1);
 }
 
@@ -94,18 +94,18 @@ test('the help names the release that each format and the default lead to', asyn
 test('a running member is refused', async () => {
   const dir = copy();
   await using _member = await startMember({ dir });
-  await refuses(dir, /is in use by/);
+  await assertRejected(dir, /is in use by/);
   equal(readFileSync(formatFileOf(dir), 'utf8'), '4\n');
 });
 
 test('damage, a repair and unknown files are refused without a change', async () => {
   const [damaged, repaired, unknown] = [copy(), copy(), copy()];
   writeFileSync(join(repaired, 'member', 'repair'), '');
-  await refuses(repaired, /is in the middle of a repair/);
+  await assertRejected(repaired, /is in the middle of a repair/);
   truncateSync(join(valuesFolderOf(damaged), valueFileName(1)), 100);
-  await refuses(damaged, /\.values: .*nothing was changed/);
+  await assertRejected(damaged, /\.values: .*nothing was changed/);
   writeFileSync(join(unknown, 'member', 'promise'), '');
-  await refuses(unknown, /would ignore .*promise.*nothing was changed/);
+  await assertRejected(unknown, /would ignore .*promise.*nothing was changed/);
   for (const dir of [damaged, repaired, unknown]) deepEqual(await marksOf(dir), format4);
 });
 
@@ -124,11 +124,11 @@ test('a start with backups and --force-new-cluster does not prevent a rollback',
 test('a log elsewhere must be named', async () => {
   const dir = copy();
   renameSync(join(dir, 'member', 'wal'), `${dir}.wal`);
-  await refuses(dir, /pass --wal-dir/);
+  await assertRejected(dir, /pass --wal-dir/);
   equal((await rollBack(dir, '--wal-dir', `${dir}.wal`)).code, 0);
 });
 
 test('a missing directory is not created', async () => {
-  await refuses(join(home, 'missing'), /is not a data directory/);
+  await assertRejected(join(home, 'missing'), /is not a data directory/);
   equal(existsSync(join(home, 'missing')), false);
 });

@@ -2,13 +2,13 @@
 
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
 import { shellCommand } from '../../base/shell-word.js';
 import { type RescueResult, rescue } from '../../disk/offline/rescue.js';
 import { writeFailure } from '../../disk/offline/tool-failure.js';
 import type { Command } from '../command-tree.js';
-import { on } from '../flags.js';
+import { bool } from '../flags.js';
 import { exitCode, failed } from './failure.js';
 import { ProgressLine } from './progress-line.js';
 import { dataDirError, dataDirFlag, directoryFlags, walDirFlag } from './stopped-directory.js';
@@ -19,7 +19,7 @@ export const saveCommand: Command = {
   flags: [
     dataDirFlag,
     walDirFlag,
-    on('despite-damage', 'Salvage the readable parts of damaged files, and list what is lost'),
+    bool('despite-damage', 'Salvage the readable parts of damaged files, and list what is lost'),
   ],
   async run(args, flags, output) {
     const [file] = args;
@@ -32,8 +32,8 @@ export const saveCommand: Command = {
         exitCode.badArguments,
         'snapshot save requires --data-dir: it works on a stopped member. Use quoratectl snapshot save for a running one',
       );
-    const refusal = await dataDirError(dataDir);
-    if (refusal !== undefined) return failed(output, exitCode.failed, refusal);
+    const error = await dataDirError(dataDir);
+    if (error !== undefined) return failed(output, exitCode.failed, error);
     if (existsSync(file) && statSync(file).isDirectory())
       return failed(
         output,
@@ -55,15 +55,15 @@ export const saveCommand: Command = {
       return 0;
     } catch (cause) {
       line.end();
-      const full = writeFailure(file, cause);
-      if (full !== undefined) return failed(output, exitCode.failed, full.message);
+      const writeError = writeFailure(file, cause);
+      if (writeError !== undefined) return failed(output, exitCode.failed, writeError.message);
       // System errors other than EIO do not indicate damage, so they get no advice.
-      const isOfSystem = cause instanceof Error && 'syscall' in cause && !cause.message.startsWith('EIO');
+      const isSystemError = cause instanceof Error && 'syscall' in cause && !cause.message.startsWith('EIO');
       const advice =
-        despiteDamage || isOfSystem
+        despiteDamage || isSystemError
           ? ''
           : `\n${shellCommand('quorateutl verify', directoryFlags(flags))} lists all damage. --despite-damage saves what can be read.`;
-      return failed(output, exitCode.failed, `${faultText(cause)}${advice}`);
+      return failed(output, exitCode.failed, `${errorText(cause)}${advice}`);
     }
   },
 };

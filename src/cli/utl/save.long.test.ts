@@ -96,9 +96,9 @@ test('a directory in place of the file is refused, however it is written', async
 
 test('damaged values are an error, and nothing is lost while the log still begins at its first entry', async () => {
   const dir = damaged('values.etcd', 'snap/values', '.values', (bytes) => bytes.fill(0, 150_000, 150_010));
-  const refused = await save(dir);
-  equal(refused.code, 1);
-  match(refused.err, /^Error: .* are damaged.*\nquorateutl verify --data-dir=.* lists all damage/);
+  const rejected = await save(dir);
+  equal(rejected.code, 1);
+  match(rejected.err, /^Error: .* are damaged.*\nquorateutl verify --data-dir=.* lists all damage/);
   const saved = await save(dir, '--despite-damage');
   equal(saved.code, 0, saved.err);
   ok(!saved.out.includes('could not be read'), saved.out);

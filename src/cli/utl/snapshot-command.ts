@@ -1,12 +1,12 @@
 /** `quorateutl snapshot`: describes a snapshot file, or creates a data directory from one. */
 
 import { statSync } from 'node:fs';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
-import { refuseDatabasePlaceholder } from '../../disk/go-data-dir.js';
+import { rejectDatabasePlaceholder } from '../../disk/go-data-dir.js';
 import { type DatabaseStatus, databaseStatus } from '../../disk/offline/database-status.js';
 import { restoreDirectory } from '../../disk/offline/restore-directory.js';
-import { BoltFault } from '../../wire/bolt/format.js';
+import { BoltError } from '../../wire/bolt/format.js';
 import type { Command, FlagValues, Output } from '../command-tree.js';
 import { isFormat } from '../formats.js';
 import { table } from '../table.js';
@@ -24,10 +24,10 @@ const statusCommand: Command = {
       return failed(output, exitCode.badArguments, 'snapshot status requires exactly one argument');
     }
     try {
-      refuseDatabasePlaceholder(file);
+      rejectDatabasePlaceholder(file);
       statSync(file);
     } catch (cause) {
-      return failed(output, exitCode.failed, faultText(cause));
+      return failed(output, exitCode.failed, errorText(cause));
     }
     let status: DatabaseStatus;
     const format = flags.get('write-out') ?? '';
@@ -73,11 +73,11 @@ async function restore(file: string, flags: FlagValues, bumpRevision: number, ou
   const target = await restoreTarget(flags);
   if (!target.ok) return failed(output, exitCode.failed, target.why);
   try {
-    refuseDatabasePlaceholder(file);
-    const refusal = await restoreDirectory({ ...target.value, file, bumpRevision });
-    return refusal === undefined ? 0 : failed(output, exitCode.failed, refusal);
+    rejectDatabasePlaceholder(file);
+    const error = await restoreDirectory({ ...target.value, file, bumpRevision });
+    return error === undefined ? 0 : failed(output, exitCode.failed, error);
   } catch (cause) {
-    return failed(output, exitCode.failed, cause instanceof BoltFault ? damageText(cause) : faultText(cause));
+    return failed(output, exitCode.failed, cause instanceof BoltError ? damageText(cause) : errorText(cause));
   }
 }
 
@@ -85,7 +85,7 @@ const stringFlag = (flags: FlagValues, name: string): string => flags.get(name) 
 
 /** Reports a single fault, because what follows a damaged page cannot be checked. */
 function damageText(cause: unknown): string {
-  if (!(cause instanceof BoltFault)) return faultText(cause);
+  if (!(cause instanceof BoltError)) return errorText(cause);
   if (cause.page === undefined) return cause.message;
   return `snapshot file integrity check failed. 1 errors found.\n${cause.message}`;
 }

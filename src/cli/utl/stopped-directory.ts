@@ -2,18 +2,18 @@
 
 import { accessSync, constants, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { parseDurationMs } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
 import type { ShellFlags } from '../../base/shell-word.js';
 import { Unservable } from '../../base/unservable.js';
-import { takeDataDir } from '../../disk/data-dir.js';
+import { acquireDataDir } from '../../disk/data-dir.js';
 import { lockHolder } from '../../disk/data-dir-lock.js';
 import { checkFormat } from '../../disk/data-format.js';
 import { databaseIn } from '../../disk/go-data-dir.js';
 import { valuesFolderOf } from '../../disk/member-folders.js';
 import { asOwnerOf } from '../../disk/owner.js';
-import { refuseUnrepaired } from '../../disk/repair-directory.js';
+import { rejectUnrepaired } from '../../disk/repair-directory.js';
 import { openLogger } from '../../host/logging/open-logger.js';
 import type { CommandFlag, FlagValues } from '../command-tree.js';
 import { text } from '../flags.js';
@@ -33,36 +33,38 @@ export async function dataDirError(dataDir: string): Promise<string | undefined>
   try {
     accessSync(join(dataDir, 'member'), constants.R_OK | constants.X_OK);
   } catch (cause) {
-    const isThere = (cause as NodeJS.ErrnoException).code !== 'ENOENT';
-    return isThere ? faultText(cause) : `${dataDir} is not a data directory: it has no "member" subdirectory`;
+    const exists = (cause as NodeJS.ErrnoException).code !== 'ENOENT';
+    return exists ? errorText(cause) : `${dataDir} is not a data directory: it has no "member" subdirectory`;
   }
   try {
     checkFormat(dataDir);
-    refuseUnrepaired(dataDir);
+    rejectUnrepaired(dataDir);
   } catch (cause) {
-    return cause instanceof Unservable ? `${cause.message}; ${cause.whatToDo}` : faultText(cause);
+    return cause instanceof Unservable ? `${cause.message}; ${cause.whatToDo}` : errorText(cause);
   }
-  const user = await lockHolder(dataDir);
-  return user === undefined ? undefined : `${dataDir} is in use by ${user}: stop it first`;
+  const holder = await lockHolder(dataDir);
+  return holder === undefined ? undefined : `${dataDir} is in use by ${holder}: stop it first`;
 }
 
-/** Runs `act` with a stopped member's directory locked. Rejects if the directory has no data or the lock times out. */
+/**
+ * Runs `action` with a stopped member's directory locked. Rejects if the directory has no data or the lock times out.
+ */
 export async function withDataDir<T>(
   dataDir: string,
   timeout: string,
-  act: (dataDir: string, log: Logger) => Promise<T>,
+  action: (dataDir: string, log: Logger) => Promise<T>,
 ): Promise<T> {
   checkFormat(dataDir);
-  refuseUnrepaired(dataDir);
+  rejectUnrepaired(dataDir);
   // Fail instead of creating a missing directory. Like etcdutl, report the missing database file.
   if (statSync(valuesFolderOf(dataDir), { throwIfNoEntry: false }) === undefined) statSync(databaseIn(dataDir));
   const log = openLogger({ level: 'info', format: 'console', outputs: ['stderr'] });
   const waitMs = parseDurationMs(timeout) || Number.POSITIVE_INFINITY;
   // Run as the owner of `member/`, who wrote the files. The data directory itself may have a different owner.
   return asOwnerOf(join(dataDir, 'member'), async () => {
-    const lock = await takeDataDir(dataDir, log, waitMs);
+    const lock = await acquireDataDir(dataDir, log, waitMs);
     try {
-      return await act(dataDir, log);
+      return await action(dataDir, log);
     } finally {
       lock.release();
     }

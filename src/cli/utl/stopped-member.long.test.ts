@@ -38,17 +38,17 @@ async function done(...argv: string[]): Promise<string> {
 
 async function stateOf(dir: string) {
   await using member = await startMember({ dir });
-  const ask = (path: string, body: object) => call(member.clientUrl, path, body);
-  const all = await ask('kv/range', { key: base64('\0'), rangeEnd: base64('\0') });
+  const request = (path: string, body: object) => call(member.clientUrl, path, body);
+  const all = await request('kv/range', { key: base64('\0'), rangeEnd: base64('\0') });
   const { cluster_id, member_id } = all.header as Record<string, string>;
-  const { leases } = await ask('lease/leases', {});
-  const { users } = await ask('auth/user/list', {});
+  const { leases } = await request('lease/leases', {});
+  const { users } = await request('auth/user/list', {});
   return {
     member: [cluster_id, member_id],
     kvs: all.kvs,
     leases,
     users,
-    role: await ask('auth/role/get', { role: 'reader' }).then(({ perm }) => perm),
+    role: await request('auth/role/get', { role: 'reader' }).then(({ perm }) => perm),
   };
 }
 
@@ -120,8 +120,8 @@ test('both kinds of files are defragmented and migrated', async () => {
   for (const dir of [ours, go]) {
     const hash = await done('hashkv', dir);
     await done('defrag', '--data-dir', dir);
-    const refused = await runUtility('migrate', '--data-dir', dir, '--target-version', '3.6');
-    match(refused.err, /the cluster has version 3.7, so etcd 3.6 would crash.*downgrade enable 3.6/);
+    const rejected = await runUtility('migrate', '--data-dir', dir, '--target-version', '3.6');
+    match(rejected.err, /the cluster has version 3.7, so etcd 3.6 would crash.*downgrade enable 3.6/);
     for (const [version, recorded] of [
       ['3.6', '3.6.0'],
       ['3.5', ''],

@@ -22,22 +22,22 @@ export const verifyCommand: Command = {
     if (dataDir === '') return failed(output, exitCode.badArguments, 'verify requires --data-dir');
     if (format !== 'simple' && format !== 'json')
       return failed(output, exitCode.badFeature, 'verify supports the output formats simple and json');
-    const refusal = await dataDirError(dataDir);
-    if (refusal !== undefined) return failed(output, exitCode.failed, refusal);
+    const error = await dataDirError(dataDir);
+    if (error !== undefined) return failed(output, exitCode.failed, error);
     const line = new ProgressLine(`reading ${dataDir}`);
-    const verdict = verify({ dataDir, walDir: flags.get('wal-dir') ?? '', progress: line.report });
+    const report = verify({ dataDir, walDir: flags.get('wal-dir') ?? '', progress: line.report });
     line.end();
     output.out(
-      format === 'json' ? `${visibleJson(JSON.stringify(verdict))}\n` : verdictText(verdict, directoryFlags(flags)),
+      format === 'json' ? `${visibleJson(JSON.stringify(report))}\n` : reportText(report, directoryFlags(flags)),
     );
-    return verdict.findings.some(isDamage) ? exitCode.failed : 0;
+    return report.findings.some(isDamage) ? exitCode.failed : 0;
   },
 };
 
 const isDamage = ({ severity }: Finding): boolean => severity === 'damage';
 
-function verdictText(verdict: VerifyReport, directories: ShellFlags): string {
-  const { findings, owner, firstEntry, lastEntry, values } = verdict;
+function reportText(report: VerifyReport, directories: ShellFlags): string {
+  const { findings, owner, firstEntry, lastEntry, values } = report;
   const lines: string[] = [];
   if (owner !== undefined) lines.push(`member ${owner}`);
   if (lastEntry !== undefined) {
@@ -68,14 +68,14 @@ function adviceFor(damages: readonly Finding[], directories: ShellFlags): string
       : log
         ? 'everything before the damaged part of the log'
         : 'the values that are still readable';
-  const isOfCatalog = damages.some(({ path }) => path === catalogIn(dirname(path)));
+  const isCatalogDamaged = damages.some(({ path }) => path === catalogIn(dirname(path)));
   return [
     'What to do:',
     '- In a cluster, keep its files and restart it: it repairs itself from its peers. Replace it with quoratectl member',
     '  remove and member add only if the others have a quorum without it.',
     `- If it is the only member, restore its last backup, or save ${rescued}:`,
     `    ${shellCommand('quorateutl snapshot save rescued.db', directories, { 'despite-damage': true })}`,
-    ...(isOfCatalog
+    ...(isCatalogDamaged
       ? ['  If the catalog cannot be read, that works only while the log still begins at its first entry.']
       : []),
     '  See docs/how-to/recovery.md.',

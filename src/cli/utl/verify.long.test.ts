@@ -23,7 +23,7 @@ import { runUtility } from '../fixtures/run-utility.js';
 const home = mkdtempSync(join(tmpdir(), 'quorate-verify-'));
 const dir = join(home, 'member.etcd');
 const segmentBytes = 200_000;
-const verdictOf = (dataDir: string) => verify({ dataDir, walDir: '', progress() {}, segmentBytes });
+const reportOf = (dataDir: string) => verify({ dataDir, walDir: '', progress() {}, segmentBytes });
 
 const filesIn = (folder: string): string[] =>
   readdirSync(folder, { recursive: true, withFileTypes: true })
@@ -37,7 +37,7 @@ function checkFlip(path: string, bytes: Buffer, random: Random): void {
   const changed = Buffer.from(bytes);
   changed[at] = (changed[at] as number) ^ (1 << random.below(8));
   writeFileSync(path, changed);
-  const { findings } = verdictOf(dir);
+  const { findings } = reportOf(dir);
   deepEqual(readFileSync(path), changed, 'nothing is changed by the check');
   ok(
     findings.some((finding) => path.startsWith(finding.path)),
@@ -58,7 +58,7 @@ before(async () => {
 });
 
 test('a healthy directory has no damage', () => {
-  const { findings, lastEntry, values } = verdictOf(dir);
+  const { findings, lastEntry, values } = reportOf(dir);
   deepEqual(findings, []);
   equal(values?.applied, lastEntry);
   ok(filesIn(join(dir, 'member', 'wal')).length > 2);
@@ -86,30 +86,30 @@ test('every file that is cut or missing is found', () => {
     for (let i = 0; i < 3; i++) {
       const length = random.below(bytes.length);
       truncateSync(path, length);
-      ok(verdictOf(dir).findings.length > 0, `${path}, cut at ${length} of ${bytes.length}`);
+      ok(reportOf(dir).findings.length > 0, `${path}, cut at ${length} of ${bytes.length}`);
       writeFileSync(path, bytes);
     }
     renameSync(path, join(home, 'away'));
-    const { findings } = verdictOf(dir);
+    const { findings } = reportOf(dir);
     // A start without the index builds it from the values.
     if (path.endsWith('index')) deepEqual(findings, []);
     else if (!old.includes(path)) ok(findings.length > 0, `${path} is missing`);
     renameSync(join(home, 'away'), path);
   }
-  deepEqual(verdictOf(dir).findings, []);
+  deepEqual(reportOf(dir).findings, []);
 });
 
 test('damage is named, with what to do', async () => {
-  const whole = join(home, 'whole.etcd');
-  equal((await runUtility('verify', '--data-dir', whole)).code, 0);
-  const path = join(whole, 'member', 'snap', 'values', '0000000000000001.values');
+  const intact = join(home, 'whole.etcd');
+  equal((await runUtility('verify', '--data-dir', intact)).code, 0);
+  const path = join(intact, 'member', 'snap', 'values', '0000000000000001.values');
   const bytes = readFileSync(path);
   bytes.fill(0, 20_000, 20_100);
   writeFileSync(path, bytes);
-  const { code, out } = await runUtility('verify', '--data-dir', whole);
+  const { code, out } = await runUtility('verify', '--data-dir', intact);
   equal(code, 1);
   match(out, /\nDAMAGED .*0001\.values: bytes \d+ to \d+ are damaged\n1 problem found\n\nWhat to do:\n- In a cluster/);
-  const { findings } = JSON.parse((await runUtility('verify', '--data-dir', whole, '-w', 'json')).out);
+  const { findings } = JSON.parse((await runUtility('verify', '--data-dir', intact, '-w', 'json')).out);
   equal(findings.length, 1);
   match((await runUtility('verify', '--data-dir', join(home, 'none'))).err, /none is not a data directory/);
 });

@@ -1,5 +1,5 @@
 /** `quorateutl wal dump`: prints the WAL of a stopped member as text. */
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { logFolderOf } from '../../disk/member-folders.js';
 import { readLogRecords } from '../../disk/offline/log-records.js';
 import { decodeEntry } from '../../wire/raftpb/codec.js';
@@ -24,15 +24,15 @@ const dumpCommand: Command = {
     const dataDir = flags.get('data-dir') ?? '';
     if (args.length > 0 || dataDir === '')
       return failed(output, exitCode.badArguments, 'wal dump requires --data-dir and takes no arguments');
-    const refusal = await dataDirError(dataDir);
-    if (refusal !== undefined) return failed(output, exitCode.failed, refusal);
+    const error = await dataDirError(dataDir);
+    if (error !== undefined) return failed(output, exitCode.failed, error);
     const directory = logFolderOf({ dataDir, walDir: flags.get('wal-dir') ?? '' });
     const to = Number(flags.get('to')) || Number.POSITIVE_INFINITY;
     try {
       readLogRecords(directory, new Printer(output, Number(flags.get('from')), to));
       return 0;
     } catch (cause) {
-      return failed(output, exitCode.failed, faultText(cause));
+      return failed(output, exitCode.failed, errorText(cause));
     }
   },
 };
@@ -78,6 +78,6 @@ class Printer {
   end(end: SegmentEnd): void {
     if (end.kind === 'torn')
       this.#output.out(`  byte ${end.offset}: an incomplete write that was never acknowledged\n`);
-    if (end.kind === 'damaged') this.#output.out(`  byte ${end.offset}: DAMAGED: ${end.what}\n`);
+    if (end.kind === 'damaged') this.#output.out(`  byte ${end.offset}: DAMAGED: ${end.reason}\n`);
   }
 }

@@ -10,24 +10,24 @@
 const fastMs = 25;
 const slowMs = 500;
 /** The timer slows down or stops after this many fast ticks without a call. */
-const calmBeatsMax = 40;
+const idleTicksMax = 40;
 
 export interface CallTimerEvents {
-  beat(): void;
+  tick(): void;
   /** Called when the timer returns to its fast rate. Cached clock readings are stale by then. */
-  quickened(hadStopped: boolean): void;
+  spedUp(wasStopped: boolean): void;
   /** The timer has stopped, because there have been no calls for a while. */
-  rested?(): void;
+  stopped?(): void;
 }
 
 export class CallTimer {
   readonly #events: CallTimerEvents;
   #timer: NodeJS.Timeout | undefined;
   /** 0 while the timer is stopped. */
-  #everyMs = 0;
+  #intervalMs = 0;
   #calls = 0;
   #streams = 0;
-  #calmBeats = 0;
+  #idleTicks = 0;
 
   constructor(events: CallTimerEvents) {
     this.#events = events;
@@ -37,7 +37,7 @@ export class CallTimer {
   hold(isStream: boolean): void {
     if (isStream) this.#streams++;
     else this.#calls++;
-    this.quicken();
+    this.speedUp();
     if (this.#calls + this.#streams === 1) this.#timer?.ref();
   }
 
@@ -49,35 +49,35 @@ export class CallTimer {
   }
 
   /** Switches the timer to its fast rate. */
-  quicken(): void {
-    this.#calmBeats = 0;
-    if (this.#everyMs === fastMs) return;
-    const hadStopped = this.#everyMs === 0;
+  speedUp(): void {
+    this.#idleTicks = 0;
+    if (this.#intervalMs === fastMs) return;
+    const wasStopped = this.#intervalMs === 0;
     clearTimeout(this.#timer);
-    this.#wait(fastMs);
-    this.#events.quickened(hadStopped);
+    this.#schedule(fastMs);
+    this.#events.spedUp(wasStopped);
   }
 
-  #wait(everyMs: number): void {
-    this.#everyMs = everyMs;
-    this.#timer = setTimeout(this.#tick, everyMs);
+  #schedule(intervalMs: number): void {
+    this.#intervalMs = intervalMs;
+    this.#timer = setTimeout(this.#tick, intervalMs);
     if (this.#calls + this.#streams === 0) this.#timer.unref();
   }
 
   readonly #tick = (): void => {
-    this.#calmBeats = this.#calls > 0 ? 0 : this.#calmBeats + 1;
-    const isCalm = this.#calmBeats >= calmBeatsMax;
-    if (isCalm && this.#streams === 0) {
+    this.#idleTicks = this.#calls > 0 ? 0 : this.#idleTicks + 1;
+    const isIdle = this.#idleTicks >= idleTicksMax;
+    if (isIdle && this.#streams === 0) {
       this.stop();
-      return this.#events.rested?.();
+      return this.#events.stopped?.();
     }
-    this.#wait(isCalm ? slowMs : fastMs);
-    this.#events.beat();
+    this.#schedule(isIdle ? slowMs : fastMs);
+    this.#events.tick();
   };
 
   stop(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    this.#everyMs = 0;
+    this.#intervalMs = 0;
   }
 }

@@ -25,18 +25,18 @@ export interface CallSettings {
   /** Marks an internal call, which does not keep the process alive. */
   readonly isBackground?: boolean;
   /** Marks a call made by the restore check. Unlike other calls, it is not held back during the check. */
-  readonly isCheck?: boolean;
+  readonly isRestoreCheck?: boolean;
   /** Its failure is expected, so it is neither retried nor reported. */
   readonly isProbe?: boolean;
 }
 
 export abstract class Call implements ClientEvents {
-  readonly madeMs: number;
+  readonly createdMs: number;
   readonly deadlineMs: number;
   /** The dispatcher numbers calls from 1, in the order in which they are submitted. */
   serial = 0;
   /** When the last attempt began. */
-  begunMs = 0;
+  sentMs = 0;
   /** After a failed attempt: the earliest time of the next one. */
   notBeforeMs = 0;
   /** True if the call was queued or retried, so part of its timeout has elapsed. */
@@ -46,7 +46,7 @@ export abstract class Call implements ClientEvents {
   attempts = 0;
   logins = 0;
   /** The learners that have refused this call. */
-  refusedBy: Set<Link | undefined> | undefined = undefined;
+  rejectedBy: Set<Link | undefined> | undefined = undefined;
   /** The link and the token of the last attempt. */
   link: Link | undefined = undefined;
   token = '';
@@ -59,21 +59,21 @@ export abstract class Call implements ClientEvents {
 
   constructor(
     readonly dispatcher: Dispatcher,
-    readonly terms: CallSettings,
+    readonly settings: CallSettings,
   ) {
-    const { signal, timeoutMs } = terms;
-    this.madeMs = dispatcher.nowMs();
-    this.deadlineMs = timeoutMs === 0 ? Number.POSITIVE_INFINITY : this.madeMs + timeoutMs;
+    const { signal, timeoutMs } = settings;
+    this.createdMs = dispatcher.nowMs();
+    this.deadlineMs = timeoutMs === 0 ? Number.POSITIVE_INFINITY : this.createdMs + timeoutMs;
     if (signal !== undefined) listenForAbort(signal, this);
   }
 
   /** Starts one attempt on `link`. */
-  begin(link: Link, token: string): void {
-    const { terms, dispatcher } = this;
-    const { timeoutMs } = terms;
-    const usualMs = timeoutMs === dispatcher.usualTimeoutMs ? timeoutMs : 0;
-    this.begunMs = this.hasWaited ? dispatcher.nowMs() : this.madeMs;
-    const leftMs = this.hasWaited && timeoutMs > 0 ? Math.max(1, this.deadlineMs - this.begunMs) : timeoutMs;
+  start(link: Link, token: string): void {
+    const { settings, dispatcher } = this;
+    const { timeoutMs } = settings;
+    const defaultMs = timeoutMs === dispatcher.defaultTimeoutMs ? timeoutMs : 0;
+    this.sentMs = this.hasWaited ? dispatcher.nowMs() : this.createdMs;
+    const remainingMs = this.hasWaited && timeoutMs > 0 ? Math.max(1, this.deadlineMs - this.sentMs) : timeoutMs;
     // Keep the first attempt's revision, because a hedged call may still get its response from that attempt.
     if (this.attempts === 0 || this.epoch !== dispatcher.history?.epoch) {
       this.epoch = dispatcher.history?.epoch ?? 0;
@@ -83,8 +83,8 @@ export abstract class Call implements ClientEvents {
     this.link = link;
     this.token = token;
     this.waitingSinceMs = 0;
-    const head = link.headOf(terms.traits.path, token, terms.needsLeader, usualMs);
-    this.attempt(link, terms.headers === undefined ? head : link.headWith(head, terms.headers), leftMs);
+    const head = link.headOf(settings.traits.path, token, settings.needsLeader, defaultMs);
+    this.attempt(link, settings.headers === undefined ? head : link.headWith(head, settings.headers), remainingMs);
   }
 
   /** False while the call waits for a connection or for its retry. */
@@ -96,7 +96,7 @@ export abstract class Call implements ClientEvents {
   get isReceiving(): boolean {
     const { current } = this;
     if (current?.paused !== false) return false;
-    return this.isStream ? current.inbox !== undefined || current.partBytesLeft > 0 : current.answered;
+    return this.isStream ? current.inbox !== undefined || current.partBytesLeft > 0 : current.hasHeaders;
   }
 
   abstract readonly isStream: boolean;
@@ -114,17 +114,17 @@ export abstract class Call implements ClientEvents {
   /** Marks the call as done. Later events are ignored. */
   protected finish(): void {
     this.isDone = true;
-    this.terms.signal?.removeEventListener('abort', this);
+    this.settings.signal?.removeEventListener('abort', this);
     this.dispatcher.ended(this);
   }
 
   /** Handles the signal's `abort` event. */
   handleEvent(): void {
     if (this.isDone) return;
-    explainTimeout(this.terms.signal?.reason, this.dispatcher.obstacleOf(this));
+    explainTimeout(this.settings.signal?.reason, this.dispatcher.blockingErrorOf(this));
     this.finish();
     this.cancelAttempts();
-    this.aborted(this.terms.signal?.reason);
+    this.aborted(this.settings.signal?.reason);
   }
 
   protected abstract aborted(reason: unknown): void;
@@ -135,7 +135,7 @@ export abstract class Call implements ClientEvents {
 
   /** Returns the method, endpoint and attempt count, for error messages. */
   context(): ErrorContext {
-    return { method: this.terms.traits.path, endpoint: this.link?.endpoint.url, attempts: this.attempts };
+    return { method: this.settings.traits.path, endpoint: this.link?.endpoint.url, attempts: this.attempts };
   }
 
   /** Builds an error that includes this call's context. */

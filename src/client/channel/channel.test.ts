@@ -9,8 +9,8 @@ import { startTestedMember, type TestedMember } from '../../host/fixtures/member
 import { Relay } from '../../testing/relay.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import type { StreamEvents } from '../caller.js';
-import { failure, refusal } from '../fixtures/failure.js';
-import { type Answer, ScriptedServer } from '../fixtures/scripted-server.js';
+import { failure, rejection } from '../fixtures/failure.js';
+import { type Reply, ScriptedServer } from '../fixtures/scripted-server.js';
 import { Channel } from './channel.js';
 import type { ChannelOptions } from './options.js';
 
@@ -33,7 +33,7 @@ async function silentServer() {
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`;
 }
 
-const scripted = (answer: (path: string) => Answer) => ScriptedServer.start([put.path, range.path], answer);
+const scripted = (reply: (path: string) => Reply) => ScriptedServer.start([put.path, range.path], reply);
 
 describe('a channel', () => {
   let member: TestedMember;
@@ -128,11 +128,11 @@ describe('a channel', () => {
     await served(hanging);
 
     await using lonely = await ScriptedServer.start([watchService.watch.path], () => 'noLeader');
-    using refused = new Channel({ ...longTimeouts, endpoints: [lonely.url, member.clientUrl] });
+    using rejected = new Channel({ ...longTimeouts, endpoints: [lonely.url, member.clientUrl] });
     await new Promise<unknown>((resolve) => {
-      open(refused, { message: () => {}, ended: resolve });
+      open(rejected, { message: () => {}, ended: resolve });
     });
-    await served(refused);
+    await served(rejected);
     equal(lonely.calls.length, 1);
   });
 
@@ -150,12 +150,12 @@ describe('a channel', () => {
   });
 
   test('a call that one member cannot serve goes to another, and fails if there is none', async () => {
-    for (const refusal of ['notCapable', 'notSupportedForLearner'] as const) {
-      await using unable = await scripted(() => refusal);
+    for (const rejection of ['notCapable', 'notSupportedForLearner'] as const) {
+      await using unable = await scripted(() => rejection);
       using both = new Channel({ ...longTimeouts, endpoints: [unable.url, member.clientUrl] });
-      await both.call(put, { key: utf8('able'), value: utf8(refusal) });
+      await both.call(put, { key: utf8('able'), value: utf8(rejection) });
       using single = new Channel({ ...longTimeouts, endpoints: unable.url });
-      equal((await failure(single.call(put, { key: utf8('able') }))).error, refusal);
+      equal((await failure(single.call(put, { key: utf8('able') }))).error, rejection);
     }
     await using incapable = await scripted(() => 'notCapable');
     using other = new Channel({ ...longTimeouts, endpoints: [incapable.url, nobody] });
@@ -163,11 +163,11 @@ describe('a channel', () => {
   });
 
   test("a learner's refusal is not final while another endpoint has not answered", async () => {
-    let refusals = 0;
-    await using learner = await scripted(() => (refusals++ < 3 ? 'notSupportedForLearner' : undefined));
+    let rejections = 0;
+    await using learner = await scripted(() => (rejections++ < 3 ? 'notSupportedForLearner' : undefined));
     using channel = new Channel({ ...longTimeouts, endpoints: [learner.url, nobody] });
     await channel.call(put, { key: utf8('able') });
-    equal(refusals, 4);
+    equal(rejections, 4);
   });
 
   test('an error that another attempt would not change is reported at once, with its place', async () => {
@@ -179,8 +179,8 @@ describe('a channel', () => {
   });
 
   test('after a timeout in the cluster, reads are repeated and writes are not', async () => {
-    let answers = 0;
-    await using slow = await scripted(() => (answers++ % 2 === 0 ? 'timeout' : undefined));
+    let responses = 0;
+    await using slow = await scripted(() => (responses++ % 2 === 0 ? 'timeout' : undefined));
     using channel = new Channel({ ...longTimeouts, endpoints: slow.url });
     await channel.call(range, { key: utf8('a') });
     deepEqual(slow.calls, [range.path, range.path]);
@@ -202,19 +202,19 @@ describe('a channel', () => {
     using channel = new Channel({ ...longTimeouts, endpoints: [nobody, member.clientUrl] });
     const { version } = await channel.call(maintenanceService.status, {}, { endpoint: member.clientUrl });
     match(version, /^3\./);
-    const refused = () => channel.call(maintenanceService.status, {}, { endpoint: nobody, timeoutMs: 100 });
+    const rejected = () => channel.call(maintenanceService.status, {}, { endpoint: nobody, timeoutMs: 100 });
     equal(
-      (await refusal(refused)).message,
+      (await rejection(rejected)).message,
       `context deadline exceeded (Status): no endpoint can be reached: ${nobody}: dial tcp 127.0.0.1:1: connect: connection refused`,
     );
   });
 
   test('without any endpoint that answers, a call says why', async () => {
     using channel = new Channel({ endpoints: `${nobody},unix:///nowhere`, order: 'given', dialTimeoutMs: 100 });
-    const { code, text: why } = await refusal(() => channel.call(put, { key: utf8('a') }));
+    const { code, text: message } = await rejection(() => channel.call(put, { key: utf8('a') }));
     equal(code, grpcCode.unavailable);
     equal(
-      why,
+      message,
       `no endpoint can be reached: ${nobody}: dial tcp 127.0.0.1:1: connect: connection refused; ` +
         'unix:///nowhere: dial unix /nowhere: connect: no such file or directory',
     );
@@ -224,9 +224,9 @@ describe('a channel', () => {
     await using silent = await scripted(() => 'silence');
     for (const endpoints of [silent.url, nobody, await silentServer()]) {
       using channel = new Channel({ ...longTimeouts, endpoints });
-      const late = await failure(channel.call(put, { key: utf8('a') }, { timeoutMs: 50 }));
-      equal(late.error, 'contextDeadlineExceeded');
-      equal(late.code, grpcCode.deadlineExceeded);
+      const timeout = await failure(channel.call(put, { key: utf8('a') }, { timeoutMs: 50 }));
+      equal(timeout.error, 'contextDeadlineExceeded');
+      equal(timeout.code, grpcCode.deadlineExceeded);
       const aborting = new AbortController();
       const aborted = channel.call(put, { key: utf8('a') }, { signal: aborting.signal });
       const reason = new Error('the user has left');
@@ -243,7 +243,7 @@ describe('a channel', () => {
     while (silent.calls.length < 3) await new Promise(setImmediate);
     channel.close();
     calls.push(failure(channel.call(put, { key: utf8('a') })));
-    for (const { code, text: why } of await Promise.all(calls))
-      deepEqual([code, why], [grpcCode.canceled, 'the client is closed']);
+    for (const { code, text: message } of await Promise.all(calls))
+      deepEqual([code, message], [grpcCode.canceled, 'the client is closed']);
   });
 });

@@ -27,7 +27,7 @@ import { type CallHeaders, headersFrom, headersOf } from './headers.js';
 import { Links } from './links.js';
 import { type MethodTraits, needsLeader, traitsOf } from './method-traits.js';
 import { Monitor } from './monitor.js';
-import { type ClientChannelOptions, channelDefaults, checkTimes } from './options.js';
+import { type ClientChannelOptions, channelDefaults, checkDurations } from './options.js';
 import { SrvSource } from './srv-source.js';
 import { StreamCall } from './stream-call.js';
 import { TlsSource } from './tls-source.js';
@@ -37,7 +37,7 @@ const keepaliveMsMin = 10_000;
 /**
  * While calls are open, a silent server gets its first ping after this long, so that a dead one is detected quickly.
  */
-const silenceMsMax = 2_000;
+const idlePingMs = 2_000;
 const noOptions: CallOptions = {};
 
 export class Channel implements Caller, Disposable {
@@ -50,12 +50,12 @@ export class Channel implements Caller, Disposable {
   readonly #links: Links;
   readonly #dispatcher: Dispatcher;
   /** The endpoints that were configured, or discovered through DNS. */
-  #given: readonly Endpoint[] = [];
+  #configured: readonly Endpoint[] = [];
   #syncTimer: NodeJS.Timeout | undefined;
 
   /** Throws if an endpoint or a duration is invalid, or if a certificate cannot be read. */
   constructor(options: ClientChannelOptions = {}, limits: Partial<ClientLimits> = {}, tls?: TlsSource) {
-    checkTimes(options);
+    checkDurations(options);
     this.#options = options;
     this.#tls = tls ?? new TlsSource(options);
     if (typeof options.headers !== 'function') headersOf(options.headers);
@@ -63,11 +63,11 @@ export class Channel implements Caller, Disposable {
     this.#links = new Links((endpoint, lost) => this.#dial(endpoint, lost), {
       dialing: () => this.monitor.dialing(),
       connected: (link) => this.#dispatcher.connected(link),
-      failed: (link) => this.#dispatcher.notConnected(link),
+      failed: (link) => this.#dispatcher.dialFailed(link),
       disconnected: (link, reason) => this.#dispatcher.disconnected(link, reason),
     });
     this.#dispatcher = new Dispatcher({
-      usualTimeoutMs: options.requestTimeoutMs ?? channelDefaults.requestTimeoutMs,
+      defaultTimeoutMs: options.requestTimeoutMs ?? channelDefaults.requestTimeoutMs,
       dialTimeoutMs: options.dialTimeoutMs ?? channelDefaults.dialTimeoutMs,
       links: this.#links,
       credentials: new Credentials(options),
@@ -83,7 +83,7 @@ export class Channel implements Caller, Disposable {
     this.#findEndpoints(options);
     const { syncIntervalMs = 0 } = options;
     if (syncIntervalMs > 0)
-      this.#syncTimer = setInterval(() => this.#syncQuietly(), Math.min(syncIntervalMs, timerMsMax)).unref();
+      this.#syncTimer = setInterval(() => this.#autoSync(), Math.min(syncIntervalMs, timerMsMax)).unref();
   }
 
   #findEndpoints({ endpoints, prefer = [], order, srv, srvName = '', dns }: ClientChannelOptions): void {
@@ -93,8 +93,8 @@ export class Channel implements Caller, Disposable {
       this.#links.source = new SrvSource({ domain: srv, suffix: srvName, dns }, (urls) => this.useEndpoints(urls));
       if (endpoints === undefined || endpoints.length === 0) return;
     }
-    this.#given = this.#endpointsOf(endpoints ?? channelDefaults.endpoints);
-    this.#links.replace(ordered(this.#given));
+    this.#configured = this.#endpointsOf(endpoints ?? channelDefaults.endpoints);
+    this.#links.replace(ordered(this.#configured));
   }
 
   /** The URLs of the endpoints that are used. */
@@ -118,8 +118,8 @@ export class Channel implements Caller, Disposable {
 
   /** Uses other endpoints from now on. Open streams are not disturbed. */
   useEndpoints(endpoints: string | readonly string[]): void {
-    this.#given = this.#endpointsOf(endpoints);
-    this.#links.replace(this.#given);
+    this.#configured = this.#endpointsOf(endpoints);
+    this.#links.replace(this.#configured);
   }
 
   /**
@@ -129,27 +129,27 @@ export class Channel implements Caller, Disposable {
   async sync(options?: CallOptions): Promise<void> {
     const { members } = await this.call(clusterService.memberList, { linearizable: true }, options);
     const serving = members.filter(({ name, isLearner }) => name !== '' && !isLearner);
-    const urls = [...serving.flatMap(({ clientURLs }) => clientURLs), ...this.#given.map(({ url }) => url)];
+    const urls = [...serving.flatMap(({ clientURLs }) => clientURLs), ...this.#configured.map(({ url }) => url)];
     const [before, endpoints] = [this.endpoints.join(), this.#endpointsOf(urls)];
     this.#links.replace(endpoints);
     if (this.endpoints.join() !== before)
       loggerOf(this.#options.log).info('synced endpoints', { endpoints: this.endpoints });
   }
 
-  async #syncQuietly(): Promise<void> {
+  async #autoSync(): Promise<void> {
     const log = loggerOf(this.#options.log);
     await this.sync().catch((cause: Error) => log.info('Auto sync endpoints failed.', { error: cause.message }));
   }
 
-  #endpointsOf(given: string | readonly string[]): readonly Endpoint[] {
-    return endpointsOf(given, this.#options.tls !== undefined);
+  #endpointsOf(urls: string | readonly string[]): readonly Endpoint[] {
+    return endpointsOf(urls, this.#options.tls !== undefined);
   }
 
-  async #dial({ place, isSecure, serverName }: Endpoint, onGone: (reason: string) => void) {
+  async #dial({ addr, isSecure, serverName }: Endpoint, onGone: (reason: string) => void) {
     const tls = isSecure && (await this.#tls.to(this.#options.serverName ?? serverName));
     if (this.monitor.state === 'closed') throw clientClosed();
     return this.#dialer.dial({
-      ...place,
+      ...addr,
       ...(tls && { tls }),
       dialTimeoutMs: Math.min(this.#options.dialTimeoutMs ?? channelDefaults.dialTimeoutMs, timerMsMax),
       limits: this.#limits,
@@ -166,9 +166,9 @@ export class Channel implements Caller, Disposable {
     return new Promise((resolve, reject) => {
       options.signal?.throwIfAborted();
       const traits = traitsOf(method.path);
-      const terms = this.#termsOf(traits, options, needsLeader(traits, request as object));
+      const settings = this.#settingsOf(traits, options, needsLeader(traits, request as object));
       const message = encode(method.request, request);
-      this.#dispatcher.submit(new UnaryCall(this.#dispatcher, terms, message, method.response, resolve, reject));
+      this.#dispatcher.submit(new UnaryCall(this.#dispatcher, settings, message, method.response, resolve, reject));
     });
   }
 
@@ -179,9 +179,9 @@ export class Channel implements Caller, Disposable {
   ): Stream<Request> {
     options.signal?.throwIfAborted();
     const traits = traitsOf(method.path);
-    let terms: CallSettings;
+    let settings: CallSettings;
     try {
-      terms = this.#termsOf(traits, { ...options, timeoutMs: options.timeoutMs ?? 0 }, !traits.isLocal);
+      settings = this.#settingsOf(traits, { ...options, timeoutMs: options.timeoutMs ?? 0 }, !traits.isLocal);
     } catch (cause) {
       // Watches and leases open their streams from timers, where an exception would end the process.
       if (!(cause instanceof EtcdError)) throw cause;
@@ -189,19 +189,19 @@ export class Channel implements Caller, Disposable {
       queueMicrotask(() => failed.abandon(cause));
       return failed;
     }
-    const call = new StreamCall(this.#dispatcher, terms, method, events);
+    const call = new StreamCall(this.#dispatcher, settings, method, events);
     this.#dispatcher.submit(call);
     return call;
   }
 
   /** Submits a custom `Call`. Proxies use this to forward messages without decoding them. */
-  submit(path: string, options: CallOptions, make: (dispatcher: Dispatcher, terms: CallSettings) => Call): void {
-    this.#dispatcher.submit(make(this.#dispatcher, this.#termsOf(traitsOf(path), options, false)));
+  submit(path: string, options: CallOptions, make: (dispatcher: Dispatcher, settings: CallSettings) => Call): void {
+    this.#dispatcher.submit(make(this.#dispatcher, this.#settingsOf(traitsOf(path), options, false)));
   }
 
-  #termsOf(traits: MethodTraits, options: CallOptions, usuallyNeedsLeader: boolean): CallSettings {
-    const { signal, endpoint, token, requireLeader = usuallyNeedsLeader } = options;
-    const { timeoutMs = traits.isLong ? 0 : this.#dispatcher.usualTimeoutMs } = options;
+  #settingsOf(traits: MethodTraits, options: CallOptions, needsLeaderByDefault: boolean): CallSettings {
+    const { signal, endpoint, token, requireLeader = needsLeaderByDefault } = options;
+    const { timeoutMs = traits.isLong ? 0 : this.#dispatcher.defaultTimeoutMs } = options;
     checkMilliseconds('timeoutMs', timeoutMs);
     const link = endpoint === undefined ? undefined : this.#links.at(this.#endpointsOf(endpoint)[0] as Endpoint);
     return {
@@ -245,7 +245,7 @@ export class Channel implements Caller, Disposable {
 /** Without the option, this is only the upper limit, and `Link.checkPing` applies the default timeout. */
 function keepaliveOf({ keepaliveTimeMs = 0, keepaliveTimeoutMs = keepaliveDefaults.timeoutMs }: ClientChannelOptions) {
   const intervalMs = Math.max(keepaliveTimeMs, keepaliveMsMin);
-  return { ...keepaliveDefaults, intervalMs, silenceMs: silenceMsMax, timeoutMs: keepaliveTimeoutMs };
+  return { ...keepaliveDefaults, intervalMs, idleMs: idlePingMs, timeoutMs: keepaliveTimeoutMs };
 }
 
 function shuffled<T>(items: readonly T[]): readonly T[] {

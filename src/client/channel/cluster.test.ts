@@ -8,7 +8,7 @@ import { type EmbeddedMember, startMember } from '../../index.js';
 import { freePorts } from '../../net/fixtures/free-ports.js';
 import { NameServer } from '../../net/fixtures/name-server.js';
 import { Relay } from '../../testing/relay.js';
-import { failure, refusal } from '../fixtures/failure.js';
+import { failure, rejection } from '../fixtures/failure.js';
 import { processClock } from '../fixtures/process-clock.js';
 import { Channel } from './channel.js';
 import type { ChannelOptions } from './options.js';
@@ -37,7 +37,7 @@ describe('a cluster of three members', () => {
   const status = (channel: Channel) => channel.call(maintenanceService.status, {});
 
   /** Writes until the leader itself answers. */
-  async function untilLeaderAnswers(channel: Channel): Promise<bigint> {
+  async function untilLeaderResponds(channel: Channel): Promise<bigint> {
     for (;;) {
       const { header } = await channel.call(kvService.put, { key });
       if (header?.memberId === (await status(channel)).leader) return header.memberId;
@@ -47,7 +47,7 @@ describe('a cluster of three members', () => {
 
   test('writes go to the leader, also after an election, and reads stay where they are', async () => {
     using channel = open();
-    const first = await untilLeaderAnswers(channel);
+    const first = await untilLeaderResponds(channel);
     const home = (await status(channel)).header?.memberId;
     const ids = new Map<bigint, string>();
     for (const { clientUrl: endpoint } of members) {
@@ -56,7 +56,7 @@ describe('a cluster of three members', () => {
     }
     const next = [...ids.keys()].find((id) => id !== first) ?? 0n;
     await channel.call(maintenanceService.moveLeader, { targetID: next }, { endpoint: ids.get(first) });
-    equal(await untilLeaderAnswers(channel), next);
+    equal(await untilLeaderResponds(channel), next);
     equal((await channel.call(kvService.range, { key })).header?.memberId, home);
   });
 
@@ -73,14 +73,14 @@ describe('a cluster of three members', () => {
     const [near, ...others] = members.map(({ clientUrl }) => clientUrl);
     const relay = await Relay.to(near ?? '');
     using channel = new Channel({ ...longTimeouts, endpoints: others, prefer: relay.url });
-    const answering = async () => (await channel.call(kvService.range, { key })).header?.memberId;
+    const responder = async () => (await channel.call(kvService.range, { key })).header?.memberId;
     const id = (await channel.call(maintenanceService.status, {}, { endpoint: near })).header?.memberId;
     const untilNear = async () => {
-      while ((await answering()) !== id) await new Promise(setImmediate);
+      while ((await responder()) !== id) await new Promise(setImmediate);
     };
     await untilNear();
     relay.shut();
-    notEqual(await answering(), id);
+    notEqual(await responder(), id);
     relay.open();
     await untilNear();
     // This comes last, because it adds the member behind the relay to the endpoints.
@@ -104,7 +104,7 @@ describe('a cluster of three members', () => {
       members.map(({ clientUrl }) => clientUrl),
     );
     using lost = new Channel({ ...longTimeouts, srv: 'missing.test', dns, dialTimeoutMs: 100 });
-    const { message } = await refusal(() => lost.call(kvService.put, { key }));
+    const { message } = await rejection(() => lost.call(kvService.put, { key }));
     match(message, /^no endpoint can be reached: dns lookup errors: lookup _etcd-client-ssl\._tcp\.missing\.test on /);
   });
 

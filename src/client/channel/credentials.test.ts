@@ -147,9 +147,9 @@ for (const authToken of ['simple', `jwt,sign-method=HS256,priv-key=${secret}`]) 
 
     test('a wrong password, and a token that was given and is not valid, are reported', async () => {
       using stranger = open({ user: 'root', password: 'guessed' });
-      const refused = await failure(stranger.call(kvService.range, { key }));
-      equal(refused.error, 'authFailed');
-      match(refused.message, /^etcdserver: authentication failed, invalid user ID or password \(Range\)/);
+      const rejected = await failure(stranger.call(kvService.range, { key }));
+      equal(rejected.error, 'authFailed');
+      match(rejected.message, /^etcdserver: authentication failed, invalid user ID or password \(Range\)/);
       using admin = open(root);
       equal((await failure(admin.call(authService.userAdd, { password: 'x' }))).error, 'userEmpty');
       using forger = open({ ...root, authToken: 'forged' });

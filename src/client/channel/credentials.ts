@@ -29,14 +29,14 @@ export class Credentials {
    * True if the token may be stale. Calls that need a leader then wait for a new token. Other calls use the old one,
    * because a login needs a leader too.
    */
-  isSuspect = false;
-  readonly #given: AuthCredentials;
+  mayBeStale = false;
+  readonly #configured: AuthCredentials;
   readonly #callback: ClientChannelOptions['credentials'];
   #hasLoggedIn = false;
   #timedOutMs = Number.NEGATIVE_INFINITY;
 
   constructor({ user = '', password = '', authToken = '', credentials }: ClientChannelOptions) {
-    this.#given = { user, password };
+    this.#configured = { user, password };
     this.#callback = credentials;
     this.token = authToken;
     this.canLogIn = credentials !== undefined || (authToken === '' && user !== '' && password !== '');
@@ -53,7 +53,7 @@ export class Credentials {
    * try again.
    */
   async current(timeoutMs: number): Promise<AuthCredentials> {
-    if (this.#callback === undefined) return this.#given;
+    if (this.#callback === undefined) return this.#configured;
     try {
       return checkCredentials(await abortable(Promise.resolve(this.#callback()), signalOf({ timeoutMs })));
     } catch (cause) {
@@ -65,25 +65,25 @@ export class Credentials {
   loggedIn(token: string): void {
     this.token = token;
     this.isReady = true;
-    this.isSuspect = false;
+    this.mayBeStale = false;
     this.#hasLoggedIn = true;
   }
 
   /** Records that the cluster rejected `token`. If it is the current token, the next call waits for a login. */
-  refused(token: string): void {
+  rejected(token: string): void {
     if (token === this.token && this.canLogIn) this.isReady = false;
   }
 
   /** Marks the token as possibly stale, because the cluster may have been restored. */
-  suspect(): void {
-    if (this.canLogIn && this.token !== '') this.isSuspect = true;
+  markStale(): void {
+    if (this.canLogIn && this.token !== '') this.mayBeStale = true;
   }
 
   /** Records that a call with `token` timed out. */
   timedOut(token: string, nowMs: number): void {
     if (token !== this.token || nowMs - this.#timedOutMs < timeoutLoginIntervalMs) return;
     this.#timedOutMs = nowMs;
-    this.suspect();
+    this.markStale();
   }
 }
 

@@ -21,7 +21,7 @@ import { CallTimer } from './call-timer.js';
 import type { Credentials } from './credentials.js';
 import { Failover } from './failover.js';
 import { grantSentMs } from './grant-times.js';
-import { History, type HistoryHost } from './history.js';
+import { RestoreDetector, type RestoreDetectorHost } from './history.js';
 import type { Link } from './link.js';
 import type { Links } from './links.js';
 import { Login } from './login.js';
@@ -32,13 +32,13 @@ import type { RetryDecision } from './retry-policy.js';
 import { UnaryCall, type WithHeader } from './unary-call.js';
 
 /** The restore check blocks other calls, so it has a short timeout and is retried later. */
-const checkTerms = { timeoutMs: 3_000, isBackground: true, isCheck: true } as const;
+const restoreCheck = { timeoutMs: 3_000, isBackground: true, isRestoreCheck: true } as const;
 
 /** A call fails once its token has been rejected this many times. With backoff, that takes about 15 seconds. */
 const loginsMax = 20;
 
 export interface DispatcherOptions {
-  readonly usualTimeoutMs: number;
+  readonly defaultTimeoutMs: number;
   readonly dialTimeoutMs: number;
   readonly links: Links;
   readonly credentials: Credentials;
@@ -53,29 +53,29 @@ export interface DispatcherOptions {
 }
 
 export class Dispatcher {
-  readonly usualTimeoutMs: number;
+  readonly defaultTimeoutMs: number;
   readonly credentials: Credentials;
   readonly monitor: Monitor;
-  readonly history: History | undefined;
+  readonly history: RestoreDetector | undefined;
   readonly #dialTimeoutMs: number;
   readonly #links: Links;
   readonly #headers: () => CallSettings['headers'];
   readonly #tick: (nowMs: number) => void;
   readonly #resume: (nowMs: number) => void;
   readonly #callTimer = new CallTimer({
-    beat: () => this.#beat(),
-    quickened: (hadStopped) => (hadStopped ? this.#resume : this.#tick)(this.nowMs()),
-    rested: () => this.monitor.rested(),
+    tick: () => this.#onTick(),
+    spedUp: (wasStopped) => (wasStopped ? this.#resume : this.#tick)(this.nowMs()),
+    stopped: () => this.monitor.rested(),
   });
   readonly #calls = new SerialMap<Call>();
   #lastSerial = 0;
   readonly #failover = new Failover({
-    call: (method, request, terms) => this.#callOwn(method, request, terms),
+    call: (method, request, settings) => this.#callInternal(method, request, settings),
     hedge: (call, link) => this.#hedge(call, link),
     token: () => this.credentials.token,
     calls: () => this.#calls.values(),
-    renewToken: () => void this.#login.renew(this.usualTimeoutMs),
-    changed: () => this.pump(),
+    renewToken: () => void this.#login.renew(this.defaultTimeoutMs),
+    changed: () => this.processQueue(),
   });
   readonly #router = this.#failover.router;
   #waiting = new Set<Call>();
@@ -83,28 +83,28 @@ export class Dispatcher {
   #isClosed = false;
 
   constructor(options: DispatcherOptions) {
-    const { usualTimeoutMs, dialTimeoutMs, links, credentials, monitor, tick, resume } = options;
+    const { defaultTimeoutMs, dialTimeoutMs, links, credentials, monitor, tick, resume } = options;
     this.monitor = monitor;
-    this.usualTimeoutMs = usualTimeoutMs;
+    this.defaultTimeoutMs = defaultTimeoutMs;
     this.credentials = credentials;
     this.#dialTimeoutMs = dialTimeoutMs;
     this.#links = links;
     this.#headers = options.headers;
     this.#tick = tick;
     this.#resume = resume;
-    this.#router.use(links.all);
-    links.onChange = (all) => this.#router.use(all);
+    this.#router.setEndpoints(links.all);
+    links.onChange = (all) => this.#router.setEndpoints(all);
     this.#login = new Login(credentials, monitor, {
       authenticate: async (name, password, timeoutMs) =>
-        (await this.#callOwn(authService.authenticate, { name, password }, { timeoutMs })).token,
+        (await this.#callInternal(authService.authenticate, { name, password }, { timeoutMs })).token,
       ended: (error) => this.#loginEnded(error),
     });
-    const history: HistoryHost = {
-      call: (method, request) => this.#callOwn(method, request, checkTerms),
+    const history: RestoreDetectorHost = {
+      call: (method, request) => this.#callInternal(method, request, restoreCheck),
       reset: (error) => this.#historyReset(error),
-      released: () => this.pump(),
+      unblocked: () => this.processQueue(),
     };
-    this.history = options.detectsHistoryReset ? new History(history) : undefined;
+    this.history = options.detectsHistoryReset ? new RestoreDetector(history) : undefined;
   }
 
   nowMs(): number {
@@ -118,16 +118,16 @@ export class Dispatcher {
   submit(call: Call): void {
     call.serial = ++this.#lastSerial;
     this.#calls.add(call.serial, call);
-    if (call.terms.isBackground !== true) this.#callTimer.hold(call.isStream);
+    if (call.settings.isBackground !== true) this.#callTimer.hold(call.isStream);
     // Fail asynchronously, because the caller does not have the stream object yet.
     if (this.#isClosed) return queueMicrotask(() => call.fail(clientClosed(call.context())));
-    if (!this.#begin(call, call.madeMs)) this.#wait(call);
+    if (!this.#start(call, call.createdMs)) this.#wait(call);
   }
 
   /** Called by each call when it has ended. */
   ended(call: Call): void {
     const wasOpen = this.#calls.take(call.serial) !== undefined;
-    if (wasOpen && call.terms.isBackground !== true) this.#callTimer.release(call.isStream);
+    if (wasOpen && call.settings.isBackground !== true) this.#callTimer.release(call.isStream);
   }
 
   /** Called with the bytes of a unary call's response, also in the proxy. */
@@ -136,37 +136,37 @@ export class Dispatcher {
   }
 
   /** Called with each response. */
-  answered(call: Call, request: Bytes, response: WithHeader): void {
-    if (call.terms.isProbe !== true) this.monitor.lastError = undefined;
-    if (call.terms.traits.path === leaseService.leaseGrant.path) grantSentMs.set(response, call.begunMs);
+  responded(call: Call, request: Bytes, response: WithHeader): void {
+    if (call.settings.isProbe !== true) this.monitor.lastError = undefined;
+    if (call.settings.traits.path === leaseService.leaseGrant.path) grantSentMs.set(response, call.sentMs);
     if (response.header === undefined) return;
     // An endpoint that the user has named for one call may belong to another cluster.
-    if (call.terms.link === undefined) this.history?.see(call, call.terms.traits.path, request, response);
-    this.#router.sawTerm(response.header.raftTerm);
+    if (call.settings.link === undefined) this.history?.observe(call, call.settings.traits.path, request, response);
+    this.#router.observeTerm(response.header.raftTerm);
   }
 
   /** Called when a call that was sent has timed out, or its caller has given up. */
-  unanswered(call: Call): void {
-    this.#failover.unanswered(call, this.nowMs());
+  gaveUp(call: Call): void {
+    this.#failover.gaveUp(call, this.nowMs());
   }
 
   /** Called when the member of the call's last attempt has shown that it cannot serve. */
-  refused({ link }: Call): void {
-    if (link !== undefined) this.#router.refused(link, this.nowMs());
+  rejected({ link }: Call): void {
+    if (link !== undefined) this.#router.rejected(link, this.nowMs());
   }
 
   /** Called when a stream needs attention soon. */
-  quicken(): void {
-    this.#callTimer.quicken();
+  speedUp(): void {
+    this.#callTimer.speedUp();
   }
 
   /** Handles a failed attempt. The call fails with `error` unless it is retried. */
-  failed(call: Call, repeat: RetryDecision, error: EtcdError): void {
-    if (call.terms.isProbe === true) return call.fail(error);
+  failed(call: Call, decision: RetryDecision, error: EtcdError): void {
+    if (call.settings.isProbe === true) return call.fail(error);
     // The server may detect the expired deadline before the client does.
-    const isLate = error.code === grpcCode.deadlineExceeded || error.is('contextDeadlineExceeded');
-    if (isLate) this.credentials.timedOut(call.token, this.nowMs());
-    if (!this.#allows(call, repeat, error)) return call.fail(error);
+    const isTimeout = error.code === grpcCode.deadlineExceeded || error.is('contextDeadlineExceeded');
+    if (isTimeout) this.credentials.timedOut(call.token, this.nowMs());
+    if (!this.#shouldRetry(call, decision, error)) return call.fail(error);
     call.lastError = error;
     const delayMs = backoffMs(call.attempts - 1);
     call.notBeforeMs = this.nowMs() + delayMs;
@@ -180,44 +180,44 @@ export class Dispatcher {
     call.waitingSinceMs = 0;
   }
 
-  #allows(call: Call, repeat: RetryDecision, error: EtcdError): boolean {
-    const { link, terms } = call;
-    switch (repeat) {
+  #shouldRetry(call: Call, decision: RetryDecision, error: EtcdError): boolean {
+    const { link, settings } = call;
+    switch (decision) {
       case 'never':
         return false;
       case 'later':
-        this.refused(call);
+        this.rejected(call);
         return true;
       case 'elsewhere':
-        this.refused(call);
-        if (terms.link !== undefined) return false;
+        this.rejected(call);
+        if (settings.link !== undefined) return false;
         if (error.is('notCapable')) return call.attempts < this.#links.all.length;
         // Watches and locks give up on this error, so it is returned only if no endpoint can be a voter.
-        call.refusedBy = new Set(call.refusedBy).add(link);
-        return !this.#links.all.every((each) => call.refusedBy?.has(each));
+        call.rejectedBy = new Set(call.rejectedBy).add(link);
+        return !this.#links.all.every((each) => call.rejectedBy?.has(each));
       case 'loggedIn':
-        if (terms.token !== undefined) return false;
+        if (settings.token !== undefined) return false;
         if (++call.logins > loginsMax) return false;
         // A member that has just started may have forgotten tokens that others know.
-        if (call.logins > 1) this.refused(call);
+        if (call.logins > 1) this.rejected(call);
         // A token was sent, so the empty user name is in the request itself. A login would not help.
         if (error.is('userEmpty') && call.token !== '') return false;
-        this.credentials.refused(call.token);
+        this.credentials.rejected(call.token);
         // A client with only a certificate cannot log in, but can retry a call that raced with an auth change.
         return this.credentials.canLogIn || error.is('authOldRevision');
     }
   }
 
   /** Returns the token for a call, or undefined if a login is needed first. */
-  #tokenFor({ terms: { token, traits, needsLeader } }: Call): string | undefined {
+  #tokenFor({ settings: { token, traits, needsLeader } }: Call): string | undefined {
     if (token !== undefined || !traits.needsToken) return token ?? '';
-    const { isReady, isSuspect } = this.credentials;
-    return isReady && !(isSuspect && needsLeader) ? this.credentials.token : undefined;
+    const { isReady, mayBeStale } = this.credentials;
+    return isReady && !(mayBeStale && needsLeader) ? this.credentials.token : undefined;
   }
 
   /** Returns false if the call has to wait. */
-  #begin(call: Call, nowMs: number): boolean {
-    const { traits, link: wanted } = call.terms;
+  #start(call: Call, nowMs: number): boolean {
+    const { traits, link: pinned } = call.settings;
     const token = this.#tokenFor(call);
     if (token === undefined) {
       // Wait for the login. If the login fails, this call fails too.
@@ -225,100 +225,100 @@ export class Dispatcher {
       this.logIn().catch(() => {});
       return false;
     }
-    const link = wanted ?? this.#router.route(traits.isWrite, nowMs);
+    const link = pinned ?? this.#router.route(traits.isWrite, nowMs);
     if (link === undefined || !link.isOpen) {
       if (call.waitingSinceMs === 0) call.waitingSinceMs = this.nowMs();
       return false;
     }
-    const isChecked = this.history?.isHolding === true && waitsForCheck(call.terms);
-    if (isChecked || (wanted === undefined && this.#failover.holdsBack(call, link, nowMs))) {
+    const awaitsCheck = this.history?.isBlocking === true && waitsForCheck(call.settings);
+    if (awaitsCheck || (pinned === undefined && this.#failover.holdsBack(call, link, nowMs))) {
       call.waitingSinceMs = 0;
       return false;
     }
-    call.begin(link, token);
+    call.start(link, token);
     return true;
   }
 
   #wait(call: Call): void {
     call.hasWaited = true;
     this.#waiting.add(call);
-    this.#callTimer.quicken();
-    if (call.waitingSinceMs > 0) this.#seek(call, this.nowMs());
+    this.#callTimer.speedUp();
+    if (call.waitingSinceMs > 0) this.#dialFor(call, this.nowMs());
   }
 
-  #seek({ terms }: Call, nowMs: number): void {
-    if (terms.link === undefined) this.#links.seek(this.#router.ranked(nowMs), nowMs);
-    else if (terms.link.canDial(nowMs)) terms.link.dial(nowMs);
+  #dialFor({ settings }: Call, nowMs: number): void {
+    if (settings.link === undefined) this.#links.dialNext(this.#router.ranked(nowMs), nowMs);
+    else if (settings.link.canDial(nowMs)) settings.link.dial(nowMs);
   }
 
   /** Starts the queued calls that are ready, and fails those that have timed out. */
-  pump(): void {
+  processQueue(): void {
     const nowMs = this.nowMs();
     const waiting = this.#waiting;
     this.#waiting = new Set();
     for (const call of waiting) {
       if (this.#calls.get(call.serial) === undefined) continue;
-      if (nowMs >= call.deadlineMs) call.fail(this.#late(call));
+      if (nowMs >= call.deadlineMs) call.fail(this.#timeoutError(call));
       else if (nowMs < call.notBeforeMs) this.#waiting.add(call);
-      else if (!this.#begin(call, nowMs)) this.#keepWaiting(call, nowMs);
+      else if (!this.#start(call, nowMs)) this.#keepWaiting(call, nowMs);
     }
   }
 
   #keepWaiting(call: Call, nowMs: number): void {
-    const hasWaited = call.waitingSinceMs > 0 && nowMs - call.waitingSinceMs >= this.#dialTimeoutMs;
-    if (hasWaited) call.fail(this.#unreachable(call));
+    const timedOut = call.waitingSinceMs > 0 && nowMs - call.waitingSinceMs >= this.#dialTimeoutMs;
+    if (timedOut) call.fail(this.#unreachable(call));
     else this.#wait(call);
   }
 
-  #late(call: Call): EtcdError {
-    const cause = this.obstacleOf(call);
+  #timeoutError(call: Call): EtcdError {
+    const cause = this.blockingErrorOf(call);
     return EtcdError.of('contextDeadlineExceeded', { ...call.context(), ...(cause && { cause }) });
   }
 
   /** Returns the error that is holding up a call, if known. */
-  obstacleOf(call: Call): EtcdError | undefined {
+  blockingErrorOf(call: Call): EtcdError | undefined {
     return call.waitingSinceMs > 0 ? this.#unreachable(call) : (call.lastError ?? this.monitor.lastError);
   }
 
   #unreachable(call: Call): EtcdError {
-    const { link } = call.terms;
-    return unreachable(this.#links.faultsOf(link && [link]), call.context());
+    const { link } = call.settings;
+    return unreachable(this.#links.errorsOf(link && [link]), call.context());
   }
 
-  #beat(): void {
+  #onTick(): void {
     const nowMs = this.nowMs();
     this.#tick(nowMs);
     this.#failover.tick(this.#calls.values(), nowMs);
-    if (this.#router.isSearching) this.#callTimer.quicken();
-    if (this.#waiting.size > 0) this.pump();
+    if (this.#router.isSearching) this.#callTimer.speedUp();
+    if (this.#waiting.size > 0) this.processQueue();
   }
 
   #hedge(call: RequestCall, link: Link): void {
     const token = this.#tokenFor(call);
-    if (token !== undefined) call.beginAlso(link, token);
+    if (token !== undefined) call.hedge(link, token);
   }
 
   // Internal calls
 
-  #callOwn<Request, Response>(
+  #callInternal<Request, Response>(
     method: Method<Request, Response>,
     request: Init<Request>,
-    own: Partial<CallSettings> & Pick<CallSettings, 'timeoutMs'>,
+    overrides: Partial<CallSettings> & Pick<CallSettings, 'timeoutMs'>,
   ): Promise<Response> {
     return new Promise((resolve, reject) => {
-      const usual = { needsLeader: true, link: undefined, signal: undefined };
-      const terms = { ...usual, traits: traitsOf(method.path), headers: this.#headers(), ...own };
-      this.submit(new UnaryCall(this, terms, encode(method.request, request), method.response, resolve, reject));
+      const defaults = { needsLeader: true, link: undefined, signal: undefined };
+      const settings = { ...defaults, traits: traitsOf(method.path), headers: this.#headers(), ...overrides };
+      this.submit(new UnaryCall(this, settings, encode(method.request, request), method.response, resolve, reject));
     });
   }
 
   /** Resolves once the client is logged in, or needs no login. */
-  logIn(timeoutMs = this.usualTimeoutMs): Promise<void> {
+  logIn(timeoutMs = this.defaultTimeoutMs): Promise<void> {
     return this.#login.run(timeoutMs);
   }
 
   #loginEnded(cause: EtcdError | undefined): void {
-    if (cause === undefined) return this.pump();
+    if (cause === undefined) return this.processQueue();
     for (const call of this.#waiting) {
       if (this.#tokenFor(call) !== undefined) continue;
       call.fail(new EtcdError(cause.code, cause.text, { ...call.context(), cause }));
@@ -336,21 +336,21 @@ export class Dispatcher {
     const { all } = this.#links;
     if (all.includes(link)) {
       const isOnly = all.every((other) => other === link || !other.isOpen);
-      if (isOnly && this.monitor.state !== 'connecting') this.credentials.suspect();
+      if (isOnly && this.monitor.state !== 'connecting') this.credentials.markStale();
       this.history?.connected(isOnly);
     }
     this.monitor.connected(link.endpoint.url);
-    this.pump();
+    this.processQueue();
   }
 
-  notConnected(link: Link): void {
-    const { endpoint, faultText } = link;
+  dialFailed(link: Link): void {
+    const { endpoint, errorText } = link;
     if (!link.isOpen) this.#router.failed(link, this.nowMs());
     for (const call of this.#waiting)
-      if (call.terms.isProbe && call.terms.link === link) call.fail(this.#unreachable(call));
-    if (!this.#links.all.some(({ isOpen }) => isOpen)) this.monitor.lastError = unreachable(this.#links.faultsOf(), {});
-    this.monitor.emit('connectError', { endpoint: endpoint.url, reason: faultText });
-    this.pump();
+      if (call.settings.isProbe && call.settings.link === link) call.fail(this.#unreachable(call));
+    if (!this.#links.all.some(({ isOpen }) => isOpen)) this.monitor.lastError = unreachable(this.#links.errorsOf(), {});
+    this.monitor.emit('connectError', { endpoint: endpoint.url, reason: errorText });
+    this.processQueue();
   }
 
   disconnected(link: Link, reason: string): void {
@@ -368,5 +368,5 @@ export class Dispatcher {
   }
 }
 
-const waitsForCheck = ({ needsLeader, traits, link, isCheck }: CallSettings): boolean =>
-  needsLeader && traits.needsToken && link === undefined && isCheck !== true;
+const waitsForCheck = ({ needsLeader, traits, link, isRestoreCheck }: CallSettings): boolean =>
+  needsLeader && traits.needsToken && link === undefined && isRestoreCheck !== true;

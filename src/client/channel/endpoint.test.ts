@@ -4,11 +4,11 @@ import { test } from 'node:test';
 import { endpointsOf } from './endpoint.js';
 import { portNamed } from './named-port.js';
 
-const urls = (given: string | readonly string[], isSecure = false) =>
-  endpointsOf(given, isSecure).map(({ url }) => url);
+const urls = (input: string | readonly string[], isSecure = false) =>
+  endpointsOf(input, isSecure).map(({ url }) => url);
 
 test('URLs, addresses, and lists of them', () => {
-  for (const [given, url] of [
+  for (const [input, url] of [
     ['http://10.0.0.1:2379', 'http://10.0.0.1:2379'],
     ['https://etcd.example:2379/', 'https://etcd.example:2379'],
     ['HTTP://10.0.0.1:2379', 'http://10.0.0.1:2379'],
@@ -31,17 +31,17 @@ test('URLs, addresses, and lists of them', () => {
     ['[fe80::1%eth0]:1', 'http://[fe80::1%25eth0]:1'],
     ['unixs://etcd.sock', 'unixs://etcd.sock'],
   ] as const)
-    deepEqual(urls(given), [url], given);
+    deepEqual(urls(input), [url], input);
   deepEqual(urls('a:1, b:2,,a:1'), ['http://a:1', 'http://b:2']);
   deepEqual(urls(['a:1', 'http://b:2,c:3'], true), ['https://a:1', 'http://b:2', 'https://c:3']);
 });
 
 test('where to connect, and which name the certificate must have', () => {
   const [six, unix] = endpointsOf('https://[::1]:1,unixs:///run/etcd.example', false);
-  deepEqual(six?.place, { host: '::1', port: 1 });
+  deepEqual(six?.addr, { host: '::1', port: 1 });
   equal(six?.serverName, '::1');
   equal(six?.authority, '[::1]:1');
-  deepEqual(unix?.place, { path: '/run/etcd.example' });
+  deepEqual(unix?.addr, { path: '/run/etcd.example' });
   equal(unix?.serverName, 'etcd.example');
   equal(endpointsOf('unixs://127.0.0.1:0', false)[0]?.serverName, '127.0.0.1');
 });
@@ -55,7 +55,7 @@ test('a port may have any name of a TCP service', () => {
 });
 
 test('what is no endpoint', () => {
-  for (const [given, message] of [
+  for (const [input, message] of [
     ['', 'no endpoints were given'],
     ['tcp://a:1', 'invalid endpoint "tcp://a:1": its scheme must be http, https, unix or unixs'],
     ['a:b', 'invalid endpoint "a:b": it must have the form "host:port"'],
@@ -64,5 +64,5 @@ test('what is no endpoint', () => {
     ['a:1/v3', 'invalid endpoint "a:1/v3": it must not have a path'],
     ['http://me:secret@a:1', 'invalid endpoint "a:1": pass the user and password as separate options'],
   ] as const)
-    throws(() => endpointsOf(given, false), { message });
+    throws(() => endpointsOf(input, false), { message });
 });

@@ -15,7 +15,7 @@ export interface Endpoint {
   /** The normalized URL, with scheme and port. It identifies the endpoint. */
   readonly url: string;
   /** Where to connect: a host and port, or the path of a unix socket. */
-  readonly place: { readonly host: string; readonly port: number } | { readonly path: string };
+  readonly addr: { readonly host: string; readonly port: number } | { readonly path: string };
   readonly isSecure: boolean;
   /** Value of the header `:authority`. */
   readonly authority: string;
@@ -23,15 +23,15 @@ export interface Endpoint {
   readonly serverName: string;
 }
 
-const portDefault = 2379;
+const defaultPort = 2379;
 
 /**
  * Parses a list of endpoints. Each string may hold several, separated by commas. Endpoints without a scheme use TLS if
  * `isSecureByDefault`. Throws if an endpoint is invalid or the list is empty.
  */
-export function endpointsOf(given: string | readonly string[], isSecureByDefault: boolean): readonly Endpoint[] {
+export function endpointsOf(input: string | readonly string[], isSecureByDefault: boolean): readonly Endpoint[] {
   const endpoints = new Map<string, Endpoint>();
-  for (const text of [given].flat().flatMap((list) => list.split(','))) {
+  for (const text of [input].flat().flatMap((list) => list.split(','))) {
     // etcdctl reads its list as CSV, in which an item may be quoted.
     const item = text.trim().replace(/^"(.*)"$/, '$1');
     if (item === '') continue;
@@ -56,23 +56,23 @@ function endpointOf(text: string, isSecureByDefault: boolean): Endpoint {
     );
   // etcd's client takes only the host and port from a URL.
   if (scheme !== undefined) return tcpEndpoint(scheme, rest.replace(/[/?#].*/, ''), text);
-  return tcpEndpoint(isSecureByDefault ? 'https' : 'http', asInUrl(text), text);
+  return tcpEndpoint(isSecureByDefault ? 'https' : 'http', normalizeAddress(text), text);
 }
 
-function unixEndpoint(scheme: string, written: string): Endpoint {
-  const [url, name] = [`${scheme}://${written}`, basename(written)];
+function unixEndpoint(scheme: string, name: string): Endpoint {
+  const [url, file] = [`${scheme}://${name}`, basename(name)];
   // The socket may not exist yet, so each attempt to connect looks for it.
-  const place = {
+  const addr = {
     get path() {
-      return socketPathOf(written);
+      return socketPathOf(name);
     },
   };
   // Sockets are often named like `127.0.0.1:0`, and their certificates have only the host.
-  return { url, place, isSecure: isSecure(url), authority: 'localhost', serverName: splitHostPort(name)?.host || name };
+  return { url, addr, isSecure: isSecure(url), authority: 'localhost', serverName: splitHostPort(file)?.host || file };
 }
 
 /** Go's dialer accepts more than a URL may have: brackets around any host, and a port with a sign or a name. */
-function asInUrl(address: string): string {
+function normalizeAddress(address: string): string {
   const { host, port } = splitHostPort(address) ?? {};
   if (host === undefined || port === undefined) return address;
   return `${host.includes(':') ? `[${host}]` : host}:${(/^[a-z]/i.test(port) && portNamed(port)) || port.replace(/^\+/, '')}`;
@@ -87,9 +87,9 @@ function tcpEndpoint(scheme: string, rest: string, text: string): Endpoint {
   // `:2379` is this machine, as in Go.
   const name = address.value.host || '127.0.0.1';
   const host = name.includes(':') ? canonicalHost(name) : asciiName(name).toLowerCase();
-  const { port = portDefault } = address.value;
+  const { port = defaultPort } = address.value;
   const url = urlOf(scheme, joinHostPort(host, port));
   // Strip the IPv6 zone, which is meaningful only on this machine.
   const serverName = host.replace(/%.*/, '');
-  return { url, place: { host, port }, isSecure: isSecure(url), authority: joinHostPort(serverName, port), serverName };
+  return { url, addr: { host, port }, isSecure: isSecure(url), authority: joinHostPort(serverName, port), serverName };
 }

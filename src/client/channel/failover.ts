@@ -13,27 +13,27 @@ import { EtcdError } from '../errors.js';
 import type { Call, CallSettings } from './call.js';
 import { FreshLeases } from './fresh-leases.js';
 import type { Link } from './link.js';
-import { login } from './method-traits.js';
+import { loginPath } from './method-traits.js';
 import { RequestCall } from './request-call.js';
-import { canHedge, isTokenRefused, provesService } from './retry-policy.js';
+import { canHedge, isTokenRejected, provesHealth } from './retry-policy.js';
 import { type ProbeResult, Router, type Wait } from './router.js';
 import { StreamCall } from './stream-call.js';
 
 const slowMs = 1_000;
-const silentMs = 2_000;
+const stallMs = 2_000;
 /** Younger calls are not looked at. */
-const youngMs = 200;
+const callAgeMsMin = 200;
 /**
  * A longer gap between two ticks means that this process was paused, and may have unread responses. Only the first of
  * several such ticks is skipped, because a program may block its event loop all the time.
  */
-const pauseMs = 1_000;
+const pauseGapMs = 1_000;
 /** The longest wait for the proof that an endpoint serves. No call spends more than a third of its timeout on it. */
 const proofWaitMs = 1_500;
 /** An endpoint may refuse every token, and logins are costly for the cluster. */
-const loginPauseMs = 30_000;
+const loginIntervalMs = 30_000;
 
-const probeTerms = { timeoutMs: 10_000, isBackground: true, isProbe: true } as const;
+const probeSettings = { timeoutMs: 10_000, isBackground: true, isProbe: true } as const;
 /** Of the waits at one endpoint, the last in this list counts. */
 const waits: readonly Wait[] = ['none', 'quiet', 'slow', 'overdue', 'receiving'];
 
@@ -41,7 +41,7 @@ export interface FailoverHost {
   call<Request, Response>(
     method: Method<Request, Response>,
     request: Init<Request>,
-    terms: Partial<CallSettings> & Pick<CallSettings, 'timeoutMs'>,
+    settings: Partial<CallSettings> & Pick<CallSettings, 'timeoutMs'>,
   ): Promise<Response>;
   hedge(call: RequestCall, link: Link): void;
   token(): string;
@@ -54,7 +54,7 @@ export interface FailoverHost {
 export class Failover {
   readonly router = new Router<Link>({
     probe: (link) => void this.#probe(link),
-    askIfLeader: (link) => void this.#askIfLeader(link),
+    checkIfLeader: (link) => void this.#checkIfLeader(link),
   });
   readonly #host: FailoverHost;
   readonly #freshLeases = new FreshLeases();
@@ -69,36 +69,38 @@ export class Failover {
   /** Whether a call should wait until `link` is known to serve, because it could not leave later. */
   holdsBack(call: Call, link: Link, nowMs: number): boolean {
     if (link.health.state !== 'unproven') return false;
-    const { traits, needsLeader, timeoutMs } = call.terms;
-    const isBound =
+    const { traits, needsLeader, timeoutMs } = call.settings;
+    const isPinned =
       call instanceof RequestCall ? !traits.isLocal && !this.#canHedge(call) : needsLeader && !traits.isRenewal;
     const shareMs = timeoutMs / 3 || Number.POSITIVE_INFINITY;
     return (
-      isBound && nowMs - call.madeMs < shareMs && this.router.awaitsProof(link, Math.min(shareMs, proofWaitMs), nowMs)
+      isPinned &&
+      nowMs - call.createdMs < shareMs &&
+      this.router.awaitsProof(link, Math.min(shareMs, proofWaitMs), nowMs)
     );
   }
 
-  received({ link, terms, request, isHedged }: RequestCall, response: Bytes): void {
-    const { path } = terms.traits;
-    this.#freshLeases.see(path, request, response);
-    if (link === undefined || isHedged || terms.link !== undefined) return;
-    if (terms.isBackground !== true) link.answeredMs = link.heardMs;
-    if (!link.health.needsProof || !provesService(path, request)) return;
+  received({ link, settings, request, isHedged }: RequestCall, response: Bytes): void {
+    const { path } = settings.traits;
+    this.#freshLeases.observe(path, request, response);
+    if (link === undefined || isHedged || settings.link !== undefined) return;
+    if (settings.isBackground !== true) link.respondedMs = link.heardMs;
+    if (!link.health.needsProof || !provesHealth(path, request)) return;
     this.router.served(link, performance.now());
     this.#host.changed();
   }
 
   /** Called when a call that was sent has timed out, or its caller has given up. */
-  unanswered({ link, terms, madeMs }: Call, nowMs: number): void {
-    if (link?.isOpen !== true || terms.link !== undefined) return;
+  gaveUp({ link, settings, createdMs }: Call, nowMs: number): void {
+    if (link?.isOpen !== true || settings.link !== undefined) return;
     // In an idle cluster, a member of etcd can answer probes while its disk holds up all logins.
-    if (terms.traits.path === login) this.router.failed(link, nowMs);
-    else this.router.timedOut(link, nowMs - madeMs, nowMs);
+    if (settings.traits.path === loginPath) this.router.failed(link, nowMs);
+    else this.router.timedOut(link, nowMs - createdMs, nowMs);
   }
 
   /** `calls` must be ordered oldest first. */
   tick(calls: Iterable<Call>, nowMs: number): void {
-    const isLate = nowMs - this.#tickedMs > pauseMs;
+    const isLate = nowMs - this.#tickedMs > pauseGapMs;
     const wasPaused = isLate && !this.#wasLate;
     this.#tickedMs = nowMs;
     this.#wasLate = isLate;
@@ -106,12 +108,12 @@ export class Failover {
     const waitsAt = new Map<Link, Wait>();
     const waitAt = (link: Link) => waitsAt.get(link) ?? 'none';
     for (const call of calls) {
-      if (nowMs - call.madeMs < youngMs) break;
-      const { link, terms } = call;
-      if (link === undefined || !call.isInFlight || terms.link !== undefined) continue;
+      if (nowMs - call.createdMs < callAgeMsMin) break;
+      const { link, settings } = call;
+      if (link === undefined || !call.isInFlight || settings.link !== undefined) continue;
       const wait = waitOf(call, link, nowMs);
       if (waits.indexOf(wait) > waits.indexOf(waitAt(link))) waitsAt.set(link, wait);
-      if (terms.traits.isRenewal) link.renewingMs = nowMs;
+      if (settings.traits.isRenewal) link.renewingMs = nowMs;
       if (wait === 'overdue') link.connection?.http2.suspect();
       waiting.set(call, link);
     }
@@ -125,9 +127,9 @@ export class Failover {
   }
 
   #hedgeIfDue(call: RequestCall, link: Link, nowMs: number): void {
-    if (nowMs - call.begunMs < Math.min(silentMs, call.terms.timeoutMs / 2 || silentMs)) return;
-    if (link.health.state !== 'failed' && nowMs - Math.max(link.answeredMs, call.begunMs) < silentMs) return;
-    if (!call.isAwaited || call.hasSlowAttempt) return;
+    if (nowMs - call.sentMs < Math.min(stallMs, call.settings.timeoutMs / 2 || stallMs)) return;
+    if (link.health.state !== 'failed' && nowMs - Math.max(link.respondedMs, call.sentMs) < stallMs) return;
+    if (!call.expectsPromptReply || call.hasEarlierAttempt) return;
     const other = this.router.route(false, nowMs);
     if (other === undefined || other === link || other.health.isUnresponsive(nowMs)) return;
     if (this.#canHedge(call)) this.#host.hedge(call, other);
@@ -135,27 +137,27 @@ export class Failover {
 
   #notifyIfDue(call: StreamCall<unknown, unknown>, link: Link, nowMs: number): void {
     // Renewals do best at the leader, and routing a write starts the search for it.
-    if (call.overdueMs !== undefined) this.router.route(call.terms.traits.isWrite, nowMs);
+    if (call.overdueMs !== undefined) this.router.route(call.settings.traits.isWrite, nowMs);
     if (link.health.state !== 'failed') return;
-    const isAlive = link.pingWaitMs(nowMs) < silentMs;
-    const isLeft =
-      call.terms.needsLeader && nowMs - link.streamedMs >= silentMs && this.router.isAbandoned(link, nowMs);
-    if (isAlive && !isLeft && call.overdueMs === undefined) return;
-    const other = this.router.route(call.terms.traits.isWrite, nowMs);
-    if (other !== link && other?.health.needsProof === false) call.silent(isAlive);
+    const isAlive = link.pingWaitMs(nowMs) < stallMs;
+    const isAbandoned =
+      call.settings.needsLeader && nowMs - link.streamedMs >= stallMs && this.router.isAbandoned(link, nowMs);
+    if (isAlive && !isAbandoned && call.overdueMs === undefined) return;
+    const other = this.router.route(call.settings.traits.isWrite, nowMs);
+    if (other !== link && other?.health.needsProof === false) call.notifyStalled(isAlive);
   }
 
-  #canHedge({ terms: { traits }, request }: RequestCall): boolean {
+  #canHedge({ settings: { traits }, request }: RequestCall): boolean {
     return canHedge(traits.path, request) || this.#freshLeases.isRevocation(traits.path, request);
   }
 
   async #probe(link: Link): Promise<void> {
     // Without a token, etcd takes the name in the client's certificate for the user, and logs an error if there is none.
-    const terms = { ...probeTerms, link, token: this.#host.token() || tokenOfStreams(this.#host.calls()) };
+    const settings = { ...probeSettings, link, token: this.#host.token() || tokenOfStreams(this.#host.calls()) };
     // A member confirms a `Range` with the leader before it looks at the token, so even a refusal of that proves service.
     // But the client returns to a preferred endpoint only if its token works there.
     const needsToken = link.isPreferred && link.health.state === 'failed';
-    const result = await this.#host.call(kvService.range, { ...noKeys, countOnly: true, limit: 1 }, terms).then(
+    const result = await this.#host.call(kvService.range, { ...emptyRange, countOnly: true, limit: 1 }, settings).then(
       () => 'served' as const,
       (cause: unknown) => this.#resultOf(cause, link, needsToken),
     );
@@ -164,48 +166,48 @@ export class Failover {
   }
 
   #resultOf(cause: unknown, link: Link, needsToken: boolean): ProbeResult {
-    if (!(cause instanceof EtcdError) || !link.isOpen || cause.is('contextDeadlineExceeded')) return 'unanswered';
-    if (isTokenRefused(cause.text)) {
+    if (!(cause instanceof EtcdError) || !link.isOpen || cause.is('contextDeadlineExceeded')) return 'noResponse';
+    if (isTokenRejected(cause.text)) {
       // A member that has restarted, or has not seen a token for a while, no longer knows it. A new one reaches all members.
       if (performance.now() >= this.#nextLoginMs) {
-        this.#nextLoginMs = performance.now() + loginPauseMs;
+        this.#nextLoginMs = performance.now() + loginIntervalMs;
         this.#host.renewToken();
       }
-      return needsToken ? 'refused' : 'served';
+      return needsToken ? 'rejected' : 'served';
     }
-    return cannotServe.has(cause.code) || cause.is('notSupportedForLearner') ? 'refused' : 'served';
+    return unhealthyCodes.has(cause.code) || cause.is('notSupportedForLearner') ? 'rejected' : 'served';
   }
 
-  async #askIfLeader(link: Link): Promise<void> {
-    const terms = { ...probeTerms, link, needsLeader: false, token: this.#host.token() };
-    const status = await this.#host.call(maintenanceService.status, {}, terms).catch(() => undefined);
-    this.router.identified(link, status !== undefined && status.leader === status.header?.memberId, performance.now());
+  async #checkIfLeader(link: Link): Promise<void> {
+    const settings = { ...probeSettings, link, needsLeader: false, token: this.#host.token() };
+    const status = await this.#host.call(maintenanceService.status, {}, settings).catch(() => undefined);
+    this.router.observeRole(link, status !== undefined && status.leader === status.header?.memberId, performance.now());
   }
 }
 
 /** For a proxy, which has no token of its own. etcd may never answer a call with a token that it has not accepted before. */
 function tokenOfStreams(calls: Iterable<Call>): string {
   let newest = '';
-  for (const call of calls) if (call instanceof StreamCall && call.isAnswered) newest = call.token || newest;
+  for (const call of calls) if (call instanceof StreamCall && call.hasResponded) newest = call.token || newest;
   return newest;
 }
 
 /** A range, because a proxy may answer the read of a single key from its cache. */
-const noKeys = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0, 0) };
+const emptyRange = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0, 0) };
 
 const { unavailable, deadlineExceeded, canceled, dataLoss } = grpcCode;
-const cannotServe: ReadonlySet<number> = new Set([unavailable, deadlineExceeded, canceled, dataLoss]);
+const unhealthyCodes: ReadonlySet<number> = new Set([unavailable, deadlineExceeded, canceled, dataLoss]);
 
 /** A late response makes its endpoint fail only once. */
 function waitOf(call: Call, link: Link, nowMs: number): Wait {
-  const { begunMs, terms } = call;
+  const { sentMs, settings } = call;
   const { failedMs } = link.health;
-  if (call.isReceiving && nowMs - link.heardMs < silentMs) return 'receiving';
-  if (call instanceof RequestCall && call.isAwaited && !terms.traits.isLong) {
-    if (begunMs > failedMs && nowMs - Math.max(begunMs, link.answeredMs) >= silentMs) return 'overdue';
-    return nowMs - begunMs >= slowMs ? 'slow' : 'none';
+  if (call.isReceiving && nowMs - link.heardMs < stallMs) return 'receiving';
+  if (call instanceof RequestCall && call.expectsPromptReply && !settings.traits.isLong) {
+    if (sentMs > failedMs && nowMs - Math.max(sentMs, link.respondedMs) >= stallMs) return 'overdue';
+    return nowMs - sentMs >= slowMs ? 'slow' : 'none';
   }
   if (call instanceof StreamCall && call.overdueMs !== undefined) return call.overdueMs > failedMs ? 'overdue' : 'slow';
   if (link.pingWaitMs(nowMs) >= slowMs / 2) return 'slow';
-  return terms.needsLeader && nowMs - Math.max(begunMs, link.streamedMs) >= silentMs ? 'quiet' : 'none';
+  return settings.needsLeader && nowMs - Math.max(sentMs, link.streamedMs) >= stallMs ? 'quiet' : 'none';
 }

@@ -11,7 +11,7 @@ const naming = (ID: bigint) => encode(leaseRevoke.request, { ID });
 function setUp() {
   const leases = new FreshLeases();
   const grant = (ID: bigint, wanted = 0n) =>
-    leases.see(
+    leases.observe(
       leaseGrant.path,
       encode(leaseGrant.request, { ID: wanted, TTL: 5 }),
       encode(leaseGrant.response, { ID }),
@@ -33,6 +33,6 @@ test('an ID that a caller has chosen, has reused or has from elsewhere is not fr
 test('revoked leases and the oldest ones are forgotten', () => {
   const { leases, grant, isHedged } = setUp();
   for (let id = 1n; id <= 20_000n; id++) grant(id);
-  leases.see(leaseRevoke.path, naming(20_000n), encode(leaseRevoke.response, {}));
+  leases.observe(leaseRevoke.path, naming(20_000n), encode(leaseRevoke.response, {}));
   deepEqual([10_000n, 10_001n, 20_000n].map(isHedged), [false, true, false]);
 });

@@ -17,7 +17,7 @@ export class FreshLeases {
   #ids = new Set<bigint>();
 
   /** Called with the response to each unary call. */
-  see(path: string, request: Bytes, response: Bytes): void {
+  observe(path: string, request: Bytes, response: Bytes): void {
     if (path === leaseGrant.path) this.#granted(idOf(leaseGrant.request, request), idOf(leaseGrant.response, response));
     else if (path === leaseRevoke.path) this.#ids.delete(idOf(leaseRevoke.request, request) ?? 0n);
   }
@@ -27,9 +27,9 @@ export class FreshLeases {
     return path === leaseRevoke.path && this.#ids.has(idOf(leaseRevoke.request, request) ?? 0n);
   }
 
-  #granted(wanted: bigint | undefined, id: bigint | undefined): void {
+  #granted(requestedId: bigint | undefined, id: bigint | undefined): void {
     if (id === undefined) return;
-    if (wanted === 0n) this.#ids.add(id);
+    if (requestedId === 0n) this.#ids.add(id);
     else this.#ids.delete(id);
     if (this.#ids.size === leasesMax) this.#ids = new Set([...this.#ids].slice(leasesMax / 2));
   }

@@ -15,14 +15,14 @@ const headersBytesMax = 63 << 10;
 /** Merges headers; the last one of each name wins. Throws a `TypeError` if they are invalid or too large. */
 export function headersOf(...all: readonly (CallHeaders | undefined)[]): readonly Header[] {
   const headers = new Map<string, Header>();
-  for (const given of all) {
-    if (given === undefined) continue;
-    if (typeof given !== 'object' || given === null || Symbol.iterator in given || given instanceof Promise)
+  for (const source of all) {
+    if (source === undefined) continue;
+    if (typeof source !== 'object' || source === null || Symbol.iterator in source || source instanceof Promise)
       throw new TypeError('headers must be a plain object');
-    for (const [anyCase, value] of Object.entries(given)) {
-      const name = anyCase.toLowerCase();
+    for (const [rawName, value] of Object.entries(source)) {
+      const name = rawName.toLowerCase();
       if (value === undefined) continue;
-      if (!/^[0-9a-z_.-]+$/.test(name)) throw new TypeError(`${JSON.stringify(anyCase)} is not a valid header name`);
+      if (!/^[0-9a-z_.-]+$/.test(name)) throw new TypeError(`${JSON.stringify(rawName)} is not a valid header name`);
       if (reserved.test(name)) throw new TypeError(`the header '${name}' is reserved`);
       // The value may be a secret, so the message leaves it out.
       if (typeof value !== 'string' || !/^[ -~]*$/.test(value))

@@ -7,29 +7,29 @@ import type { Init, Method } from '../../base/message-table.js';
 import { kvService, type ResponseHeader } from '../../gen/api.js';
 import { encode } from '../../wire/proto/table-codec.js';
 import { EtcdError } from '../errors.js';
-import { History } from './history.js';
+import { RestoreDetector } from './history.js';
 
 const key = utf8('a');
 const headerOf = (own: Partial<ResponseHeader>) => ({ clusterId: 1n, memberId: 1n, revision: 10, raftTerm: 5, ...own });
 
 /** A client that has seen revision 10. `current` is how the cluster answers checks. */
-function observed(current: Partial<ResponseHeader> = {}, refusals = 0) {
+function observed(current: Partial<ResponseHeader> = {}, rejections = 0) {
   const resets: string[] = [];
   let checks = 0;
-  const history = new History({
+  const history = new RestoreDetector({
     call: async <Request, Response>(_: Method<Request, Response>) => {
-      if (checks++ < refusals) throw EtcdError.of('rateExceeded');
+      if (checks++ < rejections) throw EtcdError.of('rateExceeded');
       return { header: headerOf(current), kvs: [] } as Response;
     },
     reset: ({ detail }) => resets.push(detail),
-    released() {},
+    unblocked() {},
   });
   /** Returns the function that delivers the response. */
   const send = <Request>(method: Method<Request, unknown>, request: Init<Request>) => {
     const call = { epoch: history.epoch, seenRevision: history.revision };
     return (own: Partial<ResponseHeader>) => {
       const response = { header: headerOf(own), kvs: [], responses: [] };
-      history.see(call, method.path, encode(method.request, request), response);
+      history.observe(call, method.path, encode(method.request, request), response);
     };
   };
   send(kvService.range, { key })({});
@@ -63,9 +63,9 @@ test('such a check finds a restore', async () => {
 
 test('a write with a lower revision is a reset at once, and late responses are ignored', () => {
   const { history, resets, send } = observed();
-  const late = send(kvService.put, { key });
+  const timeout = send(kvService.put, { key });
   send(kvService.put, { key })({ revision: 4 });
-  late({ revision: 11 });
+  timeout({ revision: 11 });
   deepEqual([resets.length, history.revision], [1, 4]);
 });
 
@@ -79,9 +79,9 @@ test('a lower term counts only from the same member', async () => {
   const other = observed({ memberId: 2n, raftTerm: 2, revision: 99 });
   const same = observed({ raftTerm: 2, revision: 99 });
   for (const { history } of [other, same]) history.connected(true);
-  equal(other.history.isHolding, true);
+  equal(other.history.isBlocking, true);
   await settled();
-  deepEqual([other.resets, other.history.isHolding], [[], false]);
+  deepEqual([other.resets, other.history.isBlocking], [[], false]);
   match(same.resets.join(), /term has gone back from 5 to 2/);
 });
 
@@ -89,7 +89,7 @@ test('a check that a rate refuses goes on by itself, and holds no other call bac
   const { history, resets } = observed({ revision: 4 }, 1);
   history.connected(true);
   await settled();
-  equal(history.isHolding, false);
+  equal(history.isBlocking, false);
   // Timers fire in order, and the first backoff is shorter than this.
   await sleep(100);
   deepEqual(resets, ['its revision has gone back from 10 to 4']);

@@ -13,7 +13,7 @@ import { kvService, RangeRequest, type RequestOp, type ResponseHeader, TxnReques
 import { decode } from '../../wire/proto/table-codec.js';
 import { EtcdError } from '../errors.js';
 import { HistoryResetError } from '../history-reset-error.js';
-import { isAboveRate } from '../paced-caller.js';
+import { isRateLimited } from '../paced-caller.js';
 import { backoffMs } from './backoff.js';
 import { isResultOf, LastWrite, type Write } from './last-write.js';
 
@@ -21,30 +21,30 @@ import { isResultOf, LastWrite, type Write } from './last-write.js';
 const checkIntervalMs = 1_000;
 const comparedBytesMax = 4_096;
 
-export interface HistoryHost {
+export interface RestoreDetectorHost {
   /** Makes a call that is not held back by the restore check. */
   call<Request, Response>(method: Method<Request, Response>, request: Init<Request>): Promise<Response>;
   reset(error: HistoryResetError): void;
   /** Called when the calls that were held back may proceed. */
-  released(): void;
+  unblocked(): void;
 }
 
-/** The fields of a call that `History` reads. */
-export interface Observed {
+/** The fields of a call that `RestoreDetector` reads. */
+export interface SentCall {
   /** The values of `epoch` and `revision` when the request was sent. */
   readonly epoch: number;
   readonly seenRevision: number;
 }
 
 /** The client's view of the history, which a check compares with the cluster's. */
-interface Seen {
+interface HistoryState {
   readonly revision: number;
   readonly write: Write | undefined;
   /** The first response with the highest term. */
   readonly term: ResponseHeader | undefined;
 }
 
-export class History {
+export class RestoreDetector {
   /** The number of resets so far. */
   epoch = 0;
   /** The highest revision in any response since the last reset. */
@@ -52,37 +52,37 @@ export class History {
   /**
    * True while calls are held back for the check, so that none runs on a restored cluster before the reset is reported.
    */
-  isHolding = false;
-  readonly #host: HistoryHost;
+  isBlocking = false;
+  readonly #host: RestoreDetectorHost;
   #clusterId = 0n;
   #term: ResponseHeader | undefined = undefined;
   #lastWrite = new LastWrite();
-  #unchecked: Seen | undefined = undefined;
+  #unchecked: HistoryState | undefined = undefined;
   #isChecking = false;
   #timer: NodeJS.Timeout | undefined = undefined;
 
-  constructor(host: HistoryHost) {
+  constructor(host: RestoreDetectorHost) {
     this.#host = host;
   }
 
   /** Called with each response, before the caller gets it. */
-  see(call: Observed, path: string, request: Bytes, response: { readonly header?: ResponseHeader | undefined }): void {
-    const { header } = response;
+  observe(call: SentCall, path: string, request: Bytes, reply: { readonly header?: ResponseHeader | undefined }): void {
+    const { header } = reply;
     // Some responses of proxies have an empty header.
     if (header === undefined || header.clusterId === 0n || call.epoch !== this.epoch) return;
     const { clusterId, revision } = header;
-    if (clusterId !== this.#clusterId) this.#sawCluster(header);
+    if (clusterId !== this.#clusterId) this.#observeCluster(header);
     else if (revision < call.seenRevision && revision > 0) {
-      if (showsCurrentRevision(path, request)) this.#reset(wentBack(call.seenRevision, revision), header);
-      else this.#unchecked ??= this.#seen();
+      if (showsCurrentRevision(path, request)) this.#reset(regressionText(call.seenRevision, revision), header);
+      else this.#unchecked ??= this.#state();
     }
     if (revision > this.revision) this.revision = revision;
     if (header.raftTerm > (this.#term?.raftTerm ?? 0)) this.#term = header;
-    this.#lastWrite.see(path, request, response, revision);
+    this.#lastWrite.observe(path, request, reply, revision);
     if (this.#unchecked !== undefined) this.#checkSoon();
   }
 
-  #sawCluster(header: ResponseHeader): void {
+  #observeCluster(header: ResponseHeader): void {
     const [before, now] = [this.#clusterId, header.clusterId];
     this.#clusterId = now;
     if (before !== 0n) this.#reset(`its id has changed from ${before.toString(16)} to ${now.toString(16)}`, header);
@@ -91,12 +91,12 @@ export class History {
   /** Called for each new connection. `isOnly` means that no other connection is open, as after a restore. */
   connected(isOnly: boolean): void {
     if (this.revision === 0) return;
-    this.#unchecked ??= this.#seen();
-    this.isHolding ||= isOnly;
+    this.#unchecked ??= this.#state();
+    this.isBlocking ||= isOnly;
     void this.#check();
   }
 
-  #seen(): Seen {
+  #state(): HistoryState {
     return { revision: this.revision, write: this.#lastWrite.write, term: this.#term };
   }
 
@@ -120,20 +120,20 @@ export class History {
       if (epoch === this.epoch) this.#unchecked = seen;
     }
     this.#isChecking = false;
-    this.isHolding = false;
+    this.isBlocking = false;
     clearTimeout(this.#timer);
     this.#timer = setTimeout(() => {
       this.#timer = undefined;
       if (isDone) void this.#check();
     }, checkIntervalMs).unref();
-    this.#host.released();
+    this.#host.unblocked();
   }
 
-  async #compare({ revision, write, term }: Seen) {
+  async #compare({ revision, write, term }: HistoryState) {
     const header = await this.#currentHeader(write);
     let difference: string | undefined;
     if (header === undefined) return { header, difference };
-    if (header.revision < revision) difference = wentBack(revision, header.revision);
+    if (header.revision < revision) difference = regressionText(revision, header.revision);
     // Members may be in different terms, but the term of one member never falls.
     else if (header.memberId === term?.memberId && header.raftTerm < term.raftTerm)
       difference = `its Raft term has gone back from ${term.raftTerm} to ${header.raftTerm}`;
@@ -156,7 +156,7 @@ export class History {
   async #hasLost(write: Write): Promise<boolean> {
     const { key, modRevision: revision } = write;
     // While another connection has stayed open, a restore is too unlikely to fetch a large value for.
-    const keysOnly = write.value.length === 0 || (write.value.length > comparedBytesMax && !this.isHolding);
+    const keysOnly = write.value.length === 0 || (write.value.length > comparedBytesMax && !this.isBlocking);
     try {
       const [pair] = (await this.#call(kvService.range, { key, revision, keysOnly })).kvs;
       return !isResultOf(keysOnly ? { ...write, value: noBytes } : write, pair);
@@ -174,9 +174,9 @@ export class History {
       try {
         return await this.#host.call(method, request);
       } catch (cause) {
-        if (!isAboveRate(cause)) throw cause;
-        this.isHolding = false;
-        this.#host.released();
+        if (!isRateLimited(cause)) throw cause;
+        this.isBlocking = false;
+        this.#host.unblocked();
         await sleep(backoffMs(failures), undefined, { ref: false });
       }
     }
@@ -195,7 +195,7 @@ export class History {
 
 const anyKey: Bytes = new Uint8Array(1);
 
-const wentBack = (from: number, to: number) => `its revision has gone back from ${from} to ${to}`;
+const regressionText = (from: number, to: number) => `its revision has gone back from ${from} to ${to}`;
 
 const isDenied = (cause: unknown) => cause instanceof EtcdError && cause.is('permissionDenied', 'userEmpty');
 

@@ -32,36 +32,36 @@ export class LastWrite {
   #branch: 'success' | 'failure' | undefined = undefined;
 
   /** `revision` is the one in the header of the response. */
-  see(path: string, request: Bytes, response: object, revision: number): void {
+  observe(path: string, request: Bytes, response: object, revision: number): void {
     if (revision <= this.#revision) return;
-    if (path === kvService.put.path) this.#wrote(revision, request, undefined);
-    else if (path === kvService.range.path) this.#read(response as RangeResponse);
-    else if (path === kvService.txn.path) this.#committed(revision, request, response as TxnResponse);
-    else if (path === watchService.watch.path) this.#sawPair((response as WatchResponse).events.at(-1)?.kv);
+    if (path === kvService.put.path) this.#recordWrite(revision, request, undefined);
+    else if (path === kvService.range.path) this.#recordRange(response as RangeResponse);
+    else if (path === kvService.txn.path) this.#recordTxn(revision, request, response as TxnResponse);
+    else if (path === watchService.watch.path) this.#recordPair((response as WatchResponse).events.at(-1)?.kv);
   }
 
-  #wrote(revision: number, request: Bytes, branch: 'success' | 'failure' | undefined): void {
+  #recordWrite(revision: number, request: Bytes, branch: 'success' | 'failure' | undefined): void {
     this.#revision = revision;
     this.#write = undefined;
     this.#request = request;
     this.#branch = branch;
   }
 
-  #read({ kvs }: RangeResponse): void {
+  #recordRange({ kvs }: RangeResponse): void {
     let latest = kvs[0];
     for (const pair of kvs) if (pair.modRevision > (latest?.modRevision ?? 0)) latest = pair;
-    this.#sawPair(latest);
+    this.#recordPair(latest);
   }
 
-  #committed(revision: number, request: Bytes, { responses, succeeded }: TxnResponse): void {
+  #recordTxn(revision: number, request: Bytes, { responses, succeeded }: TxnResponse): void {
     for (const { responsePut, responseRange } of responses) {
-      if (responsePut !== undefined) return this.#wrote(revision, request, succeeded ? 'success' : 'failure');
-      if (responseRange !== undefined) this.#read(responseRange);
+      if (responsePut !== undefined) return this.#recordWrite(revision, request, succeeded ? 'success' : 'failure');
+      if (responseRange !== undefined) this.#recordRange(responseRange);
     }
   }
 
   /** The bytes are copied, because the application may overwrite them, and the response may be large. */
-  #sawPair(pair: KeyValue | undefined): void {
+  #recordPair(pair: KeyValue | undefined): void {
     if (pair === undefined || pair.modRevision <= this.#revision) return;
     const { key, value, modRevision, version } = pair;
     this.#revision = modRevision;

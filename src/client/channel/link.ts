@@ -1,8 +1,8 @@
 /** A link manages the connection to one endpoint, including reconnection backoff. */
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { dialErrorText } from '../../net/tls/tls-errors.js';
 import { CallHead, type ClientConnection } from '../../wire/grpc/client.js';
-import { unansweredPing } from '../../wire/http2/connection.js';
+import { pingTimeoutReason } from '../../wire/http2/connection.js';
 import type { Header } from '../../wire/http2/hpack-encoder.js';
 import { errorCode } from '../../wire/http2/protocol.js';
 import { EtcdError } from '../errors.js';
@@ -22,30 +22,30 @@ export interface LinkEvents {
 }
 
 /** Other endpoints are tried if connecting takes longer than this. */
-const promptMs = 250;
+const dialHeadStartMs = 250;
 /** A link counts as renewing leases for this long after `Failover` has last seen such a stream on it. */
 const renewingMsMax = 1_000;
 /** The number of tokens whose headers are cached. A client uses one at a time, but a proxy uses many. */
 const tokensMax = 100;
 
 /** Matches the errors from a TLS handshake with a server that does not speak TLS. */
-const handshakeFaults = /disconnected before secure TLS|does not look like a TLS handshake/;
+const handshakeErrors = /disconnected before secure TLS|does not look like a TLS handshake/;
 
 export class Link {
   connection: ClientConnection | undefined;
   readonly health = new Health();
   isPreferred = false;
   /** Why there is no connection. */
-  fault = '';
+  error = '';
   /** When the member last answered a caller's request, and when it last sent data, such as events, on a stream. */
-  answeredMs = 0;
+  respondedMs = 0;
   streamedMs = 0;
   renewingMs = Number.NEGATIVE_INFINITY;
-  #isDialling = false;
-  #dialledMs = Number.NEGATIVE_INFINITY;
-  #restsUntilMs = Number.NEGATIVE_INFINITY;
+  #isDialing = false;
+  #dialedMs = Number.NEGATIVE_INFINITY;
+  #nextDialMs = Number.NEGATIVE_INFINITY;
   #failures = 0;
-  #hasLeft = false;
+  #isRemoved = false;
   /** The cache of `headOf`, indexed by token, then by the leader and timeout options, then by path. */
   readonly #heads = new Map<string, readonly Map<string, CallHead>[]>();
 
@@ -56,13 +56,13 @@ export class Link {
   ) {}
 
   /** Why there is no connection, with a guess if `http` and `https` may be mixed up. */
-  get faultText(): string {
-    const { fault, endpoint } = this;
-    if (!endpoint.isSecure) return fault || 'no answer';
+  get errorText(): string {
+    const { error, endpoint } = this;
+    if (!endpoint.isSecure) return error || 'no answer';
     // A member accepts connections before it has found a leader, but does not read from them.
-    if (fault === '')
+    if (error === '')
       return 'no answer; the member may be waiting for a leader, or the server may not speak TLS: try http://';
-    return handshakeFaults.test(fault) ? `${fault}; the server may not speak TLS: try http://` : fault;
+    return handshakeErrors.test(error) ? `${error}; the server may not speak TLS: try http://` : error;
   }
 
   /** Whether calls can begin. A connection that has failed takes no more, but stays until its socket is closed. */
@@ -70,54 +70,54 @@ export class Link {
     return this.connection?.http2.open === true;
   }
 
-  /** Whether a connection attempt is in progress and began less than `promptMs` ago. */
-  isDialledPromptly(nowMs: number): boolean {
-    return this.#isDialling && nowMs - this.#dialledMs < promptMs;
+  /** Whether a connection attempt is in progress and began less than `dialHeadStartMs` ago. */
+  isDialRecent(nowMs: number): boolean {
+    return this.#isDialing && nowMs - this.#dialedMs < dialHeadStartMs;
   }
 
   canDial(nowMs: number): boolean {
-    return this.connection === undefined && !this.#isDialling && nowMs >= this.#restsUntilMs;
+    return this.connection === undefined && !this.#isDialing && nowMs >= this.#nextDialMs;
   }
 
   /** Whether this link may connect soon, in which case calls wait for it instead of using an unhealthy member. */
-  isPromising(nowMs: number): boolean {
-    return this.isDialledPromptly(nowMs) || this.canDial(nowMs);
+  mayConnectSoon(nowMs: number): boolean {
+    return this.isDialRecent(nowMs) || this.canDial(nowMs);
   }
 
   dial(nowMs: number): void {
-    this.#isDialling = true;
-    this.#dialledMs = nowMs;
+    this.#isDialing = true;
+    this.#dialedMs = nowMs;
     this.events.dialing();
     const lost = (reason: string) => this.#lost(connection, reason);
     let connection: ClientConnection | undefined;
     this.connect(this.endpoint, lost).then(
-      (made) => {
-        connection = made;
-        this.#isDialling = false;
+      (dialed) => {
+        connection = dialed;
+        this.#isDialing = false;
         // The endpoint may have been removed, or the connection closed, while the dial was completing.
-        if (this.#hasLeft) made.drain();
-        else if (made.http2.open) this.#made(made);
-        else this.#failed(made.http2.failure);
+        if (this.#isRemoved) dialed.drain();
+        else if (dialed.http2.open) this.#connected(dialed);
+        else this.#failed(dialed.http2.failure);
       },
       (cause: unknown) => {
-        this.#isDialling = false;
-        this.#failed(cause instanceof Error && !(cause instanceof EtcdError) ? dialErrorText(cause) : faultText(cause));
+        this.#isDialing = false;
+        this.#failed(cause instanceof Error && !(cause instanceof EtcdError) ? dialErrorText(cause) : errorText(cause));
       },
     );
   }
 
-  #made(connection: ClientConnection): void {
+  #connected(connection: ClientConnection): void {
     // The old connection may have answered its ping while this one was being made.
-    if (this.isOpen && this.connection?.http2.pingedMs === -1) return connection.drain();
-    this.#giveUp();
+    if (this.isOpen && this.connection?.http2.pingSentMs === -1) return connection.drain();
+    this.#dropUnresponsive();
     this.connection = connection;
     this.#failures = 0;
     this.events.connected(this);
   }
 
-  #failed(fault: string): void {
-    this.fault = fault;
-    this.#restsUntilMs = performance.now() + backoffMs(this.#failures++);
+  #failed(error: string): void {
+    this.error = error;
+    this.#nextDialMs = performance.now() + backoffMs(this.#failures++);
     this.events.failed(this);
   }
 
@@ -125,18 +125,18 @@ export class Link {
   #lost(connection: ClientConnection | undefined, reason: string): void {
     if (connection === undefined || this.connection !== connection) return;
     this.connection = undefined;
-    this.fault = reason;
+    this.error = reason;
     this.events.disconnected(this, reason);
   }
 
   /** When the member last sent anything but window updates. */
   get heardMs(): number {
-    return this.connection?.http2.heardMs ?? 0;
+    return this.connection?.http2.lastReceivedMs ?? 0;
   }
 
   /** How long the outstanding ping has waited, or 0 if there is none. */
   pingWaitMs(nowMs: number): number {
-    const pingedMs = this.connection?.http2.pingedMs ?? -1;
+    const pingedMs = this.connection?.http2.pingSentMs ?? -1;
     return pingedMs < 0 ? 0 : nowMs - pingedMs;
   }
 
@@ -146,20 +146,20 @@ export class Link {
    */
   checkPing(timeoutMs: number, nowMs: number): void {
     if (!this.isOpen || this.pingWaitMs(nowMs) < timeoutMs) return;
-    if (nowMs - this.renewingMs > renewingMsMax) this.#giveUp();
-    else if (!this.#isDialling && nowMs >= this.#restsUntilMs) this.dial(nowMs);
+    if (nowMs - this.renewingMs > renewingMsMax) this.#dropUnresponsive();
+    else if (!this.#isDialing && nowMs >= this.#nextDialMs) this.dial(nowMs);
   }
 
-  #giveUp(): void {
+  #dropUnresponsive(): void {
     const { connection } = this;
-    connection?.http2.fail(errorCode.noError, unansweredPing);
-    this.#lost(connection, unansweredPing);
+    connection?.http2.fail(errorCode.noError, pingTimeoutReason);
+    this.#lost(connection, pingTimeoutReason);
   }
 
   /** Stops using this endpoint. Open calls are allowed to finish. */
-  leave(): void {
+  drain(): void {
     const { connection } = this;
-    this.#hasLeft = true;
+    this.#isRemoved = true;
     this.#lost(connection, 'the endpoint is no longer used');
     connection?.drain();
   }
@@ -198,10 +198,10 @@ export class Link {
     let heads = this.#heads.get(token);
     if (heads !== undefined) return heads;
     if (this.#heads.size >= tokensMax) this.#heads.clear();
-    heads = noHeads();
+    heads = newHeadCache();
     this.#heads.set(token, heads);
     return heads;
   }
 }
 
-const noHeads = (): readonly Map<string, CallHead>[] => Array.from({ length: 4 }, () => new Map());
+const newHeadCache = (): readonly Map<string, CallHead>[] => Array.from({ length: 4 }, () => new Map());

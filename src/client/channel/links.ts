@@ -38,31 +38,31 @@ export class Links {
       (endpoint) => before.get(endpoint.url) ?? new Link(endpoint, this.#connect, this.#events),
     );
     this.onChange(this.#links);
-    for (const link of before.values()) if (!this.#links.includes(link)) link.leave();
+    for (const link of before.values()) if (!this.#links.includes(link)) link.drain();
   }
 
   /** Returns the link to `endpoint`, which need not be in the configured list. */
   at(endpoint: Endpoint): Link {
-    const usual = this.#links.find(({ endpoint: { url } }) => url === endpoint.url);
-    if (usual !== undefined) return usual;
+    const configured = this.#links.find(({ endpoint: { url } }) => url === endpoint.url);
+    if (configured !== undefined) return configured;
     const link = this.#others.get(endpoint.url) ?? new Link(endpoint, this.#connect, this.#events);
     this.#others.set(endpoint.url, link);
     return link;
   }
 
   /** Dials the first of `ranked` that may be dialed, unless another dial has only just started. */
-  seek(ranked: readonly Link[], nowMs: number): void {
-    if (ranked.some((link) => link.isDialledPromptly(nowMs))) return;
+  dialNext(ranked: readonly Link[], nowMs: number): void {
+    if (ranked.some((link) => link.isDialRecent(nowMs))) return;
     ranked.find((link) => link.canDial(nowMs))?.dial(nowMs);
     const discovered = this.#links.slice(this.#preferred.length);
-    if (discovered.every(({ connection }) => connection === undefined)) this.source?.look(nowMs);
+    if (discovered.every(({ connection }) => connection === undefined)) this.source?.refresh(nowMs);
   }
 
   /** Why none of `links` has a connection. */
-  faultsOf(links: readonly Link[] = this.#links): string {
-    const faults = links.map((link) => `${link.endpoint.url}: ${link.faultText}`);
-    if (this.source !== undefined && this.source.fault !== '') faults.push(this.source.fault);
-    return faults.join('; ');
+  errorsOf(links: readonly Link[] = this.#links): string {
+    const errors = links.map((link) => `${link.endpoint.url}: ${link.errorText}`);
+    if (this.source !== undefined && this.source.error !== '') errors.push(this.source.error);
+    return errors.join('; ');
   }
 
   checkPings(timeoutMs: number, nowMs: number): void {

@@ -39,7 +39,7 @@ test('a password that changes during a login is tried at once, and an unchanged 
   await channel.call(defragment, {});
   deepEqual(server.calls.splice(0), [login, login, defragment.path]);
   accepts = false;
-  using refused = new Channel(options);
-  equal((await failure(refused.call(defragment, {}))).error, 'authFailed');
+  using rejected = new Channel(options);
+  equal((await failure(rejected.call(defragment, {}))).error, 'authFailed');
   deepEqual(server.calls, [login]);
 });

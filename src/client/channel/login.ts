@@ -1,7 +1,7 @@
 /** Gets a token when calls need one. All calls that wait meanwhile share one login. */
 
 import { isDeepStrictEqual } from 'node:util';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { EtcdError } from '../errors.js';
 import type { AuthCredentials, Credentials } from './credentials.js';
@@ -28,7 +28,7 @@ export class Login {
 
   /** Resolves once the client is logged in, or needs no login. */
   run(timeoutMs: number): Promise<void> {
-    if (this.#credentials.isReady && !this.#credentials.isSuspect) return Promise.resolve();
+    if (this.#credentials.isReady && !this.#credentials.mayBeStale) return Promise.resolve();
     this.#running ??= this.#tokenOf(timeoutMs).then(
       ({ user, token }) => this.#succeeded(user, token),
       (cause: unknown) => this.#failed(cause),
@@ -42,26 +42,26 @@ export class Login {
     const before = credentials.token;
     if (!credentials.canLogIn) return;
     const renewed = await this.#tokenOf(timeoutMs).catch(() => undefined);
-    const isUntouched = credentials.token === before && credentials.isReady && !credentials.isSuspect;
-    if (renewed !== undefined && isUntouched) this.#succeeded(renewed.user, renewed.token);
+    const isUnchanged = credentials.token === before && credentials.isReady && !credentials.mayBeStale;
+    if (renewed !== undefined && isUnchanged) this.#succeeded(renewed.user, renewed.token);
   }
 
   async #tokenOf(timeoutMs: number) {
-    const given = await this.#credentials.current(timeoutMs);
+    const auth = await this.#credentials.current(timeoutMs);
     try {
-      return await this.#tokenFor(given, timeoutMs);
+      return await this.#tokenFor(auth, timeoutMs);
     } catch (cause) {
       if (!(cause instanceof EtcdError && cause.is('authFailed'))) throw cause;
       // The password may have been rotated during this login, so retry if the credentials have changed.
       const latest = await this.#credentials.current(timeoutMs);
-      if (isDeepStrictEqual(latest, given)) throw cause;
+      if (isDeepStrictEqual(latest, auth)) throw cause;
       return this.#tokenFor(latest, timeoutMs);
     }
   }
 
-  async #tokenFor(given: AuthCredentials, timeoutMs: number) {
-    if ('token' in given) return { user: undefined, token: given.token };
-    return { user: given.user, token: await this.#host.authenticate(given.user, given.password, timeoutMs) };
+  async #tokenFor(auth: AuthCredentials, timeoutMs: number) {
+    if ('token' in auth) return { user: undefined, token: auth.token };
+    return { user: auth.user, token: await this.#host.authenticate(auth.user, auth.password, timeoutMs) };
   }
 
   #succeeded(user: string | undefined, token: string): void {
@@ -73,7 +73,7 @@ export class Login {
 
   #failed(thrown: unknown): void {
     this.#running = undefined;
-    const cause = thrown instanceof EtcdError ? thrown : new EtcdError(grpcCode.unknown, faultText(thrown));
+    const cause = thrown instanceof EtcdError ? thrown : new EtcdError(grpcCode.unknown, errorText(thrown));
     // Like etcd's clients, this ignores a login that the cluster does not need.
     if (cause.is('authNotEnabled')) return this.#succeeded(undefined, '');
     // Report a transient error during a password rotation, so that watches and waits retry instead of failing.

@@ -1,7 +1,7 @@
 /** The properties of each gRPC method that affect routing, timeouts and authentication. */
 
 /** Methods that are exempt from the default timeout, because their duration depends on the database size. */
-const long: ReadonlySet<string> = new Set([
+const longRunning: ReadonlySet<string> = new Set([
   '/etcdserverpb.KV/Compact',
   '/etcdserverpb.Maintenance/Defragment',
   '/etcdserverpb.Maintenance/Hash',
@@ -29,7 +29,7 @@ const writes: ReadonlySet<string> = new Set([
   '/etcdserverpb.Lease/LeaseKeepAlive',
 ]);
 
-export const login = '/etcdserverpb.Auth/Authenticate';
+export const loginPath = '/etcdserverpb.Auth/Authenticate';
 
 export interface MethodTraits {
   readonly path: string;
@@ -41,20 +41,20 @@ export interface MethodTraits {
   readonly needsToken: boolean;
 }
 
-const known = new Map<string, MethodTraits>();
+const cache = new Map<string, MethodTraits>();
 
 export function traitsOf(path: string): MethodTraits {
-  let traits = known.get(path);
+  let traits = cache.get(path);
   if (traits === undefined) {
     traits = {
       path,
-      isLong: long.has(path),
+      isLong: longRunning.has(path),
       isWrite: writes.has(path),
       isLocal: local.has(path),
       isRenewal: path === '/etcdserverpb.Lease/LeaseKeepAlive',
-      needsToken: path !== login,
+      needsToken: path !== loginPath,
     };
-    known.set(path, traits);
+    cache.set(path, traits);
   }
   return traits;
 }

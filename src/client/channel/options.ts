@@ -104,7 +104,7 @@ export const channelDefaults = {
   keepaliveTimeoutMs: 5_000,
 } as const;
 
-const times = [
+const durationOptions = [
   'syncIntervalMs',
   'dialTimeoutMs',
   'requestTimeoutMs',
@@ -112,6 +112,6 @@ const times = [
   'keepaliveTimeoutMs',
 ] as const satisfies readonly (keyof ChannelOptions)[];
 
-export function checkTimes(options: ClientChannelOptions): void {
-  for (const name of times) checkMilliseconds(name, options[name] ?? 0);
+export function checkDurations(options: ClientChannelOptions): void {
+  for (const name of durationOptions) checkMilliseconds(name, options[name] ?? 0);
 }

@@ -9,36 +9,36 @@ const none: readonly ClientCall[] = [];
 
 export abstract class RequestCall extends Call {
   /** Earlier attempts that are still pending after the call was hedged. They may still succeed. */
-  protected slow: readonly ClientCall[] = none;
+  protected earlierAttempts: readonly ClientCall[] = none;
 
   constructor(
     dispatcher: Dispatcher,
-    terms: CallSettings,
+    settings: CallSettings,
     readonly request: Bytes,
   ) {
-    super(dispatcher, terms);
+    super(dispatcher, settings);
   }
 
   /** Whether a prompt response is expected, so that silence indicates a stalled member. */
-  abstract readonly isAwaited: boolean;
+  abstract readonly expectsPromptReply: boolean;
 
   get isHedged(): boolean {
-    return this.slow.length > 0;
+    return this.earlierAttempts.length > 0;
   }
 
-  get hasSlowAttempt(): boolean {
-    return this.slow.some(({ ended }) => !ended);
+  get hasEarlierAttempt(): boolean {
+    return this.earlierAttempts.some(({ ended }) => !ended);
   }
 
   /** Starts a hedged attempt at another member, without canceling the current one. */
-  beginAlso(link: Link, token: string): void {
-    if (this.current !== undefined) this.slow = [...this.slow, this.current];
+  hedge(link: Link, token: string): void {
+    if (this.current !== undefined) this.earlierAttempts = [...this.earlierAttempts, this.current];
     this.hasWaited = true;
-    this.begin(link, token);
+    this.start(link, token);
   }
 
   protected override cancelAttempts(): void {
-    for (const call of this.slow) call.cancel();
+    for (const call of this.earlierAttempts) call.cancel();
     super.cancelAttempts();
   }
 }

@@ -62,7 +62,7 @@ test('after an answer of the cluster', () => {
 });
 
 test("after the server's own deadline, only a read is repeated", () => {
-  const after = ({ path }: { path: string }, hasTime: boolean) =>
-    retryDecisionOf(path, noBytes, { ...errors.contextDeadlineExceeded, isUntouched: false, hasTime });
+  const after = ({ path }: { path: string }, hasTimeLeft: boolean) =>
+    retryDecisionOf(path, noBytes, { ...errors.contextDeadlineExceeded, isUntouched: false, hasTimeLeft });
   deepEqual([after(range, true), after(range, false), after(put, true)], ['later', 'never', 'never']);
 });

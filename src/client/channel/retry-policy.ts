@@ -9,7 +9,7 @@
 import type { Bytes } from '../../base/bytes.js';
 import { RangeRequest, type RequestOp, TxnRequest } from '../../gen/api.js';
 import { errors } from '../../wire/errors.js';
-import { repeatable } from '../../wire/grpc/repeatable.js';
+import { retryableMethods } from '../../wire/grpc/repeatable.js';
 import { type GrpcCode, grpcCode } from '../../wire/grpc/service.js';
 import { decode } from '../../wire/proto/table-codec.js';
 import type { EtcdError } from '../errors.js';
@@ -28,42 +28,42 @@ export interface Failure {
   /** True if the server is known not to have processed the call. */
   readonly isUntouched: boolean;
   /** The call's own deadline is not near, so a deadline error is about a limit of the server. */
-  readonly hasTime?: boolean;
+  readonly hasTimeLeft?: boolean;
 }
 
 const txn = '/etcdserverpb.KV/Txn';
 
 /** The maintenance calls of etcd 3.5 pass on the errors of its `auth` package, which are worded differently. */
-const untranslated = {
+const rawAuthErrors = {
   userEmpty: 'auth: user name is empty',
   invalidAuthToken: 'auth: invalid auth token',
   authOldRevision: 'auth: revision in header is old',
 };
 
 /** How to retry errors that guarantee that the request was not applied. `userEmpty` means that it had no token. */
-const repeats: ReadonlyMap<string, RetryDecision> = new Map<string, RetryDecision>([
+const decisions: ReadonlyMap<string, RetryDecision> = new Map<string, RetryDecision>([
   [errors.noLeader.text, 'later'],
   [errors.notSupportedForLearner.text, 'elsewhere'],
   [errors.notCapable.text, 'elsewhere'],
   [errors.invalidAuthToken.text, 'loggedIn'],
   [errors.authOldRevision.text, 'loggedIn'],
   [errors.userEmpty.text, 'loggedIn'],
-  ...Object.values(untranslated).map((text) => [text, 'loggedIn'] as const),
+  ...Object.values(rawAuthErrors).map((text) => [text, 'loggedIn'] as const),
 ]);
 
 export function retryDecisionOf(
   path: string,
   message: Bytes,
-  { code, text, isUntouched, hasTime }: Failure,
+  { code, text, isUntouched, hasTimeLeft }: Failure,
 ): RetryDecision {
-  const repeat = repeats.get(text);
-  if (repeat !== undefined) return repeat;
-  if (code !== grpcCode.unavailable && !(hasTime && text === errors.contextDeadlineExceeded.text)) return 'never';
-  return isUntouched || !isChange(path, message) ? 'later' : 'never';
+  const decision = decisions.get(text);
+  if (decision !== undefined) return decision;
+  if (code !== grpcCode.unavailable && !(hasTimeLeft && text === errors.contextDeadlineExceeded.text)) return 'never';
+  return isUntouched || !isUnsafeToRetry(path, message) ? 'later' : 'never';
 }
 
 /** Status codes that leave it unknown whether the call was applied. */
-const doubtful: ReadonlySet<number> = new Set([
+const ambiguousCodes: ReadonlySet<number> = new Set([
   grpcCode.canceled,
   grpcCode.unknown,
   grpcCode.deadlineExceeded,
@@ -73,11 +73,11 @@ const doubtful: ReadonlySet<number> = new Set([
 
 /** Whether a failed attempt may still have been applied. */
 export const mayHaveApplied = ({ code, text, isUntouched }: Failure): boolean =>
-  doubtful.has(code) && !isUntouched && !repeats.has(text);
+  ambiguousCodes.has(code) && !isUntouched && !decisions.has(text);
 
 /** Whether the call is a write that is unsafe to repeat. */
-export const isChange = (path: string, message: Bytes): boolean =>
-  !repeatable.has(path) && !(path === txn && isReadOnly(message));
+export const isUnsafeToRetry = (path: string, message: Bytes): boolean =>
+  !retryableMethods.has(path) && !(path === txn && isReadOnly(message));
 
 /**
  * Whether the call changes nothing, so that it may be sent to two members at once. Even a repeatable write may not,
@@ -86,13 +86,13 @@ export const isChange = (path: string, message: Bytes): boolean =>
 export function canHedge(path: string, message: Bytes): boolean {
   if (path === '/etcdserverpb.Lease/LeaseGrant' || path === '/etcdserverpb.Lease/LeaseRevoke') return false;
   // An empty request lists the alarms.
-  return path === '/etcdserverpb.Maintenance/Alarm' ? message.length === 0 : !isChange(path, message);
+  return path === '/etcdserverpb.Maintenance/Alarm' ? message.length === 0 : !isUnsafeToRetry(path, message);
 }
 
 const replicated = /\/(Put|DeleteRange|LeaseGrant|LeaseRevoke|Authenticate)$/;
 
 /** Whether only a member that has a leader and keeps up with it can have answered this request. */
-export function provesService(path: string, message: Bytes): boolean {
+export function provesHealth(path: string, message: Bytes): boolean {
   if (path !== '/etcdserverpb.KV/Range') return replicated.test(path) || (path === txn && !isReadOnly(message));
   try {
     return !decode(RangeRequest, message).serializable;
@@ -104,16 +104,16 @@ export function provesService(path: string, message: Bytes): boolean {
 function isReadOnly(message: Bytes): boolean {
   try {
     const { success, failure } = decode(TxnRequest, message);
-    return [...success, ...failure].every(reads);
+    return [...success, ...failure].every(isRead);
   } catch {
     // The proxy leaves it to the member to reject a malformed request.
     return false;
   }
 }
 
-const reads = ({ requestRange, requestTxn }: RequestOp): boolean =>
+const isRead = ({ requestRange, requestTxn }: RequestOp): boolean =>
   requestRange !== undefined ||
-  (requestTxn !== undefined && [...requestTxn.success, ...requestTxn.failure].every(reads));
+  (requestTxn !== undefined && [...requestTxn.success, ...requestTxn.failure].every(isRead));
 
 /** Whether a stream ended because its member has no leader, or is a stalled member of etcd that no longer leads. */
 export const isLeaderless = (error: EtcdError): boolean => error.is('noLeader', 'notPrimaryLessor');
@@ -123,13 +123,13 @@ export const isLeaderless = (error: EtcdError): boolean => error.is('noLeader', 
  * "permission denied".
  */
 export const isTokenMissing = (reason: string): boolean =>
-  [errors.userEmpty.text, untranslated.userEmpty, errors.permissionDenied.text].some((text) => reason.includes(text));
+  [errors.userEmpty.text, rawAuthErrors.userEmpty, errors.permissionDenied.text].some((text) => reason.includes(text));
 
 /** Whether a watch or stream ended because its token was rejected. The error text may be only part of `reason`. */
-export const isTokenRefused = (reason: string): boolean =>
+export const isTokenRejected = (reason: string): boolean =>
   [
     errors.invalidAuthToken.text,
     errors.authOldRevision.text,
-    untranslated.invalidAuthToken,
-    untranslated.authOldRevision,
+    rawAuthErrors.invalidAuthToken,
+    rawAuthErrors.authOldRevision,
   ].some((text) => reason.includes(text));

@@ -10,12 +10,12 @@ function routing(names: string) {
     health: new Health(),
     isPreferred: name < 'a',
     isOpen: true,
-    isPromising: () => true,
+    mayConnectSoon: () => true,
   }));
   type Target = (typeof all)[number];
   const probes: string[] = [];
-  const router = new Router<Target>({ probe: ({ name }) => probes.push(name), askIfLeader() {} });
-  router.use(all);
+  const router = new Router<Target>({ probe: ({ name }) => probes.push(name), checkIfLeader() {} });
+  router.setEndpoints(all);
   let nowMs = 0;
   const pass = (ms: number) => {
     for (const endMs = nowMs + ms; nowMs < endMs; nowMs += 25) router.tick(() => 'none', nowMs);
@@ -49,15 +49,15 @@ test('many failed calls cause one probe of each endpoint, and no move while none
   deepEqual([probes, chosen()], [['a', 'b', 'c'], 'a']);
 });
 
-for (const [laterMs, wanted] of [
+for (const [laterMs, expected] of [
   [50, 'a'],
   [200, 'c'],
 ] as const)
-  test(`if its member answers ${laterMs} ms after another, a client uses ${wanted}`, () => {
+  test(`if its member answers ${laterMs} ms after another, a client uses ${expected}`, () => {
     const { router, pass, at, chosen } = routing('abc');
     router.timedOut(at('a'), 200, 0);
     router.probed(at('c'), 'served', pass(800));
     router.probed(at('a'), 'served', pass(laterMs));
     pass(1000);
-    equal(chosen(), wanted);
+    equal(chosen(), expected);
   });

@@ -17,7 +17,7 @@ const graceMsMin = 100;
 /** When a stall of the whole cluster ends, all members answer within about this time of each other. */
 const slackMsMax = 100;
 /** Even an endpoint that refuses overtakes one that has been in doubt for this long, because it can answer local calls. */
-const silenceMs = 1_000;
+const rejectGraceMs = 1_000;
 /** How long a proof of service makes another probe unnecessary. */
 const proofMs = 1_000;
 /** The intervals at which a quiet stream, and a failed endpoint that leads or is preferred, cause a probe. */
@@ -41,9 +41,9 @@ const never = Number.NEGATIVE_INFINITY;
  */
 export type Wait = 'none' | 'quiet' | 'slow' | 'overdue' | 'receiving';
 
-export type ProbeResult = 'served' | 'refused' | 'unanswered';
+export type ProbeResult = 'served' | 'rejected' | 'noResponse';
 
-interface Doubt {
+interface Suspicion {
   readonly sinceMs: number;
   readonly graceMs: number;
   isOverdue: boolean;
@@ -54,29 +54,29 @@ interface Doubt {
 /** The state of one endpoint. Only `Router` changes it. */
 export class Health {
   state: 'unproven' | 'serving' | 'failed' = 'unproven';
-  doubt: Doubt | undefined = undefined;
+  suspicion: Suspicion | undefined = undefined;
   /** When the outstanding probe was sent. */
   probeSentMs: number | undefined = undefined;
   probeEndedMs = never;
   /** True if the last probe has timed out on the present connection. */
-  isSilent = false;
+  probeTimedOut = false;
   quietProbedMs = never;
   servedMs = never;
   failedMs = never;
   /** Since when a failed endpoint has been failed or in doubt. */
-  troubledMs = never;
+  outageMs = never;
 
   get needsProof(): boolean {
-    return this.state !== 'serving' || this.doubt !== undefined;
+    return this.state !== 'serving' || this.suspicion !== undefined;
   }
 
   isUnresponsive(nowMs: number): boolean {
-    return this.isSilent || nowMs - (this.probeSentMs ?? nowMs) >= graceMsMax;
+    return this.probeTimedOut || nowMs - (this.probeSentMs ?? nowMs) >= graceMsMax;
   }
 
   /** Whether it has been in doubt for so long that the other endpoints are probed. */
-  isSuspect(nowMs: number): boolean {
-    return this.doubt !== undefined && nowMs - this.doubt.sinceMs >= this.doubt.graceMs;
+  isPastGrace(nowMs: number): boolean {
+    return this.suspicion !== undefined && nowMs - this.suspicion.sinceMs >= this.suspicion.graceMs;
   }
 }
 
@@ -85,14 +85,14 @@ export interface Routable {
   readonly isPreferred: boolean;
   readonly isOpen: boolean;
   /** Whether a connection is worth waiting for. */
-  isPromising(nowMs: number): boolean;
+  mayConnectSoon(nowMs: number): boolean;
 }
 
 export interface RouterPorts<Target> {
   /** Answered later by `probed`. */
   probe(target: Target): void;
-  /** Answered later by `identified`. */
-  askIfLeader(target: Target): void;
+  /** Answered later by `observeRole`. */
+  checkIfLeader(target: Target): void;
 }
 
 export class Router<Target extends Routable> {
@@ -107,18 +107,18 @@ export class Router<Target extends Routable> {
   #term = 0;
   #leader: Target | undefined = undefined;
   /** The endpoints that have yet to say whether they lead. */
-  #unasked: Target[] = [];
-  #askedMs = never;
-  #leaderSoughtMs = never;
+  #unchecked: Target[] = [];
+  #checkedMs = never;
+  #leaderSearchedMs = never;
 
   constructor(ports: RouterPorts<Target>) {
     this.#ports = ports;
   }
 
   /** Sets the endpoints, in the order in which they are first tried. */
-  use(all: readonly Target[]): void {
+  setEndpoints(all: readonly Target[]): void {
     this.#all = all;
-    this.#unasked = this.#unasked.filter((target) => all.includes(target));
+    this.#unchecked = this.#unchecked.filter((target) => all.includes(target));
     if (this.#current === undefined || !all.includes(this.#current)) this.#current = all[0];
     if (this.#leader === undefined || !all.includes(this.#leader)) this.#forgetLeader();
   }
@@ -135,27 +135,27 @@ export class Router<Target extends Routable> {
     this.#routedMs = nowMs;
     if (isWrite) {
       const leader = this.#leader;
-      if (leader === undefined) this.#seekLeader(nowMs);
-      else if (leader.isOpen && leader.health.state === 'serving' && !leader.health.isSuspect(nowMs)) return leader;
+      if (leader === undefined) this.#searchLeader(nowMs);
+      else if (leader.isOpen && leader.health.state === 'serving' && !leader.health.isPastGrace(nowMs)) return leader;
     }
     const current = this.#current;
     return current?.isOpen === true && current.health.state !== 'failed' ? current : this.#move(nowMs);
   }
 
   #move(nowMs: number): Target | undefined {
-    const mayServeSoon = (target: Target) => target.health.state !== 'failed' && target.isPromising(nowMs);
+    const mayServeSoon = (target: Target) => target.health.state !== 'failed' && target.mayConnectSoon(nowMs);
     const next = this.ranked(nowMs).find((target) => target.isOpen || mayServeSoon(target));
     if (next?.isOpen !== true) return undefined;
     this.#current = next;
     this.#expireProof(next, nowMs);
-    if (next.health.state === 'unproven') this.#doubt(next, graceMsMax, nowMs);
+    if (next.health.state === 'unproven') this.#suspect(next, graceMsMax, nowMs);
     return next;
   }
 
   /** All endpoints, best first. Each drawback outweighs all later ones, and the oldest failure breaks a tie. */
   ranked(nowMs: number): Target[] {
-    const recentMs = Math.max(nowMs - proofMs, this.#current?.health.troubledMs ?? never);
-    const drawbacksOf = ({ health, isPreferred, isOpen }: Target) => {
+    const recentMs = Math.max(nowMs - proofMs, this.#current?.health.outageMs ?? never);
+    const penaltyOf = ({ health, isPreferred, isOpen }: Target) => {
       const hasFailed = health.state === 'failed';
       const others = hasFailed ? [] : [!isPreferred, health.servedMs < recentMs, !isOpen];
       return [health.isUnresponsive(nowMs), hasFailed, ...others].reduce(
@@ -163,7 +163,7 @@ export class Router<Target extends Routable> {
         0,
       );
     };
-    return this.#all.toSorted((a, b) => drawbacksOf(a) - drawbacksOf(b) || a.health.failedMs - b.health.failedMs || 0);
+    return this.#all.toSorted((a, b) => penaltyOf(a) - penaltyOf(b) || a.health.failedMs - b.health.failedMs || 0);
   }
 
   /**
@@ -173,15 +173,15 @@ export class Router<Target extends Routable> {
   awaitsProof(target: Target, waitMs: number, nowMs: number): boolean {
     const { health } = target;
     if (health.state !== 'unproven') return false;
-    this.#doubt(target, waitMs / 3, nowMs);
-    return health.doubt !== undefined && nowMs - health.doubt.sinceMs < waitMs;
+    this.#suspect(target, waitMs / 3, nowMs);
+    return health.suspicion !== undefined && nowMs - health.suspicion.sinceMs < waitMs;
   }
 
   /** Whether streams should leave `target`, although they wait for no particular response. */
   isAbandoned({ health }: Target, nowMs: number): boolean {
     // After an election, each member first gets the time to answer its next probe.
     const isSettled = nowMs - this.#unsettledMs >= proofMs;
-    return health.state === 'failed' && nowMs - health.troubledMs >= streamMoveMs && isSettled;
+    return health.state === 'failed' && nowMs - health.outageMs >= streamMoveMs && isSettled;
   }
 
   // Evidence
@@ -191,35 +191,35 @@ export class Router<Target extends Routable> {
     const { health } = target;
     health.state = 'serving';
     health.servedMs = nowMs;
-    health.isSilent = false;
-    if (health.doubt?.isOverdue === false) health.doubt = undefined;
+    health.probeTimedOut = false;
+    if (health.suspicion?.isOverdue === false) health.suspicion = undefined;
     if (target.isPreferred && this.#current?.isPreferred === false) this.#current = target;
   }
 
   /** `target` has refused a call. That also settles its probe, which may still wait for a leader that is gone. */
-  refused(target: Target, nowMs: number): void {
+  rejected(target: Target, nowMs: number): void {
     target.health.probeSentMs = undefined;
-    target.health.isSilent = false;
+    target.health.probeTimedOut = false;
     this.failed(target, nowMs);
   }
 
   /** `target` cannot be reached, or was overtaken. */
   failed({ health }: Target, nowMs: number): void {
-    if (health.state !== 'failed') health.troubledMs = health.doubt?.sinceMs ?? nowMs;
+    if (health.state !== 'failed') health.outageMs = health.suspicion?.sinceMs ?? nowMs;
     health.state = 'failed';
     health.failedMs = nowMs;
-    health.doubt = undefined;
+    health.suspicion = undefined;
   }
 
   disconnected({ health }: Target): void {
     if (health.state === 'serving') health.state = 'unproven';
     health.servedMs = never;
-    health.isSilent = false;
+    health.probeTimedOut = false;
   }
 
   /** A caller has given up after `waitedMs`. */
   timedOut(target: Target, waitedMs: number, nowMs: number): void {
-    if (nowMs - target.health.servedMs >= graceMsMax) this.#doubt(target, waitedMs / 2, nowMs);
+    if (nowMs - target.health.servedMs >= graceMsMax) this.#suspect(target, waitedMs / 2, nowMs);
   }
 
   probed(target: Target, result: ProbeResult, nowMs: number): void {
@@ -227,15 +227,19 @@ export class Router<Target extends Routable> {
     const { probeSentMs: sentMs = nowMs } = health;
     health.probeSentMs = undefined;
     health.probeEndedMs = nowMs;
-    health.isSilent = result === 'unanswered' && target.isOpen;
+    health.probeTimedOut = result === 'noResponse' && target.isOpen;
     if (result === 'served') this.served(target, nowMs);
     else if (health.state !== 'failed') this.failed(target, nowMs);
-    if (result === 'unanswered') return;
+    if (result === 'noResponse') return;
     for (const other of this.#all) {
-      const { doubt, state } = other.health;
-      if (other === target || doubt === undefined || sentMs < doubt.sinceMs) continue;
-      const earliestMs = doubt.sinceMs + (result === 'served' || state === 'unproven' ? doubt.graceMs : silenceMs);
-      doubt.failsAtMs = Math.min(doubt.failsAtMs, Math.max(earliestMs, nowMs + Math.min(nowMs - sentMs, slackMsMax)));
+      const { suspicion, state } = other.health;
+      if (other === target || suspicion === undefined || sentMs < suspicion.sinceMs) continue;
+      const earliestMs =
+        suspicion.sinceMs + (result === 'served' || state === 'unproven' ? suspicion.graceMs : rejectGraceMs);
+      suspicion.failsAtMs = Math.min(
+        suspicion.failsAtMs,
+        Math.max(earliestMs, nowMs + Math.min(nowMs - sentMs, slackMsMax)),
+      );
     }
   }
 
@@ -243,10 +247,10 @@ export class Router<Target extends Routable> {
     if (health.state === 'serving' && nowMs - health.servedMs >= proofMs) health.state = 'unproven';
   }
 
-  #doubt(target: Target, graceMs: number, nowMs: number): void {
+  #suspect(target: Target, graceMs: number, nowMs: number): void {
     const { health } = target;
-    if (health.state === 'failed' || health.doubt !== undefined || this.#all.length < 2) return;
-    health.doubt = doubtOf(nowMs, clamp(graceMs, graceMsMin, graceMsMax));
+    if (health.state === 'failed' || health.suspicion !== undefined || this.#all.length < 2) return;
+    health.suspicion = suspicionOf(nowMs, clamp(graceMs, graceMsMin, graceMsMax));
     this.#probe(target, 0, nowMs);
   }
 
@@ -263,40 +267,41 @@ export class Router<Target extends Routable> {
   tick(waitAt: (target: Target) => Wait, nowMs: number): void {
     this.isSearching = false;
     if (this.#all.length < 2) return;
-    for (const target of this.#all) this.#judge(target, waitAt(target), nowMs);
+    for (const target of this.#all) this.#evaluate(target, waitAt(target), nowMs);
     if (this.#current?.health.state === 'failed') this.#move(nowMs);
     if (this.#current?.health.state !== 'serving') this.#unsettledMs = nowMs;
     const isBusy = nowMs - this.#routedMs < returnProbeMs;
     for (const target of this.#all) {
-      const { state, doubt, troubledMs, failedMs } = target.health;
+      const { state, suspicion, outageMs, failedMs } = target.health;
       const isUsed = waitAt(target) !== 'none' || (isBusy && target === this.#current);
-      const isMissed = target === this.#leader || (target.isPreferred && this.#current?.isPreferred === false);
-      if (doubt !== undefined && target.health.isSuspect(nowMs)) this.#search(pauseAfter(nowMs - doubt.sinceMs), nowMs);
+      const isDesired = target === this.#leader || (target.isPreferred && this.#current?.isPreferred === false);
+      if (suspicion !== undefined && target.health.isPastGrace(nowMs))
+        this.#search(probeIntervalMs(nowMs - suspicion.sinceMs), nowMs);
       else if (state === 'failed' && isUsed) {
         // A call that was refused finds a member by its own retries, so probes are frequent only for those that are stuck.
         const isStuck = ['slow', 'overdue'].includes(waitAt(target));
-        const pauseMs = pauseAfter(nowMs - troubledMs);
+        const pauseMs = probeIntervalMs(nowMs - outageMs);
         if (this.#current?.health.state !== 'failed') this.#probe(target, pauseMs, nowMs);
         else this.#search(isStuck ? pauseMs : returnProbeMs, nowMs);
-      } else if (state !== 'serving' && isMissed && isBusy && nowMs - failedMs >= graceMsMax)
+      } else if (state !== 'serving' && isDesired && isBusy && nowMs - failedMs >= graceMsMax)
         this.#probe(target, state === 'failed' ? returnProbeMs : 0, nowMs);
     }
-    this.#askNext(nowMs);
+    this.#checkNext(nowMs);
   }
 
-  #judge(target: Target, wait: Wait, nowMs: number): void {
+  #evaluate(target: Target, wait: Wait, nowMs: number): void {
     const { health } = target;
     if (health.state === 'failed') return;
     if (wait === 'overdue') {
-      health.doubt ??= doubtOf(nowMs, 0);
-      health.doubt.isOverdue = true;
-    } else if (wait === 'receiving' || health.doubt?.isOverdue === true) health.doubt = undefined;
-    else if (wait === 'slow' && nowMs - health.servedMs >= proofMs) this.#doubt(target, graceMsMax, nowMs);
+      health.suspicion ??= suspicionOf(nowMs, 0);
+      health.suspicion.isOverdue = true;
+    } else if (wait === 'receiving' || health.suspicion?.isOverdue === true) health.suspicion = undefined;
+    else if (wait === 'slow' && nowMs - health.servedMs >= proofMs) this.#suspect(target, graceMsMax, nowMs);
     else if (wait === 'quiet' && nowMs - health.quietProbedMs >= quietProbeMs) {
       health.quietProbedMs = nowMs;
-      this.#doubt(target, graceMsMax, nowMs);
+      this.#suspect(target, graceMsMax, nowMs);
     }
-    if (health.doubt !== undefined && nowMs >= health.doubt.failsAtMs) this.failed(target, nowMs);
+    if (health.suspicion !== undefined && nowMs >= health.suspicion.failsAtMs) this.failed(target, nowMs);
   }
 
   #search(pauseMs: number, nowMs: number): void {
@@ -311,7 +316,7 @@ export class Router<Target extends Routable> {
   // The leader
 
   /** Called with the Raft term of each response. */
-  sawTerm(term: number): void {
+  observeTerm(term: number): void {
     if (term <= this.#term) return;
     this.#term = term;
     this.#forgetLeader();
@@ -323,42 +328,42 @@ export class Router<Target extends Routable> {
     this.#forgetLeader();
   }
 
-  identified(target: Target, isLeader: boolean, nowMs: number): void {
-    this.#askedMs = never;
+  observeRole(target: Target, isLeader: boolean, nowMs: number): void {
+    this.#checkedMs = never;
     if (!isLeader || !this.#all.includes(target)) return;
     this.#leader = target;
-    this.#unasked = [];
+    this.#unchecked = [];
     if (target !== this.#current) this.#expireProof(target, nowMs);
   }
 
   #forgetLeader(): void {
     this.#leader = undefined;
-    this.#leaderSoughtMs = never;
+    this.#leaderSearchedMs = never;
   }
 
-  #seekLeader(nowMs: number): void {
-    if (this.#term === 0 || nowMs - this.#leaderSoughtMs < leaderSearchMs) return;
-    this.#leaderSoughtMs = nowMs;
-    this.#unasked = this.ranked(nowMs);
+  #searchLeader(nowMs: number): void {
+    if (this.#term === 0 || nowMs - this.#leaderSearchedMs < leaderSearchMs) return;
+    this.#leaderSearchedMs = nowMs;
+    this.#unchecked = this.ranked(nowMs);
   }
 
   /** Asks one endpoint at a time, so that the client opens no more connections than it needs. */
-  #askNext(nowMs: number): void {
-    const next = nowMs - this.#askedMs >= headStartMs ? this.#unasked.shift() : undefined;
+  #checkNext(nowMs: number): void {
+    const next = nowMs - this.#checkedMs >= headStartMs ? this.#unchecked.shift() : undefined;
     if (next === undefined) return;
-    this.#askedMs = nowMs;
-    this.#ports.askIfLeader(next);
+    this.#checkedMs = nowMs;
+    this.#ports.checkIfLeader(next);
   }
 }
 
-const doubtOf = (sinceMs: number, graceMs: number): Doubt => ({
+const suspicionOf = (sinceMs: number, graceMs: number): Suspicion => ({
   sinceMs,
   graceMs,
   isOverdue: false,
   failsAtMs: Infinity,
 });
 
-const clamp = (value: number, least: number, most: number): number => Math.min(Math.max(value, least), most);
+const clamp = (value: number, min: number, max: number): number => Math.min(Math.max(value, min), max);
 
 /** The pause between two probes grows with the length of an outage. */
-const pauseAfter = (troubledMs: number): number => clamp(troubledMs / 10, 50, 1_000);
+const probeIntervalMs = (outageMs: number): number => clamp(outageMs / 10, 50, 1_000);

@@ -11,7 +11,7 @@ import { utf8 } from '../../base/bytes.js';
 import { kvService } from '../../gen/api.js';
 import { type EmbeddedMember, startMember } from '../../index.js';
 import { selfSigned } from '../../net/tls/certificate.js';
-import { refusal } from '../fixtures/failure.js';
+import { rejection } from '../fixtures/failure.js';
 import { Channel } from './channel.js';
 import type { ChannelOptions } from './options.js';
 
@@ -43,9 +43,9 @@ describe('a member that requires certificates', () => {
     using channel = open(options);
     await channel.call(kvService.put, { key: utf8('secret') });
   };
-  const why = async (options: ChannelOptions): Promise<string> => {
+  const errorOf = async (options: ChannelOptions): Promise<string> => {
     using channel = open(options);
-    return (await refusal(() => channel.call(kvService.put, { key: utf8('secret') }, { timeoutMs: 100 }))).message;
+    return (await rejection(() => channel.call(kvService.put, { key: utf8('secret') }, { timeoutMs: 100 }))).message;
   };
   const ofAlice = { ca: ca.cert, cert: alice.cert, key: alice.key };
 
@@ -56,16 +56,19 @@ describe('a member that requires certificates', () => {
   });
 
   test('refuses others, and the error says so', async () => {
-    match(await why({ tls: { ca: ca.cert } }), /certificate required/);
+    match(await errorOf({ tls: { ca: ca.cert } }), /certificate required/);
     match(
-      await why({ tls: { ...ofAlice, cert: mallory.cert, key: mallory.key } }),
+      await errorOf({ tls: { ...ofAlice, cert: mallory.cert, key: mallory.key } }),
       /remote error: tls: |it may have rejected the client certificate/,
     );
   });
 
   test('is not trusted if another CA has signed its certificate, or if it is for another host', async () => {
-    match(await why({ tls: { ...ofAlice, ca: stranger.cert } }), /certificate signed by unknown authority/);
-    match(await why({ tls: ofAlice, serverName: 'other.example' }), /certificate is valid for .*, not other\.example/);
+    match(await errorOf({ tls: { ...ofAlice, ca: stranger.cert } }), /certificate signed by unknown authority/);
+    match(
+      await errorOf({ tls: ofAlice, serverName: 'other.example' }),
+      /certificate is valid for .*, not other\.example/,
+    );
     await put({ tls: ofAlice, serverName: 'etcd.example' });
   });
 

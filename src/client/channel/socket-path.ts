@@ -2,18 +2,18 @@
 import { existsSync } from 'node:fs';
 
 /** Prefers a file with the name as it is written, and otherwise reads the name as etcd's client does. */
-export function socketPathOf(written: string): string {
-  const inGo = pathInGo(written);
-  return inGo === written || existsSync(written) ? written : inGo;
+export function socketPathOf(name: string): string {
+  const goPath = goPathOf(name);
+  return goPath === name || existsSync(name) ? name : goPath;
 }
 
 /** In Go, `@` begins the name of an abstract socket, and an absolute path is part of a URL. */
-function pathInGo(written: string): string {
-  if (written.startsWith('@') && process.platform === 'linux') return `\0${written.slice(1)}`;
-  if (!written.startsWith('/')) return written;
+function goPathOf(name: string): string {
+  if (name.startsWith('@') && process.platform === 'linux') return `\0${name.slice(1)}`;
+  if (!name.startsWith('/')) return name;
   try {
-    return decodeURIComponent(written.replace(/[?#].*/, ''));
+    return decodeURIComponent(name.replace(/[?#].*/, ''));
   } catch {
-    return written;
+    return name;
   }
 }

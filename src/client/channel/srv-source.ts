@@ -1,11 +1,11 @@
 /**
  * Finds the endpoints in the SRV records of a domain, and looks again when none of them can be reached any more.
  */
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import type { SrvResolver } from '../../net/srv-records.js';
 import { type SrvEndpoint, srvEndpoints } from '../srv-endpoints.js';
 
-const restMs = 1_000;
+const lookupIntervalMs = 1_000;
 
 export interface SrvDomain {
   readonly domain: string;
@@ -16,40 +16,40 @@ export interface SrvDomain {
 
 export class SrvSource {
   /** Why the last lookup found no endpoints. */
-  fault = '';
+  error = '';
   readonly #domain: SrvDomain;
-  readonly #found: (urls: readonly string[]) => void;
-  #isLooking = false;
-  #restsUntilMs = Number.NEGATIVE_INFINITY;
+  readonly #onResolved: (urls: readonly string[]) => void;
+  #isResolving = false;
+  #nextLookupMs = Number.NEGATIVE_INFINITY;
 
-  constructor(domain: SrvDomain, found: (urls: readonly string[]) => void) {
+  constructor(domain: SrvDomain, onResolved: (urls: readonly string[]) => void) {
     this.#domain = domain;
-    this.#found = found;
+    this.#onResolved = onResolved;
   }
 
-  look(nowMs: number): void {
-    if (this.#isLooking || nowMs < this.#restsUntilMs) return;
-    this.#isLooking = true;
+  refresh(nowMs: number): void {
+    if (this.#isResolving || nowMs < this.#nextLookupMs) return;
+    this.#isResolving = true;
     const { domain, suffix, dns } = this.#domain;
     srvEndpoints(domain, suffix, dns)
       .then((endpoints) => {
-        this.fault = '';
-        this.#found(inOrder(endpoints));
+        this.error = '';
+        this.#onResolved(sortedUrls(endpoints));
       })
       .catch((cause: unknown) => {
-        this.fault = faultText(cause);
+        this.error = errorText(cause);
       })
       .finally(() => {
-        this.#isLooking = false;
-        this.#restsUntilMs = performance.now() + restMs;
+        this.#isResolving = false;
+        this.#nextLookupMs = performance.now() + lookupIntervalMs;
       });
   }
 }
 
 /** Sorts endpoints by priority, then randomly by weight (RFC 2782). */
-function inOrder(endpoints: readonly SrvEndpoint[]): readonly string[] {
+function sortedUrls(endpoints: readonly SrvEndpoint[]): readonly string[] {
   return endpoints
-    .map(({ url, priority, weight }) => ({ url, priority, luck: Math.random() ** (1 / Math.max(weight, 0.1)) }))
-    .sort((a, b) => a.priority - b.priority || b.luck - a.luck)
+    .map(({ url, priority, weight }) => ({ url, priority, rank: Math.random() ** (1 / Math.max(weight, 0.1)) }))
+    .sort((a, b) => a.priority - b.priority || b.rank - a.rank)
     .map(({ url }) => url);
 }

@@ -16,7 +16,7 @@ export class TlsSource {
   constructor(options: ClientChannelOptions) {
     const tls = options.tls ?? {};
     this.#options = options;
-    this.#source = typeof tls === 'function' ? tls : this.#dialingOf(tls);
+    this.#source = typeof tls === 'function' ? tls : this.#dialerOf(tls);
   }
 
   async to(host: string): Promise<ConnectionOptions> {
@@ -26,16 +26,16 @@ export class TlsSource {
     try {
       const tls = await abortable(Promise.resolve(source()), signalOf({ timeoutMs }));
       if (typeof tls !== 'object' || tls === null) throw new TypeError('it must return { ca, cert, key }');
-      return this.#dialingOf(tls).to(host);
+      return this.#dialerOf(tls).to(host);
     } catch (cause) {
       throw callbackFailed('tls', cause);
     }
   }
 
-  #dialingOf(tls: TlsSettings): SecureDialing {
+  #dialerOf(tls: TlsSettings): SecureDialing {
     const { log, srv } = this.#options;
-    const dialing = new SecureDialing(tls, loggerOf(log));
-    if (srv !== undefined) dialing.requireDomain(srv);
-    return dialing;
+    const dialer = new SecureDialing(tls, loggerOf(log));
+    if (srv !== undefined) dialer.requireDomain(srv);
+    return dialer;
   }
 }

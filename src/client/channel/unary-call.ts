@@ -14,7 +14,7 @@ import { RequestCall } from './request-call.js';
 import { canHedge, mayHaveApplied, retryDecisionOf } from './retry-policy.js';
 
 /** The slab is small, because retaining one value of a response keeps the whole slab in memory. */
-const received = new Slab(16 * 1024);
+const responseSlab = new Slab(16 * 1024);
 
 /** Nearly all responses have a header. */
 export interface WithHeader {
@@ -23,38 +23,38 @@ export interface WithHeader {
 
 export class UnaryCall<Response> extends RequestCall {
   override readonly isStream = false;
-  override readonly isAwaited = true;
+  override readonly expectsPromptReply = true;
   /** True while the last attempt may still take effect. */
-  #isOpen = false;
+  #mayApply = false;
   /** True if an earlier attempt may take effect. Grants and revocations are repeated all the same. */
-  #wasOpen = false;
+  #earlierMayApply = false;
   #response: Response | undefined = undefined;
-  #fault = 'the server ended the call without a response';
+  #errorText = 'the server ended the call without a response';
 
   constructor(
     dispatcher: Dispatcher,
-    terms: CallSettings,
+    settings: CallSettings,
     request: Bytes,
     readonly table: Table<Response>,
     readonly resolve: (response: Response) => void,
     readonly reject: (cause: unknown) => void,
   ) {
-    super(dispatcher, terms, request);
+    super(dispatcher, settings, request);
   }
 
   protected override attempt(link: Link, head: CallHead, timeoutMs: number): void {
-    this.#wasOpen ||= this.#isOpen;
-    this.#isOpen = true;
+    this.#earlierMayApply ||= this.#mayApply;
+    this.#mayApply = true;
     this.current = link.connection?.call(head, this.request, this, timeoutMs);
   }
 
   override message(_call: ClientCall, bytes: Bytes, start: number, end: number): void {
-    const response = received.copy(bytes, start, end);
+    const response = responseSlab.copy(bytes, start, end);
     this.dispatcher.received(this, response);
     try {
       this.#response = decode(this.table, response);
     } catch (cause) {
-      this.#fault = String(cause);
+      this.#errorText = String(cause);
     }
   }
 
@@ -63,32 +63,33 @@ export class UnaryCall<Response> extends RequestCall {
     if (code === grpcCode.ok && this.#response !== undefined) {
       this.finish();
       if (this.isHedged) this.cancelAttempts();
-      this.dispatcher.answered(this, this.request, this.#response as WithHeader);
+      this.dispatcher.responded(this, this.request, this.#response as WithHeader);
       this.resolve(this.#response);
       return;
     }
-    if (code === grpcCode.ok) return this.fail(this.errorOf(grpcCode.internal, this.#fault));
-    if (this.slow.includes(call)) return;
-    const hasTime = this.deadlineMs - this.dispatcher.nowMs() > 1000;
-    const failure = { code, text, isUntouched: call.isUntouched, hasTime };
-    this.#isOpen = mayHaveApplied(failure);
-    const repeat = retryDecisionOf(this.terms.traits.path, this.request, failure);
-    this.dispatcher.failed(this, repeat, this.errorOf(code, text));
+    if (code === grpcCode.ok) return this.fail(this.errorOf(grpcCode.internal, this.#errorText));
+    if (this.earlierAttempts.includes(call)) return;
+    const hasTimeLeft = this.deadlineMs - this.dispatcher.nowMs() > 1000;
+    const failure = { code, text, isUntouched: call.isUnprocessed, hasTimeLeft };
+    this.#mayApply = mayHaveApplied(failure);
+    const decision = retryDecisionOf(this.settings.traits.path, this.request, failure);
+    this.dispatcher.failed(this, decision, this.errorOf(code, text));
   }
 
   override context(): ErrorContext {
-    const isOutcomeUnknown = (this.#isOpen || this.#wasOpen) && !canHedge(this.terms.traits.path, this.request);
+    const isOutcomeUnknown =
+      (this.#mayApply || this.#earlierMayApply) && !canHedge(this.settings.traits.path, this.request);
     return { ...super.context(), isOutcomeUnknown };
   }
 
   protected override failed(error: EtcdError): void {
-    if (this.#isOpen) this.dispatcher.unanswered(this);
+    if (this.#mayApply) this.dispatcher.gaveUp(this);
     if (this.isHedged) this.cancelAttempts();
     this.reject(error);
   }
 
   protected override aborted(reason: unknown): void {
-    if (this.#isOpen) this.dispatcher.unanswered(this);
+    if (this.#mayApply) this.dispatcher.gaveUp(this);
     this.reject(reason);
   }
 }

@@ -45,16 +45,17 @@ export class InvalidValueError extends Error {
     /** The key whose value was read. Undefined for a write. */
     readonly key?: string,
   ) {
-    super(aboutKey(key) + issues.map(issueText).join('; '));
+    super(keyPrefixText(key) + issues.map(issueText).join('; '));
   }
 }
 
-const aboutKey = (key: string | undefined): string => (key === undefined ? '' : `the value of '${visibleText(key)}': `);
+const keyPrefixText = (key: string | undefined): string =>
+  key === undefined ? '' : `the value of '${visibleText(key)}': `;
 
 /** Returns a decoding error that names its key, and has the same class. @internal */
 export function withKey(cause: unknown, key: string): unknown {
   if (cause instanceof InvalidValueError) return new InvalidValueError(cause.issues, key);
-  return cause instanceof SyntaxError ? new SyntaxError(aboutKey(key) + cause.message, { cause }) : cause;
+  return cause instanceof SyntaxError ? new SyntaxError(keyPrefixText(key) + cause.message, { cause }) : cause;
 }
 
 function issueText({ message, path = [] }: SchemaIssue): string {
@@ -69,19 +70,19 @@ function issueText({ message, path = [] }: SchemaIssue): string {
 export function jsonCodec<Written, Read>(schema?: StandardSchema<Written, Read>): Codec<Written, Read> {
   return {
     encode(value) {
-      if (schema !== undefined) checked(schema, value);
+      if (schema !== undefined) validate(schema, value);
       const json = JSON.stringify(value) as string | undefined;
       if (json === undefined) throw new TypeError(`JSON cannot represent a value of type ${typeof value}`);
       return utf8(json);
     },
     decode(bytes) {
       const value: unknown = JSON.parse(text(bytes));
-      return schema === undefined ? (value as Read) : checked(schema, value);
+      return schema === undefined ? (value as Read) : validate(schema, value);
     },
   };
 }
 
-function checked<Read>(schema: StandardSchema<unknown, Read>, value: unknown): Read {
+function validate<Read>(schema: StandardSchema<unknown, Read>, value: unknown): Read {
   const result = schema['~standard'].validate(value);
   if (result instanceof Promise) throw new TypeError('a schema must not be asynchronous');
   if (result.issues !== undefined) throw new InvalidValueError(result.issues);

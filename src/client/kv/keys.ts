@@ -32,7 +32,7 @@ export interface Span {
 
 /** The smallest key. As a range end, it means that the range is unbounded. */
 const zero: Bytes = new Uint8Array(1);
-const nothing: Span = { key: Uint8Array.of(1), rangeEnd: Uint8Array.of(1) };
+const emptySpan: Span = { key: Uint8Array.of(1), rangeEnd: Uint8Array.of(1) };
 
 /**
  * Converts a string or bytes to bytes, and throws on other values from untyped callers. Treating those as empty would
@@ -44,27 +44,27 @@ export function bytesOf(text: string | Uint8Array, what = 'a key'): Bytes {
   throw new TypeError(`${what} must be a string or bytes, not ${kindOf(text)}`);
 }
 
-function kindOf(thing: unknown): string {
-  if (thing === null || thing === undefined) return String(thing);
-  return Array.isArray(thing) ? 'an array' : typeof thing === 'object' ? 'an object' : `a ${typeof thing}`;
+function kindOf(value: unknown): string {
+  if (value === null || value === undefined) return String(value);
+  return Array.isArray(value) ? 'an array' : typeof value === 'object' ? 'an object' : `a ${typeof value}`;
 }
 
-/** Converts a key or range to a span, prepending the namespace prefix `within`. */
-export function spanOf(keys: Keys, within: Bytes): Span {
+/** Converts a key or range to a span, prepending the namespace prefix `namespace`. */
+export function spanOf(keys: Keys, namespace: Bytes): Span {
   if (isOneKey(keys) || typeof keys !== 'object' || keys === null)
-    return { key: absolute(keys, within), rangeEnd: noBytes };
+    return { key: fullKey(keys, namespace), rangeEnd: noBytes };
   checkRange(keys);
   if (keys.prefix !== undefined) {
     if (keys.from !== undefined || keys.to !== undefined)
       throw new TypeError('a range must have either a prefix, or from and to');
-    const prefix = absolute(keys.prefix, within);
+    const prefix = fullKey(keys.prefix, namespace);
     return { key: orZero(prefix), rangeEnd: rangeEndOfPrefix(prefix) };
   }
-  const key = orZero(absolute(keys.from, within));
-  if (keys.to === undefined) return { key, rangeEnd: rangeEndOfPrefix(within) };
-  const rangeEnd = absolute(keys.to, within);
+  const key = orZero(fullKey(keys.from, namespace));
+  if (keys.to === undefined) return { key, rangeEnd: rangeEndOfPrefix(namespace) };
+  const rangeEnd = fullKey(keys.to, namespace);
   // Such a range is empty, but etcd would read an empty end as a single key, and a zero byte as unbounded.
-  return compareBytes(rangeEnd, zero) <= 0 ? nothing : { key, rangeEnd };
+  return compareBytes(rangeEnd, zero) <= 0 ? emptySpan : { key, rangeEnd };
 }
 
 /** Rejects unknown properties, because a misspelled `to` would extend the range to the last key. */
@@ -76,9 +76,9 @@ function checkRange(range: KeyRange): void {
   }
 }
 
-function absolute(key: Key, within: Bytes): Bytes {
+function fullKey(key: Key, namespace: Bytes): Bytes {
   const bytes = bytesOf(key);
-  return within.length === 0 ? bytes : concatBytes([within, bytes]);
+  return namespace.length === 0 ? bytes : concatBytes([namespace, bytes]);
 }
 
 const orZero = (key: Bytes) => (key.length === 0 ? zero : key);

@@ -28,8 +28,8 @@ test('a value is written, read with its revisions, and deleted', async () => {
   equal((await etcd.get('config/colour', { revision }))?.text(), 'blue');
   equal((await etcd.get('config/colour', { serializable: true }))?.version, 2);
 
-  const { deleted, previous: gone } = await etcd.delete('config/colour', { previous: true });
-  deepEqual([deleted, gone[0]?.version], [1, 2]);
+  const { deleted, previous: removed } = await etcd.delete('config/colour', { previous: true });
+  deepEqual([deleted, removed[0]?.version], [1, 2]);
   equal(await etcd.get('config/colour'), undefined);
   equal((await etcd.delete('config/colour')).deleted, 0);
 });

@@ -25,10 +25,10 @@ test('pages shrink until they fit', async () => deepEqual(await readKeys(1), [1,
 test('a single pair that does not fit is an error', () => rejects(readKeys(0), /larger than max/));
 
 /** Reads three pages from a cluster whose rate refuses some of the calls, which count from 1. */
-async function readAtRate(isRefused: (call: number) => boolean, options = {}): Promise<unknown[]> {
+async function readAtRate(isRejected: (call: number) => boolean, options = {}): Promise<unknown[]> {
   let [calls, pages] = [0, 0];
   const call = async () => {
-    if (isRefused(++calls)) throw EtcdError.of('rateExceeded');
+    if (isRejected(++calls)) throw EtcdError.of('rateExceeded');
     return { kvs: [{ key: Uint8Array.of(++pages), value: new Uint8Array() }], more: pages < 3 };
   };
   const keys = [];

@@ -38,13 +38,13 @@ export async function* pagesOf(
     const last = page.kvs.at(-1);
     if (!page.more || last === undefined) return;
     reader = paced(caller);
-    key = after(last.key);
+    key = successorOf(last.key);
     limit = nextLimit(page.kvs);
   }
 }
 
 /** Returns the key's immediate successor in byte order. */
-function after(key: Bytes): Bytes {
+function successorOf(key: Bytes): Bytes {
   const next = new Uint8Array(key.length + 1);
   next.set(key);
   return next;
@@ -53,7 +53,7 @@ function after(key: Bytes): Bytes {
 function nextLimit(pairs: readonly KeyValue[]): number {
   let bytes = 0;
   for (const { key, value } of pairs) bytes += key.length + value.length;
-  const fitting = Math.floor((pairs.length * pageBytes) / Math.max(bytes, 1));
+  const keysPerPage = Math.floor((pairs.length * pageBytes) / Math.max(bytes, 1));
   // Larger values may follow, so pages grow slowly.
-  return Math.max(1, Math.min(fitting, pairs.length * 4, limitMax));
+  return Math.max(1, Math.min(keysPerPage, pairs.length * 4, limitMax));
 }

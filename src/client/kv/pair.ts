@@ -22,9 +22,9 @@ export class Pair<Value = Uint8Array> {
   readonly #codec: Codec<never, Value>;
   #value: { readonly decoded: Value } | undefined;
 
-  /** `hidden` is the number of bytes at the beginning of the key that belong to its namespace. */
-  constructor(stored: KeyValue, codec: Codec<never, Value>, hidden: number) {
-    const key = stored.key.subarray(hidden);
+  /** `prefixBytes` is the number of bytes at the beginning of the key that belong to its namespace. */
+  constructor(stored: KeyValue, codec: Codec<never, Value>, prefixBytes: number) {
+    const key = stored.key.subarray(prefixBytes);
     this.key = text(key);
     this.keyBytes = key;
     this.valueBytes = stored.value;
@@ -73,15 +73,15 @@ export class Pair<Value = Uint8Array> {
 
   /** What `console.log` prints: the text of the value rather than its bytes. */
   [Symbol.for('nodejs.util.inspect.custom')](): object {
-    return this.#shown();
+    return this.#summary();
   }
 
   /** Returns the pair in a form that `JSON.stringify` accepts, with the lease ID in hex. */
   toJSON(): object {
-    return jsonOf(this.#shown());
+    return jsonOf(this.#summary());
   }
 
-  #shown(): object {
+  #summary(): object {
     const { key, version, createRevision, modRevision, lease } = this;
     return { key, text: this.text(), version, createRevision, modRevision, lease };
   }

@@ -12,7 +12,7 @@ import {
   RangeRequestSortTarget,
   type RangeResponse,
 } from '../../gen/api.js';
-import { checkDeleteOptions, checkPutOptions, refusePrefixOption } from '../mistyped-options.js';
+import { checkDeleteOptions, checkPutOptions, rejectPrefixOption } from '../mistyped-options.js';
 import type { Span } from './keys.js';
 import type { Pair } from './pair.js';
 import type { Space } from './space.js';
@@ -136,7 +136,7 @@ const unlessInfinite = (max: number | undefined) => (max === Number.POSITIVE_INF
 
 export function rangeRequest({ key, rangeEnd }: Span, options: ListOptions): Init<RangeRequest> {
   const { sortBy = 'key', order = 'ascending' } = options;
-  refusePrefixOption('a read', options);
+  rejectPrefixOption('a read', options);
   if (sortBy !== 'key') checkOneOf('sortBy', sortBy, Object.keys(sortTargets));
   if (order !== 'ascending') checkOneOf('order', order, ['ascending', 'descending']);
   // Ascending key order is the default, and requesting it explicitly makes the read more expensive.
@@ -194,7 +194,7 @@ export function putResult<R>(space: Space<never, R>, { prevKv }: PutResponse, re
 
 export function deleteRequest(span: Span, options: DeleteOptions): Init<DeleteRangeRequest> {
   checkDeleteOptions(options);
-  refusePrefixOption('delete', options);
+  rejectPrefixOption('delete', options);
   return { ...span, prevKv: options.previous };
 }
 

@@ -32,4 +32,4 @@ export class Space<Written, Read> {
   }
 }
 
-export const wholeSpace = new Space(noBytes, plainCodec);
+export const rootSpace = new Space(noBytes, plainCodec);

@@ -83,8 +83,8 @@ export class Txn<Then extends Operations = [], Else extends Operations = []>
   }
 
   #result({ succeeded, responses }: TxnResponse, revision: number): TxnResult<Then, Else> {
-    const done = succeeded ? this.#then : this.#else;
-    const results = done.map((operation, at) => operation.result(responses[at] as ResponseOp, revision));
+    const operations = succeeded ? this.#then : this.#else;
+    const results = operations.map((operation, at) => operation.result(responses[at] as ResponseOp, revision));
     return { succeeded, results, revision } as unknown as TxnResult<Then, Else>;
   }
 }

@@ -17,11 +17,11 @@ function clock(t: TestContext) {
 }
 
 /** Returns a function that keeps a lease, at a member that answers a stream's renewals one by one, as etcd does. */
-function keeping(TTL: number, answerMs: number) {
+function keeping(TTL: number, responseMs: number) {
   const open = (_method: unknown, events: StreamEvents<object>) => {
     let busyUntilMs = 0;
     const send = (request: object) => {
-      busyUntilMs = Math.max(busyUntilMs, Date.now()) + answerMs;
+      busyUntilMs = Math.max(busyUntilMs, Date.now()) + responseMs;
       setTimeout(() => events.message({ ...request, TTL }), busyUntilMs - Date.now());
     };
     return { send, cancel() {} };
@@ -111,11 +111,11 @@ for (const TTL of [4, 5, 7, 10, 20])
     const pass = clock(t);
     const periodMs = Math.ceil((TTL * 1000) / 3 / 500) * 500;
     const leases = Array.from({ length: 25 }, (_, outageRound) => {
-      const answersMs = Array.from(
+      const responsesMs = Array.from(
         { length: 40 },
         (_, round) => round * periodMs + (round > outageRound ? TTL * 450 : 0),
       );
-      const waitMs = () => (answersMs.find((ms) => ms > Date.now()) ?? 0) - Date.now();
+      const waitMs = () => (responsesMs.find((ms) => ms > Date.now()) ?? 0) - Date.now();
       const open = (_method: unknown, events: StreamEvents<object>) => ({
         send: (request: object) => setTimeout(() => events.message({ ...request, TTL }), waitMs()),
         cancel() {},

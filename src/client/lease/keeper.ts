@@ -30,7 +30,7 @@ export class Removals {
 }
 
 /** The pause before a renewal that the cluster has refused is tried again. A permission may be restored meanwhile. */
-const refusedMs = 500;
+const retryDelayMs = 500;
 /**
  * Leases up to this TTL are renewed on schedule even while an answer is outstanding. etcd's gRPC proxy answers only when
  * its own renewal is due. For them, that takes up to half of the TTL. Longer leases wait for their answers, because
@@ -44,17 +44,17 @@ const shortTtlSeconds = 3;
  *
  * Half of the TTL always remains for the answer, in case it is the member that is slow.
  */
-function nextRenewalMs(ttlSeconds: number, sentMs: number, answeredMs: number): number {
+function nextRenewalMs(ttlSeconds: number, sentMs: number, respondedMs: number): number {
   const intervalMs = intervalMsOf(ttlSeconds);
   if (ttlSeconds <= shortTtlSeconds) return sentMs + intervalMs;
-  return Math.min(Math.max(sentMs + intervalMs, answeredMs + 0.9 * intervalMs), sentMs + 1.5 * intervalMs);
+  return Math.min(Math.max(sentMs + intervalMs, respondedMs + 0.9 * intervalMs), sentMs + 1.5 * intervalMs);
 }
 
-interface KeptLease extends RenewalWaiter {
+interface LeaseEntry extends RenewalWaiter {
   readonly lease: Lease;
-  hasLeft: boolean;
+  isCanceled: boolean;
   state: 'waiting' | 'renewing';
-  askedMs: number;
+  requestedMs: number;
   timer: NodeJS.Timeout | undefined;
 }
 
@@ -62,90 +62,97 @@ export class LeaseKeeper {
   readonly removals = new Removals();
   readonly #monitor: Monitor;
   readonly #renewer: Renewer;
-  readonly #kept = new Map<bigint, KeptLease>();
+  readonly #entries = new Map<bigint, LeaseEntry>();
 
   constructor(caller: Caller, monitor: Monitor) {
     this.#monitor = monitor;
-    this.#renewer = new Renewer(caller, (error, delayMs) => this.#lost(error, delayMs));
+    this.#renewer = new Renewer(caller, (error, delayMs) => this.#streamLost(error, delayMs));
     // Reconnect even if no stream is open. Otherwise a restore could go unnoticed.
     monitor.on('disconnect', () => {
       if (monitor.state !== 'connected') this.#renewAll();
     });
   }
 
-  keep(lease: Lease, askedMs: number): void {
-    const kept: KeptLease = {
+  keep(lease: Lease, requestedMs: number): void {
+    const entry: LeaseEntry = {
       lease,
-      hasLeft: false,
+      isCanceled: false,
       state: 'waiting',
-      askedMs,
+      requestedMs,
       timer: undefined,
-      renewed: ({ TTL }, sentMs) => this.#renewed(kept, TTL, sentMs),
-      failed: () => this.#enter(kept, 'waiting', performance.now() + refusedMs),
+      renewed: ({ TTL }, sentMs) => this.#renewed(entry, TTL, sentMs),
+      failed: () => this.#schedule(entry, 'waiting', performance.now() + retryDelayMs),
     };
-    this.#kept.set(lease.id, kept);
-    this.#enter(kept, 'waiting', askedMs + intervalMsOf(lease.ttlSeconds));
+    this.#entries.set(lease.id, entry);
+    this.#schedule(entry, 'waiting', requestedMs + intervalMsOf(lease.ttlSeconds));
   }
 
   find(id: bigint): Lease | undefined {
-    return this.#kept.get(id)?.lease;
+    return this.#entries.get(id)?.lease;
   }
 
   /** Stops renewing the lease. */
   release(lease: Lease, cause: LeaseEndedError): void {
-    const kept = this.#kept.get(lease.id);
-    if (kept?.lease === lease) {
-      kept.hasLeft = true;
-      clearTimeout(kept.timer);
-      this.#kept.delete(lease.id);
+    const entry = this.#entries.get(lease.id);
+    if (entry?.lease === lease) {
+      entry.isCanceled = true;
+      clearTimeout(entry.timer);
+      this.#entries.delete(lease.id);
     }
     lease.end(cause);
-    if (this.#kept.size === 0) this.#renewer.close();
+    if (this.#entries.size === 0) this.#renewer.close();
   }
 
-  /** Acts at `actMs`, or at the end of the lease if that comes first. */
-  #enter(kept: KeptLease, state: KeptLease['state'], actMs: number): void {
-    kept.state = state;
-    clearTimeout(kept.timer);
-    kept.timer = setTimeout(() => this.#act(kept), Math.max(0, Math.min(actMs, kept.lease.endMs) - performance.now()));
+  /** Acts at `dueMs`, or at the end of the lease if that comes first. */
+  #schedule(entry: LeaseEntry, state: LeaseEntry['state'], dueMs: number): void {
+    entry.state = state;
+    clearTimeout(entry.timer);
+    entry.timer = setTimeout(
+      () => this.#onTimer(entry),
+      Math.max(0, Math.min(dueMs, entry.lease.endMs) - performance.now()),
+    );
   }
 
-  #act(kept: KeptLease): void {
-    const { lease, state } = kept;
+  #onTimer(entry: LeaseEntry): void {
+    const { lease, state } = entry;
     if (performance.now() >= lease.endMs) return this.release(lease, notRenewed(this.#monitor.lastError));
-    this.#enter(kept, 'renewing', performance.now() + intervalMsOf(lease.ttlSeconds));
+    this.#schedule(entry, 'renewing', performance.now() + intervalMsOf(lease.ttlSeconds));
     if (state === 'renewing' && lease.ttlSeconds > shortTtlSeconds) return;
-    kept.askedMs = performance.now();
-    this.#renewer.renew(lease.id, kept, lease.ttlSeconds);
+    entry.requestedMs = performance.now();
+    this.#renewer.renew(lease.id, entry, lease.ttlSeconds);
   }
 
-  #renewed(kept: KeptLease, ttlSeconds: number, sentMs: number): void {
-    const { lease } = kept;
+  #renewed(entry: LeaseEntry, ttlSeconds: number, sentMs: number): void {
+    const { lease } = entry;
     if (ttlSeconds <= 0) return this.release(lease, expired());
     lease.renewed(sentMs, ttlSeconds);
     // If this process was paused, the lease may have been declared expired before this response was read.
     if (!lease.isAlive) return this.release(lease, notRenewed());
-    this.#enter(kept, 'waiting', nextRenewalMs(lease.ttlSeconds, Math.max(sentMs, kept.askedMs), performance.now()));
+    this.#schedule(
+      entry,
+      'waiting',
+      nextRenewalMs(lease.ttlSeconds, Math.max(sentMs, entry.requestedMs), performance.now()),
+    );
   }
 
-  #lost(error: EtcdError | undefined, delayMs: number): void {
+  #streamLost(error: EtcdError | undefined, delayMs: number): void {
     if (isClientClosed(error)) return this.close();
     if (error === undefined || isTransient(error)) this.#renewAll();
     if (error !== undefined && !error.is('contextCanceled')) this.#monitor.retrying(error, delayMs);
   }
 
   #renewAll(): void {
-    for (const kept of this.#kept.values()) if (kept.state === 'waiting') this.#enter(kept, 'waiting', 0);
+    for (const entry of this.#entries.values()) if (entry.state === 'waiting') this.#schedule(entry, 'waiting', 0);
   }
 
   /** Ends all leases after a restore. A lease may survive in the backup, but without the keys attached to it later. */
   reset(cause: HistoryResetError): void {
-    for (const { lease } of [...this.#kept.values()])
+    for (const { lease } of [...this.#entries.values()])
       this.release(lease, new LeaseEndedError('lost', cause.message, { cause }));
   }
 
   close(): void {
-    for (const { lease } of this.#kept.values()) {
+    for (const { lease } of this.#entries.values()) {
       this.release(lease, new LeaseEndedError('closed', 'the client was closed, so its leases are no longer renewed'));
     }
   }

@@ -19,15 +19,15 @@ async function endOf(signal: AbortSignal): Promise<LeaseEndedError> {
 }
 
 /** `renewed` resolves when `count` renewals were answered. */
-function renewing(url: string, count: number, answered = () => {}) {
-  let tell = () => {};
+function renewing(url: string, count: number, onResponse = () => {}) {
+  let notify = () => {};
   const renewed = new Promise<void>((resolve) => {
-    tell = resolve;
+    notify = resolve;
   });
   let renewals = 0;
   const received = () => {
-    answered();
-    if (++renewals === count) tell();
+    onResponse();
+    if (++renewals === count) notify();
     return true;
   };
   return { renewed, channel: new ObservedChannel(new Channel({ endpoints: url }), () => {}, received) };

@@ -53,12 +53,12 @@ export class Lease implements AsyncDisposable {
   /** True once this client has granted the ID again. @internal */
   isSuperseded = false;
 
-  /** `askedMs` is when the lease was requested. */
-  constructor(host: LeaseHost, id: bigint, ttlSeconds: number, askedMs: number) {
+  /** `requestedMs` is when the lease was requested. */
+  constructor(host: LeaseHost, id: bigint, ttlSeconds: number, requestedMs: number) {
     this.#host = host;
     this.id = id;
     this.ttlSeconds = ttlSeconds;
-    this.#endMs = askedMs + ttlSeconds * 1000;
+    this.#endMs = requestedMs + ttlSeconds * 1000;
   }
 
   /**
@@ -108,11 +108,11 @@ export class Lease implements AsyncDisposable {
   }
 
   /**
-   * Records a renewal. The TTL counts from `askedMs`, when the request was sent, so the lease never expires in the
+   * Records a renewal. The TTL counts from `requestedMs`, when the request was sent, so the lease never expires in the
    * cluster before it expires locally. @internal
    */
-  renewed(askedMs: number, ttlSeconds: number): void {
-    this.#endMs = Math.max(this.#endMs, askedMs + ttlSeconds * 1000);
+  renewed(requestedMs: number, ttlSeconds: number): void {
+    this.#endMs = Math.max(this.#endMs, requestedMs + ttlSeconds * 1000);
   }
 
   /** @internal */
@@ -124,6 +124,6 @@ export class Lease implements AsyncDisposable {
 export const expired = (): LeaseEndedError => new LeaseEndedError('lost', 'the lease has expired or was revoked');
 
 export function notRenewed(cause?: Error): LeaseEndedError {
-  const why = cause === undefined ? '' : `: ${cause.message}`;
-  return new LeaseEndedError('lost', `the lease could not be renewed in time${why}`, cause && { cause });
+  const suffix = cause === undefined ? '' : `: ${cause.message}`;
+  return new LeaseEndedError('lost', `the lease could not be renewed in time${suffix}`, cause && { cause });
 }

@@ -56,7 +56,7 @@ export class Leases implements LeaseHost {
     if (!Number.isFinite(wholeSeconds))
       throw new TypeError(`ttlSeconds must be a number of seconds, not ${ttlSeconds}`);
     const request = { TTL: wholeSeconds, ID: options.id };
-    const askedMs = performance.now();
+    const requestedMs = performance.now();
     const response = await this.#caller.call(leaseService.leaseGrant, request, options);
     const { ID: id, TTL } = response;
     // The cluster grants an ID only if its former lease has ended.
@@ -65,7 +65,7 @@ export class Leases implements LeaseHost {
       former.isSuperseded = true;
       this.#keeper.release(former, expired());
     }
-    return { id, ttlSeconds: TTL, sentMs: grantSentMs.get(response) ?? askedMs };
+    return { id, ttlSeconds: TTL, sentMs: grantSentMs.get(response) ?? requestedMs };
   }
 
   /** @deprecated Use `etcd.lease`. */
@@ -76,7 +76,7 @@ export class Leases implements LeaseHost {
   /** @internal */
   async grantAndKeepAlive(ttlSeconds: number, options: { readonly id?: bigint } & CallOptions = {}): Promise<Lease> {
     const granted = await this.#grantAbortably(ttlSeconds, options);
-    const lease = this.#kept(granted.id, granted.ttlSeconds, granted.sentMs);
+    const lease = this.#startRenewing(granted.id, granted.ttlSeconds, granted.sentMs);
     lease.isGranted = true;
     return lease;
   }
@@ -94,11 +94,11 @@ export class Leases implements LeaseHost {
 
   /** Keeps an existing lease alive. Rejects with `leaseNotFound` if it does not exist. */
   async keepAlive(id: bigint, options: CallOptions = {}): Promise<Lease> {
-    const askedMs = performance.now();
+    const requestedMs = performance.now();
     const { remainingSeconds, ttlSeconds } = await this.status(id, options);
     if (remainingSeconds === undefined) throw EtcdError.of('leaseNotFound');
-    const passedMs = (ttlSeconds - remainingSeconds) * 1000;
-    return this.#keeper.find(id) ?? this.#kept(id, ttlSeconds, askedMs - passedMs);
+    const elapsedMs = (ttlSeconds - remainingSeconds) * 1000;
+    return this.#keeper.find(id) ?? this.#startRenewing(id, ttlSeconds, requestedMs - elapsedMs);
   }
 
   /** @deprecated Use `keepAlive`. */
@@ -106,9 +106,9 @@ export class Leases implements LeaseHost {
     return this.keepAlive(id, options);
   }
 
-  #kept(id: bigint, ttlSeconds: number, askedMs: number): Lease {
-    const lease = new Lease(this, id, ttlSeconds, askedMs);
-    this.#keeper.keep(lease, askedMs);
+  #startRenewing(id: bigint, ttlSeconds: number, requestedMs: number): Lease {
+    const lease = new Lease(this, id, ttlSeconds, requestedMs);
+    this.#keeper.keep(lease, requestedMs);
     return lease;
   }
 
@@ -116,16 +116,16 @@ export class Leases implements LeaseHost {
   async revoke(lease: bigint | Lease, options: CallOptions = {}): Promise<void> {
     if (lease instanceof Lease) this.#keeper.release(lease, new LeaseEndedError('revoked', 'the lease was revoked'));
     const ID = lease instanceof Lease ? lease.id : lease;
-    const kept = this.#keeper.find(ID);
+    const tracked = this.#keeper.find(ID);
     // The ID belongs to a later lease.
-    if (lease instanceof Lease && (lease.isSuperseded || kept?.isGranted === true)) return;
+    if (lease instanceof Lease && (lease.isSuperseded || tracked?.isGranted === true)) return;
     try {
       await this.#caller.call(leaseService.leaseRevoke, { ID }, options);
     } catch (cause) {
       if (!(cause instanceof EtcdError && cause.is('leaseNotFound'))) throw cause;
     }
     // If this client keeps the lease alive, notify its holder now instead of at the next renewal.
-    if (kept !== undefined) this.#keeper.release(kept, expired());
+    if (tracked !== undefined) this.#keeper.release(tracked, expired());
   }
 
   /** @internal */

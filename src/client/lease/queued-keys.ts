@@ -5,22 +5,22 @@
  * last, or the lease might count its own old key as that of another waiter.
  */
 export class QueuedKeys {
-  readonly #taken = new Set<string>();
+  readonly #keys = new Set<string>();
   /** For each queue, a promise that resolves when its pending deletions have completed. */
   readonly #deletions = new Map<string, Promise<void>>();
 
   has(key: string): boolean {
-    return this.#taken.has(key);
+    return this.#keys.has(key);
   }
 
   /** Resolves when the key may be put. */
   async take(queue: string, key: string): Promise<void> {
-    this.#taken.add(key);
+    this.#keys.add(key);
     await this.#deletions.get(queue);
   }
 
   leave(queue: string, key: string, deletion: Promise<unknown>): void {
-    this.#taken.delete(key);
+    this.#keys.delete(key);
     const all = Promise.allSettled([this.#deletions.get(queue), deletion]).then(() => {
       if (this.#deletions.get(queue) === all) this.#deletions.delete(queue);
     });

@@ -20,7 +20,7 @@ const unknownTtl = { promptMs: 400, backlogMs: overdueMsMax };
 
 export interface RenewalWaiter {
   /** True once it no longer wants the lease to be renewed. */
-  readonly hasLeft: boolean;
+  readonly isCanceled: boolean;
   /** `sentMs` is when the request was sent. */
   renewed(response: LeaseKeepAliveResponse, sentMs: number): void;
   /** Called with an error that another attempt would not change. */
@@ -30,7 +30,7 @@ export interface RenewalWaiter {
 type KeepAliveStream = Stream<LeaseKeepAliveRequest>;
 
 export interface RenewalPorts {
-  /** Answered later by `answered`, `left` and `ended`. */
+  /** Answered later by `received`, `stalled` and `ended`. */
   open(): KeepAliveStream;
   /** Answered later by `tick`. */
   requestTick(): void;
@@ -51,7 +51,7 @@ interface RenewalStream {
   /** The unanswered requests for each lease, oldest first. A proxy answers those for different leases in any order. */
   readonly sent: Map<bigint, { readonly renewal: Renewal; readonly sentMs: number }[]>;
   /** When it last answered, or began to wait for an answer. */
-  heardMs: number;
+  activeMs: number;
 }
 
 export class Renewals {
@@ -62,19 +62,19 @@ export class Renewals {
   /** The second stream, while it competes with the main one. */
   #trial: RenewalStream | undefined;
   /** The stream that has lost, while it may still answer a pending renewal. */
-  #former: RenewalStream | undefined;
+  #previous: RenewalStream | undefined;
   /** When the main stream was last found silent. The renewals that pile up in a pause get time to drain. */
   #stalledMs = Number.NEGATIVE_INFINITY;
   /** An answer within this time is prompt. A stream that keeps answering is overdue when a renewal has waited for `#backlogMs`. */
   #promptMs = overdueMsMax;
   #backlogMs = overdueMsMax;
   /** How long the last answer took. */
-  #tookMs = 0;
+  #latencyMs = 0;
   /** When the last trial began, and how many have begun since the last prompt answer. */
-  #triedMs = Number.NEGATIVE_INFINITY;
+  #trialMs = Number.NEGATIVE_INFINITY;
   #trials = 0;
   /** The trial began before a better endpoint was known, so it gives way once there is one. */
-  #isGuess = false;
+  #isSpeculative = false;
   #failures = 0;
   #isBackingOff = false;
 
@@ -84,7 +84,7 @@ export class Renewals {
 
   /** A stream is overdue after this long a silence. */
   get #overdueMs(): number {
-    return Math.min(this.#backlogMs, Math.max(this.#promptMs, 1.5 * this.#tookMs));
+    return Math.min(this.#backlogMs, Math.max(this.#promptMs, 1.5 * this.#latencyMs));
   }
 
   renew(id: bigint, waiter: RenewalWaiter, ttlSeconds: number | undefined, nowMs: number): void {
@@ -92,13 +92,13 @@ export class Renewals {
     const sixthMs = ttlSeconds === undefined ? undefined : (ttlSeconds * 1000) / 6;
     this.#promptMs = Math.min(this.#promptMs, sixthMs ?? unknownTtl.promptMs);
     this.#backlogMs = Math.min(this.#backlogMs, sixthMs ?? unknownTtl.backlogMs);
-    const known = this.#pending.get(id);
-    if (known?.waiters.some((each) => each !== waiter && isPresent(each))) return void known.later.push(waiter);
+    const existing = this.#pending.get(id);
+    if (existing?.waiters.some((each) => each !== waiter && isActive(each))) return void existing.later.push(waiter);
     this.#pending.delete(id);
-    this.#begin({ id, waiters: [...(known?.later ?? []), waiter], later: [] }, nowMs);
+    this.#start({ id, waiters: [...(existing?.later ?? []), waiter], later: [] }, nowMs);
   }
 
-  #begin(renewal: Renewal, nowMs: number): void {
+  #start(renewal: Renewal, nowMs: number): void {
     this.#pending.set(renewal.id, renewal);
     if (this.#isBackingOff) return;
     this.#main ??= this.#open();
@@ -107,33 +107,33 @@ export class Renewals {
   }
 
   #open(): RenewalStream {
-    return { stream: this.#ports.open(), sent: new Map(), heardMs: 0 };
+    return { stream: this.#ports.open(), sent: new Map(), activeMs: 0 };
   }
 
   #find(stream: KeepAliveStream): RenewalStream | undefined {
-    return [this.#main, this.#trial, this.#former].find((each) => each?.stream === stream);
+    return [this.#main, this.#trial, this.#previous].find((each) => each?.stream === stream);
   }
 
-  answered(stream: KeepAliveStream, response: LeaseKeepAliveResponse, nowMs: number): void {
+  received(stream: KeepAliveStream, response: LeaseKeepAliveResponse, nowMs: number): void {
     const from = this.#find(stream);
     if (from === undefined) return;
     const { ID } = response;
     const request = from.sent.get(ID)?.shift();
     if (request === undefined) return;
     if (from.sent.get(ID)?.length === 0) from.sent.delete(ID);
-    from.heardMs = nowMs;
-    this.#tookMs = from.heardMs - request.sentMs;
-    if (this.#tookMs < this.#promptMs) this.#trials = 0;
+    from.activeMs = nowMs;
+    this.#latencyMs = from.activeMs - request.sentMs;
+    if (this.#latencyMs < this.#promptMs) this.#trials = 0;
     this.#failures = 0;
     const { renewal, sentMs } = request;
-    const hasWon = from === this.#trial && 2 * this.#tookMs < from.heardMs - this.#waitingSinceMs();
+    const hasWon = from === this.#trial && 2 * this.#latencyMs < from.activeMs - this.#waitingSinceMs();
     const isLatest = this.#pending.get(ID) === renewal && this.#pending.delete(ID);
-    if (hasWon) this.#takeOver(from, nowMs);
+    if (hasWon) this.#promote(from, nowMs);
     else if (from === this.#trial || this.#trial?.sent.get(ID)?.[0]?.renewal === renewal) this.#cancel(this.#trial);
     if (from.sent.size === 0) from.stream.overdue?.(false);
-    const later = isLatest ? renewal.later.filter(isPresent) : [];
-    if (later.length > 0) this.#begin({ id: ID, waiters: later, later: [] }, nowMs);
-    for (const waiter of renewal.waiters.splice(0)) if (isPresent(waiter)) waiter.renewed(response, sentMs);
+    const later = isLatest ? renewal.later.filter(isActive) : [];
+    if (later.length > 0) this.#start({ id: ID, waiters: later, later: [] }, nowMs);
+    for (const waiter of renewal.waiters.splice(0)) if (isActive(waiter)) waiter.renewed(response, sentMs);
   }
 
   /** When the oldest request on the main stream was sent. */
@@ -142,17 +142,17 @@ export class Renewals {
     return oldest?.[0]?.sentMs ?? Number.POSITIVE_INFINITY;
   }
 
-  #takeOver(trial: RenewalStream, nowMs: number): void {
-    this.#cancel(this.#former);
-    [this.#former, this.#main, this.#trial] = [this.#main, trial, undefined];
-    this.#former?.stream.overdue?.(false);
-    this.#dropUnwanted();
+  #promote(trial: RenewalStream, nowMs: number): void {
+    this.#cancel(this.#previous);
+    [this.#previous, this.#main, this.#trial] = [this.#main, trial, undefined];
+    this.#previous?.stream.overdue?.(false);
+    this.#dropCanceled();
     for (const renewal of this.#pending.values()) send(trial, renewal, nowMs);
   }
 
-  #dropUnwanted(): void {
+  #dropCanceled(): void {
     for (const renewal of this.#pending.values()) {
-      [renewal.waiters, renewal.later] = [renewal.waiters.filter(isPresent), renewal.later.filter(isPresent)];
+      [renewal.waiters, renewal.later] = [renewal.waiters.filter(isActive), renewal.later.filter(isActive)];
       if (renewal.waiters.length + renewal.later.length === 0) this.#pending.delete(renewal.id);
     }
   }
@@ -160,87 +160,88 @@ export class Renewals {
   tick(nowMs: number): void {
     const [oldest] = this.#pending.values();
     const isIdle = oldest === undefined;
-    if (isIdle || this.#former?.sent.get(oldest.id)?.at(-1)?.renewal !== oldest) this.#cancel(this.#former);
+    if (isIdle || this.#previous?.sent.get(oldest.id)?.at(-1)?.renewal !== oldest) this.#cancel(this.#previous);
     if (!isIdle) this.#ports.requestTick();
     const main = this.#main;
     if (main === undefined) return;
-    const silentMs = isIdle ? 0 : nowMs - main.heardMs;
-    if (silentMs >= this.#overdueMs) this.#stalledMs = nowMs;
+    const stallMs = isIdle ? 0 : nowMs - main.activeMs;
+    if (stallMs >= this.#overdueMs) this.#stalledMs = nowMs;
     const hasBacklog = !isIdle && nowMs - Math.max(this.#waitingSinceMs(), this.#stalledMs) >= this.#backlogMs;
-    main.stream.overdue?.(silentMs >= this.#overdueMs || hasBacklog);
-    this.#trial?.stream.overdue?.(nowMs - this.#triedMs >= this.#overdueMs);
+    main.stream.overdue?.(stallMs >= this.#overdueMs || hasBacklog);
+    this.#trial?.stream.overdue?.(nowMs - this.#trialMs >= this.#overdueMs);
     // The channel knows no better endpoint, but behind a load balancer a new stream may reach another member.
     // In etcd, a stream also stays stuck on a former leader. So the trials slow down only after the length of an election.
     const pauseMs = this.#overdueMs * (this.#trials < 3 ? 1.5 : 16);
-    if (silentMs >= 2 * this.#overdueMs && Math.min(silentMs, nowMs - this.#triedMs) >= pauseMs) this.#try(nowMs, true);
+    if (stallMs >= 2 * this.#overdueMs && Math.min(stallMs, nowMs - this.#trialMs) >= pauseMs)
+      this.#startTrial(nowMs, true);
   }
 
   /** Called while the stream's member has failed, and a new stream would reach one that serves. */
-  left(stream: KeepAliveStream, nowMs: number): void {
+  stalled(stream: KeepAliveStream, nowMs: number): void {
     const from = this.#find(stream);
     if (from === undefined) return;
     if (this.#pending.size === 0) this.#cancel(from);
-    else if (from === this.#main && this.#trial !== undefined && this.#isGuess) this.#try(nowMs);
-    else if (from === (this.#trial ?? this.#main) && nowMs - this.#triedMs >= this.#overdueMs) this.#try(nowMs);
+    else if (from === this.#main && this.#trial !== undefined && this.#isSpeculative) this.#startTrial(nowMs);
+    else if (from === (this.#trial ?? this.#main) && nowMs - this.#trialMs >= this.#overdueMs) this.#startTrial(nowMs);
   }
 
-  #try(nowMs: number, isGuess = false): void {
-    this.#isGuess = isGuess;
+  #startTrial(nowMs: number, isSpeculative = false): void {
+    this.#isSpeculative = isSpeculative;
     this.#cancel(this.#trial);
-    this.#dropUnwanted();
+    this.#dropCanceled();
     // A stream that has only paused will answer the oldest renewal at once. One with a backlog will be late for the newest.
-    const isSilent = nowMs - (this.#main?.heardMs ?? 0) >= this.#overdueMs;
-    const tried = [...this.#pending.values()].at(isSilent ? 0 : -1);
-    if (tried === undefined) return this.#cancel(this.#main);
-    this.#triedMs = nowMs;
+    const isStalled = nowMs - (this.#main?.activeMs ?? 0) >= this.#overdueMs;
+    const renewal = [...this.#pending.values()].at(isStalled ? 0 : -1);
+    if (renewal === undefined) return this.#cancel(this.#main);
+    this.#trialMs = nowMs;
     this.#trials++;
     this.#trial = this.#open();
-    send(this.#trial, tried, nowMs);
+    send(this.#trial, renewal, nowMs);
   }
 
   ended(stream: KeepAliveStream, error: EtcdError | undefined): void {
     const from = this.#find(stream);
     if (from === undefined) return;
-    const isRefusal = error !== undefined && !isTransient(error) && !error.is('contextCanceled');
+    const isRejection = error !== undefined && !isTransient(error) && !error.is('contextCanceled');
     // The member that serves may need another token, which only the waiters can get.
-    if (from !== this.#main && !(from === this.#trial && isRefusal)) return this.#cancel(from);
+    if (from !== this.#main && !(from === this.#trial && isRejection)) return this.#cancel(from);
     const [oldest] = [...from.sent.values()].flat().sort((a, b) => a.sentMs - b.sentMs);
     this.#cancelAll();
     this.#isBackingOff = true;
     const delayMs = this.#ports.backOff(this.#failures++);
-    if (isRefusal) this.#refuse(error, oldest?.renewal.id);
+    if (isRejection) this.#reject(error, oldest?.renewal.id);
     this.#ports.lost(error, delayMs);
   }
 
   /** A member answers in order, so an error concerns the oldest renewal, unless it is about the token that all share. */
-  #refuse(error: EtcdError, oldestId: bigint | undefined): void {
+  #reject(error: EtcdError, oldestId: bigint | undefined): void {
     const concernsAll = error.is('invalidAuthToken', 'authOldRevision', 'userEmpty', 'clientClosed');
     for (const { id, waiters, later } of [...this.#pending.values()]) {
       if (!concernsAll && id !== oldestId) continue;
       this.#pending.delete(id);
-      for (const waiter of [...waiters, ...later]) if (isPresent(waiter)) waiter.failed(error);
+      for (const waiter of [...waiters, ...later]) if (isActive(waiter)) waiter.failed(error);
     }
   }
 
   reopen(nowMs: number): void {
     this.#isBackingOff = false;
-    this.#dropUnwanted();
+    this.#dropCanceled();
     for (const { id, waiters, later } of this.#pending.values())
-      this.#begin({ id, waiters: [...waiters, ...later], later: [] }, nowMs);
+      this.#start({ id, waiters: [...waiters, ...later], later: [] }, nowMs);
   }
 
-  #cancel(which: RenewalStream | undefined): void {
-    if (which === undefined) return;
-    if (which === this.#main) this.#main = undefined;
-    else if (which === this.#trial) this.#trial = undefined;
-    else if (which === this.#former) this.#former = undefined;
+  #cancel(target: RenewalStream | undefined): void {
+    if (target === undefined) return;
+    if (target === this.#main) this.#main = undefined;
+    else if (target === this.#trial) this.#trial = undefined;
+    else if (target === this.#previous) this.#previous = undefined;
     else return;
-    which.sent.clear();
-    which.stream.cancel();
+    target.sent.clear();
+    target.stream.cancel();
   }
 
   #cancelAll(): void {
-    for (const each of [this.#main, this.#trial, this.#former]) this.#cancel(each);
+    for (const each of [this.#main, this.#trial, this.#previous]) this.#cancel(each);
   }
 
   /** Drops all renewals and streams. The next renewal starts afresh. */
@@ -251,10 +252,10 @@ export class Renewals {
   }
 }
 
-const isPresent = ({ hasLeft }: RenewalWaiter): boolean => !hasLeft;
+const isActive = ({ isCanceled }: RenewalWaiter): boolean => !isCanceled;
 
-function send(on: RenewalStream, renewal: Renewal, sentMs: number): void {
-  if (on.sent.size === 0) on.heardMs = sentMs;
-  on.sent.set(renewal.id, [...(on.sent.get(renewal.id) ?? []), { renewal, sentMs }]);
-  on.stream.send({ ID: renewal.id });
+function send(target: RenewalStream, renewal: Renewal, sentMs: number): void {
+  if (target.sent.size === 0) target.activeMs = sentMs;
+  target.sent.set(renewal.id, [...(target.sent.get(renewal.id) ?? []), { renewal, sentMs }]);
+  target.stream.send({ ID: renewal.id });
 }

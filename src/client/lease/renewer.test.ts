@@ -8,25 +8,25 @@ import { Renewer } from './renewer.js';
 function cluster(t: TestContext) {
   t.mock.timers.enable({ apis: ['setTimeout', 'Date'] });
   t.mock.method(performance, 'now', () => Date.now());
-  const streams: { events: StreamEvents<object>; asked: bigint[]; isOpen: boolean }[] = [];
+  const streams: { events: StreamEvents<object>; requested: bigint[]; isOpen: boolean }[] = [];
   const open = (_method: unknown, events: StreamEvents<object>) => {
-    const seen = { events, asked: [] as bigint[], isOpen: true };
+    const seen = { events, requested: [] as bigint[], isOpen: true };
     streams.push(seen);
-    return { send: ({ ID }: { ID: bigint }) => seen.asked.push(ID), cancel: () => (seen.isOpen = false) };
+    return { send: ({ ID }: { ID: bigint }) => seen.requested.push(ID), cancel: () => (seen.isOpen = false) };
   };
   const renewer = new Renewer({ open } as unknown as Caller);
-  const told: string[] = [];
+  const events: string[] = [];
   return {
     streams,
-    told,
-    ask(name: string, id: bigint) {
-      const renewed = (_: unknown, sentMs: number) => told.push(`${name} sent at ${sentMs}`);
-      const waiter = { hasLeft: false, renewed, failed: () => told.push(`${name} failed`) };
+    events,
+    renew(name: string, id: bigint) {
+      const renewed = (_: unknown, sentMs: number) => events.push(`${name} sent at ${sentMs}`);
+      const waiter = { isCanceled: false, renewed, failed: () => events.push(`${name} failed`) };
       renewer.renew(id, waiter, 3);
       return waiter;
     },
-    answer: (at: number, ID: bigint) => streams[at]?.events.message({ ID, TTL: 5 }),
-    open: () => streams.filter(({ isOpen }) => isOpen).map(({ asked }) => asked),
+    respond: (at: number, ID: bigint) => streams[at]?.events.message({ ID, TTL: 5 }),
+    open: () => streams.filter(({ isOpen }) => isOpen).map(({ requested }) => requested),
     pass(ms: number) {
       for (let passedMs = 0; passedMs < ms; passedMs += 10) t.mock.timers.tick(10);
     },
@@ -34,52 +34,52 @@ function cluster(t: TestContext) {
 }
 
 test('those who ask while a request is in flight share the next one', (t) => {
-  const { ask, answer, open, pass, told } = cluster(t);
-  for (const name of 'abc') ask(name, 1n);
+  const { renew, respond, open, pass, events } = cluster(t);
+  for (const name of 'abc') renew(name, 1n);
   pass(100);
-  answer(0, 1n);
-  answer(0, 1n);
-  deepEqual([open(), told], [[[1n, 1n]], ['a sent at 0', 'b sent at 100', 'c sent at 100']]);
+  respond(0, 1n);
+  respond(0, 1n);
+  deepEqual([open(), events], [[[1n, 1n]], ['a sent at 0', 'b sent at 100', 'c sent at 100']]);
 });
 
 test('after a lost stream, each lease that is still wanted is renewed once', (t) => {
-  const { ask, answer, open, pass, streams, told } = cluster(t);
-  for (const name of 'ab') ask(name, 1n);
-  ask('c', 2n).hasLeft = true;
-  ask('d', 3n);
+  const { renew, respond, open, pass, streams, events } = cluster(t);
+  for (const name of 'ab') renew(name, 1n);
+  renew('c', 2n).isCanceled = true;
+  renew('d', 3n);
   streams[0]?.events.ended(EtcdError.of('noLeader'));
   pass(10);
-  for (const id of [3n, 1n]) answer(1, id);
-  deepEqual([open(), told.map(([name]) => name)], [[[1n, 3n]], ['d', 'a', 'b']]);
+  for (const id of [3n, 1n]) respond(1, id);
+  deepEqual([open(), events.map(([name]) => name)], [[[1n, 3n]], ['d', 'a', 'b']]);
 });
 
 test('a late answer counts, and ends the second stream', (t) => {
-  const { ask, answer, open, pass, told } = cluster(t);
-  for (const id of [1n, 2n]) ask(`${id}`, id);
+  const { renew, respond, open, pass, events } = cluster(t);
+  for (const id of [1n, 2n]) renew(`${id}`, id);
   pass(20_000);
   deepEqual(open(), [[1n, 2n], [1n]]);
-  answer(0, 1n);
-  deepEqual([open(), told], [[[1n, 2n]], ['1 sent at 0']]);
+  respond(0, 1n);
+  deepEqual([open(), events], [[[1n, 2n]], ['1 sent at 0']]);
 });
 
 test('a second stream that answers quickly takes over, and the first one may still answer', (t) => {
-  const { ask, answer, open, pass, told } = cluster(t);
-  for (const id of [1n, 2n]) ask(`${id}`, id);
+  const { renew, respond, open, pass, events } = cluster(t);
+  for (const id of [1n, 2n]) renew(`${id}`, id);
   pass(1100);
-  answer(1, 1n);
-  answer(0, 2n);
+  respond(1, 1n);
+  respond(0, 2n);
   pass(100);
-  deepEqual([open(), told], [[[1n, 2n]], ['1 sent at 1000', '2 sent at 0']]);
+  deepEqual([open(), events], [[[1n, 2n]], ['1 sent at 1000', '2 sent at 0']]);
 });
 
 test('a second stream that is slow too does not take over, and no answer is credited to a later request', (t) => {
-  const { ask, answer, open, pass, told } = cluster(t);
-  for (const id of [1n, 2n]) ask(`${id}`, id);
+  const { renew, respond, open, pass, events } = cluster(t);
+  for (const id of [1n, 2n]) renew(`${id}`, id);
   pass(8000);
-  answer(3, 1n);
-  ask('again', 1n);
-  for (const id of [1n, 2n]) answer(0, id);
-  deepEqual([open(), told], [[[1n, 2n, 1n]], ['1 sent at 2600', '2 sent at 0']]);
+  respond(3, 1n);
+  renew('again', 1n);
+  for (const id of [1n, 2n]) respond(0, id);
+  deepEqual([open(), events], [[[1n, 2n, 1n]], ['1 sent at 2600', '2 sent at 0']]);
 });
 
 for (const [error, expected] of [
@@ -87,17 +87,17 @@ for (const [error, expected] of [
   ['permissionDenied', ['1 failed']],
 ] as const)
   test(`${error} fails ${expected.length} of 2 renewals`, (t) => {
-    const { ask, streams, told } = cluster(t);
-    for (const id of [1n, 2n]) ask(`${id}`, id);
+    const { renew, streams, events } = cluster(t);
+    for (const id of [1n, 2n]) renew(`${id}`, id);
     streams[0]?.events.ended(EtcdError.of(error));
-    deepEqual(told, expected);
+    deepEqual(events, expected);
   });
 
 test('a trial that began without a better endpoint does not delay the move to one', (t) => {
-  const { ask, pass, streams } = cluster(t);
-  ask('a', 1n);
+  const { renew, pass, streams } = cluster(t);
+  renew('a', 1n);
   pass(1100);
-  for (let told = 0; told < 2; told++) streams[0]?.events.silent?.();
+  for (let calls = 0; calls < 2; calls++) streams[0]?.events.silent?.();
   deepEqual(
     streams.map(({ isOpen }) => isOpen),
     [true, false, true],

@@ -51,8 +51,8 @@ export class Renewer {
 
   #open(caller: Caller): Stream<LeaseKeepAliveRequest> {
     const stream: Stream<LeaseKeepAliveRequest> = caller.open(leaseService.leaseKeepAlive, {
-      message: (response) => this.#renewals.answered(stream, response, performance.now()),
-      silent: () => this.#renewals.left(stream, performance.now()),
+      message: (response) => this.#renewals.received(stream, response, performance.now()),
+      silent: () => this.#renewals.stalled(stream, performance.now()),
       ended: (error) => this.#renewals.ended(stream, error),
     });
     return stream;

@@ -8,7 +8,7 @@ import { retry } from '../retry.js';
 import { type Limits, signalOf } from '../time-limit.js';
 import { untilChanged } from '../watch/until-changed.js';
 import { LockHandle } from './lock-handle.js';
-import { isEntry, leasedKey, queueKeysOf } from './queue-keys.js';
+import { findEntry, isEntry, queueKeysOf } from './queue-keys.js';
 import { type LockOptions, type WaitOptions, WaitQueue } from './wait-queue.js';
 
 type ObserveOptions = Limits & { readonly vacancies?: boolean };
@@ -47,10 +47,10 @@ export class Leadership extends LockHandle {
 export class Election {
   readonly #keys: Namespace;
   readonly #name: string;
-  readonly #rules: Pick<WaitOptions, 'filter' | 'failFast'>;
+  readonly #options: Pick<WaitOptions, 'filter' | 'failFast'>;
 
-  constructor(keys: Namespace, name: string, rules: Pick<WaitOptions, 'filter' | 'failFast'> = {}) {
-    this.#rules = rules;
+  constructor(keys: Namespace, name: string, options: Pick<WaitOptions, 'filter' | 'failFast'> = {}) {
+    this.#options = options;
     this.#keys = keys;
     this.#name = name;
   }
@@ -59,21 +59,21 @@ export class Election {
    * Resolves when this candidate is elected. `value` identifies the leader to observers, for example by its address.
    */
   async campaign(value: string, options: LockOptions = {}): Promise<Leadership> {
-    return new Leadership(this.#keys, await new WaitQueue(this.#keys, this.#name, this.#rules).wait(value, options));
+    return new Leadership(this.#keys, await new WaitQueue(this.#keys, this.#name, this.#options).wait(value, options));
   }
 
   /** Returns the leader's key and value, or undefined if there is no leader. */
   async leader(options: AbortSignal | CallOptions = {}): Promise<Pair | undefined> {
-    return (await this.#look(options instanceof AbortSignal ? { signal: options } : options)).leader;
+    return (await this.#readLeader(options instanceof AbortSignal ? { signal: options } : options)).leader;
   }
 
-  async #look(options: CallOptions) {
+  async #readLeader(options: CallOptions) {
     const oldest = { ...options, sortBy: 'createRevision', limit: 1 } as const;
-    const queue = { ...queueKeysOf(this.#name), ...this.#rules };
+    const queue = { ...queueKeysOf(this.#name), ...this.#options };
     const { pairs, revision } = await this.#keys.list({ prefix: queue.prefix }, oldest);
     const [first] = pairs;
     const leader =
-      first === undefined || isEntry(first, queue) ? first : await leasedKey(this.#keys, queue, 'oldest', options);
+      first === undefined || isEntry(first, queue) ? first : await findEntry(this.#keys, queue, 'oldest', options);
     return { leader, revision };
   }
 
@@ -93,21 +93,21 @@ export class Election {
   async *#observe(signal: AbortSignal, options: ObserveOptions): AsyncGenerator<Pair | undefined, void, undefined> {
     let seen: string | undefined;
     for (let limit = signalOf({ signal, timeoutMs: options.timeoutMs }); ; limit = signal) {
-      const { leader, revision } = await retry(() => this.#look({ signal: limit }), limit);
+      const { leader, revision } = await retry(() => this.#readLeader({ signal: limit }), limit);
       // After a restore, the same revision may hold a different write.
-      const now = leader === undefined ? '' : `${leader.modRevision} ${leader.key} ${leader.text()}`;
-      if (now !== seen && (leader !== undefined || options.vacancies === true)) {
-        seen = now;
+      const current = leader === undefined ? '' : `${leader.modRevision} ${leader.key} ${leader.text()}`;
+      if (current !== seen && (leader !== undefined || options.vacancies === true)) {
+        seen = current;
         yield leader;
       }
-      await this.#change(leader, revision, signal);
+      await this.#untilLeaderChanges(leader, revision, signal);
     }
   }
 
   /**
    * Resolves when the leader changes its value or leaves. Without a leader, resolves when one may have been elected.
    */
-  async #change(leader: Pair | undefined, revision: number, signal: AbortSignal): Promise<void> {
+  async #untilLeaderChanges(leader: Pair | undefined, revision: number, signal: AbortSignal): Promise<void> {
     const keys = leader?.keyBytes ?? { prefix: `${this.#name}/` };
     await untilChanged(this.#keys, keys, { revision: revision + 1, signal });
   }

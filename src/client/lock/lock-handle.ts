@@ -13,7 +13,7 @@ export class LockHandle implements AsyncDisposable {
   readonly #acquired: Pick<Acquired, 'leave'>;
   readonly #controller = new AbortController();
   /** True once there is nothing left to release. */
-  #isGone = false;
+  #isReleased = false;
 
   constructor(acquired: Omit<Acquired, 'place'> | Omit<Acquired, 'entry'>) {
     this.#acquired = acquired;
@@ -81,11 +81,11 @@ export class LockHandle implements AsyncDisposable {
     return this.entry.exists;
   }
 
-  protected lost(why: string, cause?: unknown): void {
+  protected lost(reason: string, cause?: unknown): void {
     if (this.#controller.signal.aborted) return;
-    this.#end(new LockEndedError('lost', `'${this.key}' is no longer held: ${why}`, { cause }));
+    this.#end(new LockEndedError('lost', `'${this.key}' is no longer held: ${reason}`, { cause }));
     // The key may still exist, but callers need not wait for its removal.
-    this.#isGone = true;
+    this.#isReleased = true;
     this.#acquired.leave().catch(() => {});
   }
 
@@ -98,10 +98,10 @@ export class LockHandle implements AsyncDisposable {
    * lock's lease ends.
    */
   async release(options?: CallOptions): Promise<void> {
-    if (this.#isGone) return;
+    if (this.#isReleased) return;
     this.#end(new LockEndedError('released', `'${this.key}' was released`));
     await this.#acquired.leave(options);
-    this.#isGone = true;
+    this.#isReleased = true;
   }
 
   /**

@@ -89,7 +89,7 @@ test('a key whose put got no answer is deleted when it appears, however late', a
   const channel = new ReorderingChannel({ endpoints: member.clientUrl });
   await using client = new Etcd(channel);
   await using lease = await client.lease(60);
-  const held = channel.holdNextWrite({ isUnanswered: true });
+  const held = channel.holdNextWrite({ dropsResponse: true });
   await (await client.lock('unanswered', { lease })).release();
   await (await held)();
   await (await etcd.lock('unanswered', { timeoutMs: 60_000 })).release();
@@ -109,10 +109,10 @@ test('a client that is closed right after a wait was given up leaves the line fi
     await inLine(name, 2);
     cancel.abort(new Error('gave up'));
     await rejects(waiting, /gave up/);
-    const beganMs = performance.now();
+    const startedMs = performance.now();
     await client.close();
     // If the machine stands still, `close` may give up, and the key stays for as long as its lease.
-    if (performance.now() - beganMs < disposalMsMax / 2) await inLine(name, 1);
+    if (performance.now() - startedMs < disposalMsMax / 2) await inLine(name, 1);
   }
 });
 

@@ -4,7 +4,7 @@
  * Every entry has a lease. A key without one is something else, for example a result that was written under
  * the name of a lock, and it would block the queue for ever.
  */
-import { rivalsOfLock } from '../../base/lock-keys.js';
+import { blockersOfLock } from '../../base/lock-keys.js';
 import type { CallOptions } from '../caller.js';
 import { EtcdError } from '../errors.js';
 import type { Pair } from '../kv/pair.js';
@@ -19,12 +19,12 @@ export interface QueueKeys {
 }
 
 /** The Go client's key layout, `NAME/LEASE_ID`. Keys with another slash belong to a nested name. */
-export const queueKeysOf = (name: string): QueueKeys => ({ prefix: `${name}/`, filter: rivalsOfLock(name) });
+export const queueKeysOf = (name: string): QueueKeys => ({ prefix: `${name}/`, filter: blockersOfLock(name) });
 
 export const isEntry = ({ lease, key }: Pair, { filter }: QueueKeys): boolean => lease !== 0n && filter(key);
 
 /** Returns the entry that was created first or last, or undefined if there is none. */
-export async function leasedKey(
+export async function findEntry(
   keys: Namespace,
   queue: QueueKeys,
   which: 'oldest' | 'newest',

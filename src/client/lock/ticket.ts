@@ -4,7 +4,7 @@
  * Rule: no key is left behind, no matter when the attempt is abandoned. A shared lease may live as long as its process,
  * and a leftover key would block the queue until then.
  */
-import { anyOf } from '../../base/any-of.js';
+import { anySignal } from '../../base/any-of.js';
 import { abortable } from '../abortable.js';
 import type { CallOptions } from '../caller.js';
 import { EtcdError } from '../errors.js';
@@ -25,7 +25,7 @@ export interface TicketOptions {
 }
 
 /** The result of joining a queue. */
-export interface Taken {
+export interface Enqueued {
   readonly entry: WaitQueueEntry;
   readonly isFirst: boolean;
 }
@@ -35,61 +35,61 @@ const latePutMsMax = 15 * 60_000;
 
 export class Ticket {
   readonly #keys: Namespace;
-  readonly #terms: TicketOptions;
+  readonly #options: TicketOptions;
   /** The queue and the key with their namespace, because one lease can serve several namespaces. */
   readonly #ids: readonly [queue: string, key: string];
-  #taking: Promise<Taken> | undefined;
+  #enqueuing: Promise<Enqueued> | undefined;
   #leaving: Promise<void> | undefined;
-  #hasUnansweredPut = false;
+  #hasAmbiguousPut = false;
 
-  constructor(keys: Namespace, terms: TicketOptions) {
-    const { queue, key, lease } = terms;
+  constructor(keys: Namespace, options: TicketOptions) {
+    const { queue, key, lease } = options;
     this.#ids = [keys.at(`${queue}/`).id, keys.at(key).id];
     if (lease.queuedKeys.has(this.#ids[1]))
       throw new Error(`the lease ${lease.id.toString(16)} is already waiting for '${queue}'`);
     this.#keys = keys;
-    this.#terms = terms;
+    this.#options = options;
   }
 
   /** Retries `put` until it succeeds. `signal` aborts the wait, but does not cancel a put in flight. */
-  take(put: () => Promise<Taken>, signal: AbortSignal): Promise<Taken> {
-    const { lease } = this.#terms;
+  enqueue(put: () => Promise<Enqueued>, signal: AbortSignal): Promise<Enqueued> {
+    const { lease } = this.#options;
     const attempt = () => {
       signal.throwIfAborted();
       return put().catch((cause: unknown) => {
-        this.#hasUnansweredPut ||= cause instanceof EtcdError && cause.is('outcomeUnknown');
+        this.#hasAmbiguousPut ||= cause instanceof EtcdError && cause.is('outcomeUnknown');
         throw cause;
       });
     };
-    this.#taking = lease.queuedKeys.take(...this.#ids).then(() => retry(attempt, signal));
-    return abortable(this.#taking, signal);
+    this.#enqueuing = lease.queuedKeys.take(...this.#ids).then(() => retry(attempt, signal));
+    return abortable(this.#enqueuing, signal);
   }
 
   /**
    * Leaves the queue. With a shared lease, `options` limit only the wait, and the deletion continues in the background.
    */
   async leave(options?: CallOptions): Promise<void> {
-    const { lease, ownsLease } = this.#terms;
+    const { lease, ownsLease } = this.#options;
     if (ownsLease) return lease.finishBeforeClose(lease.revoke(options));
     if (this.#leaving === undefined) {
-      this.#leaving = lease.finishBeforeClose(this.#deleteOwn());
+      this.#leaving = lease.finishBeforeClose(this.#deleteKey());
       lease.queuedKeys.leave(...this.#ids, this.#leaving);
       // The next call tries again.
       this.#leaving.catch(() => {
         this.#leaving = undefined;
       });
     }
-    await abortable(this.#leaving, anyOf(lease.signal, options && signalOf(options))).catch((cause: unknown) => {
+    await abortable(this.#leaving, anySignal(lease.signal, options && signalOf(options))).catch((cause: unknown) => {
       explainTimeout(cause, this.#keys.lastError);
-      const isLate = cause instanceof EtcdError && cause.is('contextDeadlineExceeded');
-      throw isLate ? cause.here({ isOutcomeUnknown: true }) : cause;
+      const isTimeout = cause instanceof EtcdError && cause.is('contextDeadlineExceeded');
+      throw isTimeout ? cause.here({ isOutcomeUnknown: true }) : cause;
     });
   }
 
-  async #deleteOwn(): Promise<void> {
-    const taken = await this.#taking?.catch(() => undefined);
-    if (taken !== undefined) await this.#delete(taken.entry);
-    if (this.#hasUnansweredPut) this.#deleteLate().catch(() => {});
+  async #deleteKey(): Promise<void> {
+    const enqueued = await this.#enqueuing?.catch(() => undefined);
+    if (enqueued !== undefined) await this.#delete(enqueued.entry);
+    if (this.#hasAmbiguousPut) this.#deleteLatePut().catch(() => {});
   }
 
   #delete(entry: WaitQueueEntry): Promise<void> {
@@ -97,15 +97,15 @@ export class Ticket {
   }
 
   /** Deletes the key if a delayed put creates it after the lease has left the queue. */
-  async #deleteLate(): Promise<never> {
+  async #deleteLatePut(): Promise<never> {
     const keys = this.#keys;
-    const { key, lease } = this.#terms;
+    const { key, lease } = this.#options;
     const signal = signalOf({ signal: lease.signal, timeoutMs: latePutMsMax });
     for (;;) {
       const { pairs, revision } = await retry(() => keys.list(key, { signal }), signal);
-      const [late] = pairs;
-      if (late !== undefined && !lease.queuedKeys.has(this.#ids[1]))
-        lease.queuedKeys.leave(...this.#ids, this.#delete(new WaitQueueEntry(keys, key, lease, late.createRevision)));
+      const [pair] = pairs;
+      if (pair !== undefined && !lease.queuedKeys.has(this.#ids[1]))
+        lease.queuedKeys.leave(...this.#ids, this.#delete(new WaitQueueEntry(keys, key, lease, pair.createRevision)));
       await untilChanged(keys, key, { revision: revision + 1, only: 'put', signal });
     }
   }

@@ -4,7 +4,7 @@
  * Each waiter watches the key before its own, so a release wakes only the next waiter. By default, the keys, order and
  * conditions match the `concurrency` package of etcd's Go client, so both clients can share a queue.
  */
-import { anyOf } from '../../base/any-of.js';
+import { anySignal } from '../../base/any-of.js';
 import type { CallOptions } from '../caller.js';
 import { type Lease, LeaseEndedError } from '../lease/lease.js';
 import { checkLockOptions } from '../mistyped-options.js';
@@ -13,8 +13,8 @@ import { retry } from '../retry.js';
 import { explainTimeout, type Limits, signalOf } from '../time-limit.js';
 import { type SeenKey, untilDeleted } from '../watch/until-changed.js';
 import { LockEndedError } from './lock-ended-error.js';
-import { isEntry, leasedKey, type QueueKeys, queueKeysOf } from './queue-keys.js';
-import { type Taken, Ticket } from './ticket.js';
+import { findEntry, isEntry, type QueueKeys, queueKeysOf } from './queue-keys.js';
+import { type Enqueued, Ticket } from './ticket.js';
 import { WaitQueueEntry } from './wait-queue-entry.js';
 
 /** Options for acquiring a lock, or anything else that is held through a key with a lease. */
@@ -86,12 +86,12 @@ export type WaitCondition = (entry: WaitQueueEntry, signal: AbortSignal) => Prom
 /**
  * Options that mimic `etcdctl`: `jobs` waits for `jobs/42`, and the wait fails if the cluster is unreachable at first.
  */
-export const etcdctlRules = { filter: () => true, failFast: true, leaveMs: 30_000 } as const satisfies WaitOptions;
+export const etcdctlOptions = { filter: () => true, failFast: true, leaveMs: 30_000 } as const satisfies WaitOptions;
 
 /** The default of `LockOptions.ttlSeconds`. */
 export const defaultTtlSeconds = 15;
 
-type Joined<Result> = (acquired: Acquired, isFirst: boolean, ended: AbortSignal) => Promise<Result>;
+type OnJoin<Result> = (acquired: Acquired, isFirst: boolean, waitSignal: AbortSignal) => Promise<Result>;
 
 /** One attempt to wait in a queue. */
 interface Attempt {
@@ -129,9 +129,9 @@ export class WaitQueue {
     this.#leaveMs = leaveMs;
     this.#name = name;
     this.#key = key;
-    const usual = queueKeysOf(name);
-    const isUsual = key === undefined && prefix === undefined;
-    this.#queue = { prefix: prefix ?? usual.prefix, filter: filter ?? (isUsual ? usual.filter : () => true) };
+    const defaults = queueKeysOf(name);
+    const isDefault = key === undefined && prefix === undefined;
+    this.#queue = { prefix: prefix ?? defaults.prefix, filter: filter ?? (isDefault ? defaults.filter : () => true) };
   }
 
   /**
@@ -140,10 +140,10 @@ export class WaitQueue {
    * function returns. The entry is removed if the wait fails.
    */
   wait(value: string, options: LockOptions, condition?: WaitCondition): Promise<Acquired> {
-    return this.#join(value, options, !this.#failFast, async (acquired, isFirst, ended) => {
-      if (condition !== undefined) await condition(acquired.entry, ended);
-      else if (!isFirst) await this.#becomeFirst(acquired.entry, ended);
-      return alive(acquired);
+    return this.#join(value, options, !this.#failFast, async (acquired, isFirst, waitSignal) => {
+      if (condition !== undefined) await condition(acquired.entry, waitSignal);
+      else if (!isFirst) await this.#untilFirst(acquired.entry, waitSignal);
+      return requireAlive(acquired);
     });
   }
 
@@ -152,8 +152,8 @@ export class WaitQueue {
    * new entry and resolves to undefined.
    */
   tryAcquire(value: string, options: LockOptions): Promise<Acquired | undefined> {
-    return this.#join(value, options, false, async (acquired, isFirst, ended) => {
-      if (isFirst || (await this.#predecessor(acquired.entry, ended)) === undefined) return alive(acquired);
+    return this.#join(value, options, false, async (acquired, isFirst, waitSignal) => {
+      if (isFirst || (await this.#predecessor(acquired.entry, waitSignal)) === undefined) return requireAlive(acquired);
       await acquired.leave();
       return undefined;
     });
@@ -168,34 +168,34 @@ export class WaitQueue {
    * Joins the queue. A lease created for the wait can expire if the cluster is unreachable or this process is paused.
    * That is harmless while nothing is held, so the wait restarts at the back of the queue.
    */
-  async #join<Result>(value: string, options: LockOptions, waits: boolean, joined: Joined<Result>): Promise<Result> {
+  async #join<Result>(value: string, options: LockOptions, waits: boolean, onJoin: OnJoin<Result>): Promise<Result> {
     checkLockOptions(options);
-    const { ttlSeconds = defaultTtlSeconds, lease: given } = options;
+    const { ttlSeconds = defaultTtlSeconds, lease: shared } = options;
     const signal = signalOf(options);
     signal?.throwIfAborted();
-    if (given !== undefined) return this.#enqueue({ value, lease: given, ownsLease: false, signal }, joined);
+    if (shared !== undefined) return this.#enqueue({ value, lease: shared, ownsLease: false, signal }, onJoin);
     const grant = () => this.#keys.lease(ttlSeconds, { signal });
     let lease = await (waits ? retry(grant, signal) : grant());
     for (;;) {
       try {
-        return await this.#enqueue({ value, lease, ownsLease: true, signal }, joined);
+        return await this.#enqueue({ value, lease, ownsLease: true, signal }, onJoin);
       } catch (cause) {
-        const ended: unknown = lease.signal.reason;
-        if (signal?.aborted || !(ended instanceof LeaseEndedError) || ended.reason !== 'lost') throw cause;
+        const reason: unknown = lease.signal.reason;
+        if (signal?.aborted || !(reason instanceof LeaseEndedError) || reason.reason !== 'lost') throw cause;
         this.#lostLeases.add(lease.id);
         lease = await retry(grant, signal);
       }
     }
   }
 
-  async #enqueue<Result>({ value, lease, ownsLease, signal }: Attempt, joined: Joined<Result>): Promise<Result> {
+  async #enqueue<Result>({ value, lease, ownsLease, signal }: Attempt, onJoin: OnJoin<Result>): Promise<Result> {
     const key = this.#key ?? `${this.#name}/${BigInt.asUintN(64, lease.id).toString(16)}`;
     const ticket = new Ticket(this.#keys, { queue: this.#name, key, lease, ownsLease });
     const leave = (options?: CallOptions) => ticket.leave(options);
-    const ended = anyOf(lease.signal, signal);
+    const waitSignal = anySignal(lease.signal, signal);
     try {
-      const { entry, isFirst } = await ticket.take(() => this.#put(key, value, lease), ended);
-      return await joined({ entry, place: entry, wasFirst: isFirst, leave }, isFirst, ended);
+      const { entry, isFirst } = await ticket.enqueue(() => this.#put(key, value, lease), waitSignal);
+      return await onJoin({ entry, place: entry, wasFirst: isFirst, leave }, isFirst, waitSignal);
     } catch (cause) {
       explainTimeout(cause, this.#keys.lastError);
       const hadEnded = !lease.isAlive;
@@ -213,7 +213,7 @@ export class WaitQueue {
   }
 
   /** Joins the queue at its end. */
-  async #put(key: string, value: string, lease: Lease): Promise<Taken> {
+  async #put(key: string, value: string, lease: Lease): Promise<Enqueued> {
     const keys = this.#keys;
     const ref = keys.at(key);
     const put = ref.put(value, { lease });
@@ -239,7 +239,7 @@ export class WaitQueue {
   }
 
   /** Resolves when all earlier waiters have left. Rejects if the entry is lost first. */
-  async #becomeFirst(entry: WaitQueueEntry, signal: AbortSignal): Promise<void> {
+  async #untilFirst(entry: WaitQueueEntry, signal: AbortSignal): Promise<void> {
     for (;;) {
       const before = await this.#predecessor(entry, signal);
       if (before === undefined) return;
@@ -257,7 +257,7 @@ export class WaitQueue {
     if (!succeeded) throw new LockEndedError('lost', `'${entry.key}' was deleted`);
     let [before] = results[0].pairs;
     if (before !== undefined && !isEntry(before, this.#queue)) {
-      const find = () => leasedKey(this.#keys, this.#queue, 'newest', { ...earlier, signal });
+      const find = () => findEntry(this.#keys, this.#queue, 'newest', { ...earlier, signal });
       before = await retry(find, signal);
     }
     return before && { key: before.keyBytes, createRevision: before.createRevision, revision };
@@ -265,7 +265,7 @@ export class WaitQueue {
 }
 
 /** Throws if the lease has expired, which can happen if this process was paused after the response arrived. */
-function alive(acquired: Acquired): Acquired {
+function requireAlive(acquired: Acquired): Acquired {
   acquired.entry.lease.signal.throwIfAborted();
   return acquired;
 }

@@ -45,7 +45,7 @@ export interface FollowTarget<Value> {
 }
 
 export async function* follow<Value>(
-  followed: FollowTarget<Value>,
+  target: FollowTarget<Value>,
   signal: AbortSignal,
   timeoutMs?: number,
 ): AsyncGenerator<Step<Value>, void, undefined> {
@@ -55,17 +55,17 @@ export async function* follow<Value>(
   for (let listingMs = 0; ; ) {
     try {
       yield { type: 'reset' };
-      const beganMs = performance.now();
-      const reset = followed.lastReset();
-      const revision = yield* existing(followed, limit);
-      listingMs = performance.now() - beganMs;
+      const startedMs = performance.now();
+      const reset = target.lastReset();
+      const revision = yield* listExisting(target, limit);
+      listingMs = performance.now() - startedMs;
       // Start over if the cluster was restored between two pages.
-      if (followed.lastReset() !== reset) continue;
+      if (target.lastReset() !== reset) continue;
       limit = signal;
       yield { type: 'current', revision };
-      if (followed.lastReset() !== reset) continue;
+      if (target.lastReset() !== reset) continue;
       backoff.succeeded();
-      yield* followed.watch({ revision: revision + 1, signal, waitsForRoom: false });
+      yield* target.watch({ revision: revision + 1, signal, waitsForRoom: false });
       return;
     } catch (cause) {
       if (cause instanceof EtcdError && cause.is('quotaExceeded')) {
@@ -76,8 +76,8 @@ export async function* follow<Value>(
         continue;
       }
       // Deletions may have been missed after a compaction or a restore, so list all keys again.
-      const isGone = cause instanceof EtcdError && cause.is('compacted', 'futureRevision', 'historyReset');
-      if (limit.aborted || !(isGone || isTransient(cause))) throw cause;
+      const needsRelist = cause instanceof EtcdError && cause.is('compacted', 'futureRevision', 'historyReset');
+      if (limit.aborted || !(needsRelist || isTransient(cause))) throw cause;
       await backoff.pause(limit).catch((reason: unknown) => {
         explainTimeout(reason, cause);
         throw reason;
@@ -86,7 +86,7 @@ export async function* follow<Value>(
   }
 }
 
-async function* existing<Value>(
+async function* listExisting<Value>(
   { caller, space, keys }: FollowTarget<Value>,
   signal: AbortSignal,
 ): AsyncGenerator<Put<Value>, number, undefined> {

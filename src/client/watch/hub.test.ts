@@ -59,12 +59,12 @@ const put = (modRevision: number, bytes = 0) => ({
 test('a watch that resumes after its reader fell behind ignores the answer to an earlier request', async (t) => {
   const { watch, last, askProgress } = await watching(t);
   await askProgress();
-  const asked = last();
-  await asked.say(created);
-  await asked.say({ events: [put(5, 5 << 20)] });
+  const requested = last();
+  await requested.say(created);
+  await requested.say({ events: [put(5, 5 << 20)] });
   await watch.next();
   await last().say(created);
-  await asked.say(progress);
+  await requested.say(progress);
   await last().say({ events: [put(6), put(10)] });
   equal((await watch.next()).value?.revision, 6);
 });
@@ -84,11 +84,11 @@ test('progress on the shared stream does not count for a watch that may be newer
 });
 
 test('the shared stream is not asked for progress unless its own member has passed the test', async (t) => {
-  for (const answer of [progress, { created: true, header: { memberId: 2n } }]) {
+  for (const response of [progress, { created: true, header: { memberId: 2n } }]) {
     const { last, askProgress } = await watching(t, { isCompacted: true });
     const shared = last();
     await askProgress();
-    await last().say(answer);
+    await last().say(response);
     deepEqual(shared.sent.flatMap(Object.keys), ['createRequest']);
   }
 });

@@ -32,21 +32,21 @@ export class WatchHub implements WatcherHost {
   #stream: WatchStream<Watcher> | undefined;
   readonly #backoff = new Backoff();
   #isClosed = false;
-  #retry: NodeJS.Timeout | undefined;
+  #retryTimer: NodeJS.Timeout | undefined;
   /** The watches that have their own stream, because they need progress notifications. */
-  readonly #apart = new Map<Watcher, WatchHub>();
+  readonly #dedicated = new Map<Watcher, WatchHub>();
   /** The watches that are about to get their own stream. */
   readonly #moving = new Set<Watcher>();
   /** In a hub dedicated to one watch, called when that watch ends. */
-  readonly #left: (() => void) | undefined;
-  #progress: NodeJS.Timeout | undefined;
+  readonly #onEmpty: (() => void) | undefined;
+  #progressTimer: NodeJS.Timeout | undefined;
 
-  constructor(caller: Caller, monitor: Monitor, left?: () => void) {
+  constructor(caller: Caller, monitor: Monitor, onEmpty?: () => void) {
     this.monitor = monitor;
     this.#caller = caller;
-    this.#left = left;
+    this.#onEmpty = onEmpty;
     this.#startRevisions = new StartRevisions(caller, {
-      found: (watcher, revision) => this.#place(watcher, revision),
+      found: (watcher, revision) => this.#startAt(watcher, revision),
       failed: (watcher, cause) => this.#fail(watcher, cause),
     });
   }
@@ -68,7 +68,7 @@ export class WatchHub implements WatcherHost {
   }
 
   /** Sets a watcher's start position and attaches it. `revision` is the cluster's current revision. */
-  #place(watcher: Watcher, revision: number): void {
+  #startAt(watcher: Watcher, revision: number): void {
     if ((watcher.nextRevision ?? 0) > revision + 1) return this.#fail(watcher, this.lastReset);
     watcher.place(revision + 1);
     this.attach(watcher);
@@ -77,24 +77,24 @@ export class WatchHub implements WatcherHost {
   /** Ends all watches that depend on a revision of the old history. */
   reset(error: HistoryResetError): void {
     this.lastReset = error;
-    for (const own of this.#apart.values()) own.reset(error);
+    for (const hub of this.#dedicated.values()) hub.reset(error);
     this.#stream?.close();
     this.#stream = undefined;
     for (const watcher of this.#watchers) if (watcher.nextRevision !== undefined) this.#fail(watcher, error);
   }
 
   remove(watcher: Watcher): void {
-    this.#apart.get(watcher)?.remove(watcher);
+    this.#dedicated.get(watcher)?.remove(watcher);
     this.#watchers.delete(watcher);
     this.#startRevisions.remove(watcher);
     this.detach(watcher);
     if (this.#watchers.size > 0) return;
-    clearTimeout(this.#retry);
-    clearTimeout(this.#progress);
-    this.#retry = undefined;
+    clearTimeout(this.#retryTimer);
+    clearTimeout(this.#progressTimer);
+    this.#retryTimer = undefined;
     this.#stream?.close();
     this.#stream = undefined;
-    this.#left?.();
+    this.#onEmpty?.();
   }
 
   /** Requests progress notifications for as long as the watch needs them. */
@@ -102,8 +102,8 @@ export class WatchHub implements WatcherHost {
     // A watch can move to another stream only once its start revision is known.
     await watcher.begun.catch(() => {});
     if (this.#watchers.has(watcher) && !this.#moving.has(watcher)) await this.#move(watcher);
-    const own = this.#apart.get(watcher);
-    if (own !== undefined) own.#repeatQuestion();
+    const hub = this.#dedicated.get(watcher);
+    if (hub !== undefined) hub.#pollProgress();
   }
 
   /** A quiet watch that a compaction has passed must first advance where it is, unless its owner can read the keys. */
@@ -111,7 +111,7 @@ export class WatchHub implements WatcherHost {
     this.#moving.add(watcher);
     try {
       let repeats = 0;
-      while (watcher.waitsForRoom !== false && (await this.#stream?.askIfCompacted(watcher))) {
+      while (watcher.waitsForRoom !== false && (await this.#stream?.advanceIfCompacted(watcher))) {
         await sleep(progressPauseMs(repeats++), undefined, { ref: false });
         if (!watcher.needsProgress) return;
       }
@@ -120,47 +120,47 @@ export class WatchHub implements WatcherHost {
     }
     if (!this.#watchers.has(watcher)) return;
     this.remove(watcher);
-    const hub = new WatchHub(this.#caller, this.monitor, () => this.#apart.delete(watcher));
-    this.#apart.set(watcher, hub);
+    const hub = new WatchHub(this.#caller, this.monitor, () => this.#dedicated.delete(watcher));
+    this.#dedicated.set(watcher, hub);
     hub.add(watcher);
   }
 
-  #repeatQuestion(repeats = 0): void {
-    clearTimeout(this.#progress);
+  #pollProgress(repeats = 0): void {
+    clearTimeout(this.#progressTimer);
     if (![...this.#watchers].some(({ needsProgress }) => needsProgress)) return;
-    this.#stream?.askProgress();
-    this.#progress = setTimeout(() => this.#repeatQuestion(repeats + 1), progressPauseMs(repeats));
+    this.#stream?.requestProgress();
+    this.#progressTimer = setTimeout(() => this.#pollProgress(repeats + 1), progressPauseMs(repeats));
   }
 
   attach(watcher: Watcher): void {
-    if (this.#retry !== undefined) return;
+    if (this.#retryTimer !== undefined) return;
     if (this.#stream !== undefined) this.#stream.create(watcher);
     else this.#open();
   }
 
   detach(watcher: Watcher): void {
-    if (this.#left === undefined) return this.#stream?.cancel(watcher);
+    if (this.#onEmpty === undefined) return this.#stream?.cancel(watcher);
     // On the same stream, etcd could confirm the resumed watch and then answer an earlier request for progress.
     this.#stream?.close();
     this.#stream = undefined;
   }
 
   #open(): void {
-    this.#retry = undefined;
+    this.#retryTimer = undefined;
     const stream = new WatchStream<Watcher>(this.#caller, {
-      served: () => this.#served(),
-      refused: (watcher, cause) => this.#fail(watcher, cause),
+      accepted: () => this.#accepted(),
+      rejected: (watcher, cause) => this.#fail(watcher, cause),
       overQuota: (cause, delayMs) => delayMs !== undefined && this.monitor.retrying(cause, delayMs),
       lost: (cause) => this.#lost(cause),
     });
     this.#stream = stream;
-    if (this.#left !== undefined) stream.examine();
+    if (this.#onEmpty !== undefined) stream.probeProgress();
     for (const watcher of this.#watchers) if (watcher.isPlaced && !watcher.isFull) stream.create(watcher);
   }
 
-  #served(): void {
+  #accepted(): void {
     this.#backoff.succeeded();
-    if (this.#left !== undefined) this.#repeatQuestion();
+    if (this.#onEmpty !== undefined) this.#pollProgress();
   }
 
   #fail(watcher: Watcher, cause: unknown): void {
@@ -173,7 +173,7 @@ export class WatchHub implements WatcherHost {
     if (isClientClosed(cause)) return this.close();
     const delayMs = resumeDelayMs(cause, this.#backoff);
     if (delayMs !== undefined) {
-      this.#retry = setTimeout(() => this.#open(), delayMs);
+      this.#retryTimer = setTimeout(() => this.#open(), delayMs);
       if (cause !== undefined) this.monitor.retrying(cause, delayMs);
       return;
     }
@@ -183,7 +183,7 @@ export class WatchHub implements WatcherHost {
   /** Closes all watches without an error. */
   close(): void {
     this.#isClosed = true;
-    for (const own of this.#apart.values()) own.close();
+    for (const hub of this.#dedicated.values()) hub.close();
     for (const watcher of this.#watchers) {
       this.remove(watcher);
       watcher.close();

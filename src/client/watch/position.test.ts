@@ -26,7 +26,7 @@ test('each event arrives once, in order', () => {
     const position = new Position(1);
     const got: Event[] = [];
     while (position.next <= revision) {
-      position.begin();
+      position.restart();
       let at = history.findIndex((_, index) => revisionAt(index) >= position.next);
       while (at < history.length && random.below(6) > 0) {
         const end = Math.min(history.length, at + 1 + random.below(4));

@@ -10,9 +10,9 @@ export class Position {
   /** The first revision that is not complete yet. */
   #next: number;
   /** The number of events received for revision `#next`. */
-  #arrived = 0;
+  #received = 0;
   /** The number of events of revision `#next` that the current stream will resend. */
-  #repeated = 0;
+  #duplicates = 0;
 
   constructor(next: number) {
     this.#next = next;
@@ -23,8 +23,8 @@ export class Position {
   }
 
   /** Called when a new stream starts at revision `next`. */
-  begin(): void {
-    this.#repeated = this.#arrived;
+  restart(): void {
+    this.#duplicates = this.#received;
   }
 
   /** Returns the events that are new. */
@@ -39,18 +39,18 @@ export class Position {
   #isNew(revision: number): boolean {
     if (revision < this.#next) return false;
     if (revision > this.#next) this.#complete(revision - 1);
-    if (this.#repeated > 0) {
-      this.#repeated--;
+    if (this.#duplicates > 0) {
+      this.#duplicates--;
       return false;
     }
-    this.#arrived++;
+    this.#received++;
     return true;
   }
 
   #complete(revision: number): void {
     if (revision < this.#next) return;
     this.#next = revision + 1;
-    this.#arrived = 0;
-    this.#repeated = 0;
+    this.#received = 0;
+    this.#duplicates = 0;
   }
 }

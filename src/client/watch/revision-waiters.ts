@@ -8,17 +8,17 @@ interface Waiter {
 }
 
 export class RevisionWaiters {
-  readonly #goals = new Set<Waiter>();
+  readonly #waiters = new Set<Waiter>();
   #end: { readonly cause: unknown } | undefined;
 
-  get areOpen(): boolean {
-    return this.#goals.size > 0;
+  get hasWaiters(): boolean {
+    return this.#waiters.size > 0;
   }
 
-  get furthest(): number {
-    let furthest = 0;
-    for (const { revision } of this.#goals) furthest = Math.max(furthest, revision);
-    return furthest;
+  get revisionMax(): number {
+    let revisionMax = 0;
+    for (const { revision } of this.#waiters) revisionMax = Math.max(revisionMax, revision);
+    return revisionMax;
   }
 
   /** Resolves when the revision is reached. Rejects if the signal aborts or `end` is called. */
@@ -26,33 +26,33 @@ export class RevisionWaiters {
     signal?.throwIfAborted();
     if (this.#end !== undefined) throw this.#end.cause;
     let abort = () => {};
-    let goal: Waiter | undefined;
-    const met = new Promise<void>((resolve, reject) => {
-      goal = { revision, resolve, reject };
-      this.#goals.add(goal);
+    let waiter: Waiter | undefined;
+    const reached = new Promise<void>((resolve, reject) => {
+      waiter = { revision, resolve, reject };
+      this.#waiters.add(waiter);
       abort = () => reject(signal?.reason);
     });
     if (signal !== undefined) listenForAbort(signal, abort);
     try {
-      await met;
+      await reached;
     } finally {
       signal?.removeEventListener('abort', abort);
-      if (goal !== undefined) this.#goals.delete(goal);
+      if (waiter !== undefined) this.#waiters.delete(waiter);
     }
   }
 
   reached(revision: number): void {
-    for (const goal of this.#goals) {
-      if (goal.revision > revision) continue;
-      this.#goals.delete(goal);
-      goal.resolve();
+    for (const waiter of this.#waiters) {
+      if (waiter.revision > revision) continue;
+      this.#waiters.delete(waiter);
+      waiter.resolve();
     }
   }
 
   /** Rejects all current and future waiters. */
   end(cause: unknown): void {
     this.#end ??= { cause };
-    for (const { reject } of this.#goals) reject(cause);
-    this.#goals.clear();
+    for (const { reject } of this.#waiters) reject(cause);
+    this.#waiters.clear();
   }
 }

@@ -17,7 +17,7 @@ export interface StartRevisionEvents {
 
 interface Batch {
   readonly watchers: Set<Watcher>;
-  readonly abandoned: AbortController;
+  readonly controller: AbortController;
 }
 
 export class StartRevisions {
@@ -34,11 +34,11 @@ export class StartRevisions {
 
   add(watcher: Watcher): void {
     if (this.#next === undefined) {
-      this.#next = { watchers: new Set(), abandoned: new AbortController() };
+      this.#next = { watchers: new Set(), controller: new AbortController() };
       queueMicrotask(() => {
         const batch = this.#next;
         this.#next = undefined;
-        if (batch !== undefined) void this.#ask(batch);
+        if (batch !== undefined) void this.#fetchRevision(batch);
       });
     }
     this.#next.watchers.add(watcher);
@@ -47,30 +47,30 @@ export class StartRevisions {
   /** Removes a watcher that was closed before it started. */
   remove(watcher: Watcher): void {
     this.#next?.watchers.delete(watcher);
-    for (const { watchers, abandoned } of this.#batches)
-      if (watchers.delete(watcher) && watchers.size === 0) abandoned.abort();
+    for (const { watchers, controller } of this.#batches)
+      if (watchers.delete(watcher) && watchers.size === 0) controller.abort();
   }
 
-  async #ask(batch: Batch): Promise<void> {
-    const { watchers, abandoned } = batch;
+  async #fetchRevision(batch: Batch): Promise<void> {
+    const { watchers, controller } = batch;
     const [first] = watchers;
     if (first === undefined) return;
     this.#batches.add(batch);
     // Read the first watch's key, which needs no permission beyond what the watch itself needs.
     const request = { key: first.question.key, countOnly: true, limit: 1 };
-    const { signal } = abandoned;
+    const { signal } = controller;
     try {
       const { header } = await retry(() => this.#caller.call(kvService.range, request, { signal }), signal);
       for (const watcher of watchers) this.#events.found(watcher, header?.revision ?? 0);
     } catch (cause) {
-      this.#refused(watchers, cause);
+      this.#failFirst(watchers, cause);
     } finally {
       this.#batches.delete(batch);
     }
   }
 
   /** Fails only the first watch and retries the others, whose keys the user may be allowed to read. */
-  #refused(watchers: ReadonlySet<Watcher>, cause: unknown): void {
+  #failFirst(watchers: ReadonlySet<Watcher>, cause: unknown): void {
     const [first, ...others] = watchers;
     if (first !== undefined) this.#events.failed(first, cause);
     for (const watcher of others) this.add(watcher);

@@ -22,7 +22,7 @@ function watching() {
     },
   } as Caller;
   const nothing = () => {};
-  const stream = new WatchStream(caller, { served: nothing, refused: nothing, lost: nothing });
+  const stream = new WatchStream(caller, { accepted: nothing, rejected: nothing, lost: nothing });
   const watcher = new Watcher({ attach: nothing, detach: nothing }, span, 5);
   return { server, stream, watcher };
 }
@@ -32,7 +32,7 @@ const event = (modRevision: number): Init<Event> => ({ kv: { key: span.key, modR
 
 test('progress is that of all watches which have begun', async () => {
   const { server, stream, watcher } = watching();
-  stream.examine();
+  stream.probeProgress();
   stream.create(watcher);
   server.says({ created: true, header: { revision: 7 } });
   void watcher.next();
@@ -43,7 +43,7 @@ test('progress is that of all watches which have begun', async () => {
 
 test('a server that reports progress before there is a watch is not believed', async () => {
   const { server, stream, watcher } = watching();
-  stream.examine();
+  stream.probeProgress();
   server.says(progress(7));
   stream.create(watcher);
   server.says({ created: true, header: { revision: 7 } });
@@ -94,7 +94,7 @@ test('after a compaction, only an owner that could not recover waits for a silen
   const left: boolean[] = [];
   for (const endsOnCompaction of [true, false]) {
     const lost = () => void left.push(endsOnCompaction);
-    const stream = new WatchStream(caller, { endsOnCompaction, served() {}, refused() {}, lost });
+    const stream = new WatchStream(caller, { endsOnCompaction, accepted() {}, rejected() {}, lost });
     stream.create(watching().watcher);
     stream.silent(false);
   }

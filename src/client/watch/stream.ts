@@ -16,13 +16,13 @@ import { type Backoff, isTransient } from '../retry.js';
 import { WatchCompactedError } from './compacted.js';
 import { probeProgress } from './progress-probe.js';
 
-/** The watch ID in responses to `askProgress`. */
+/** The watch ID in responses to `requestProgress`. */
 const allWatches = -1;
-const canceledMs = 1_000;
+const cancelDelayMs = 1_000;
 /** How long watches wait for a stalled member, if a compaction keeps one of them from resuming elsewhere. */
 const compactedWaitMs = 30_000;
 /** A proxy accepts a watch before it asks a member, so a refusal may follow. */
-const refusalWaitMs = 50;
+const rejectionWaitMs = 50;
 
 /** One of the watches that a stream serves. */
 export interface StreamWatch {
@@ -39,16 +39,16 @@ export interface WatchStreamEvents<Watcher extends StreamWatch> {
   /** True if the owner cannot recover from a compaction, and so would rather wait for a member that may be dead. */
   readonly endsOnCompaction?: boolean;
   /** Called when the server accepts a watch. */
-  served(): void;
+  accepted(): void;
   /** Called when the server rejects a watch permanently. */
-  refused(watcher: Watcher, cause: EtcdError, response: WatchResponse): void;
+  rejected(watcher: Watcher, cause: EtcdError, response: WatchResponse): void;
   /** Called when a quota refuses a watch. `delayMs` is set if that begins a pause before the next attempt. */
   overQuota?(cause: EtcdError, delayMs: number | undefined): void;
   /** Called when the stream ends unexpectedly. */
   lost(cause: EtcdError | undefined): void;
   /**
-   * The answer to `askProgress`: all watches have been sent everything up to this revision. Without this listener, each
-   * watch receives the answer.
+   * The answer to `requestProgress`: all watches have been sent everything up to this revision. Without this listener,
+   * each watch receives the answer.
    */
   progressed?(revision: number): void;
 }
@@ -65,7 +65,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   readonly #watchers = new Map<number, Watcher>();
   readonly #ids = new Map<Watcher, number>();
   /** The IDs of pending create requests. The server responds to them in order. */
-  readonly #asked = new Set<number>();
+  readonly #pendingCreates = new Set<number>();
   /** The watches that wait for room. The member may still count those of a dead connection. */
   readonly #overQuota = new Set<Watcher>();
   /** Those that have yet to be tried since the last pause, the next one last. A refusal empties it. */
@@ -74,18 +74,18 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   #quotaRetries = 0;
   #nextId = 0;
   /** True once the server has accepted a watch. */
-  #hasServed = false;
+  #hasAccepted = false;
   /** Whether the server's progress notifications are reliable. */
-  #isExact = true;
+  #trustsProgress = true;
   #memberId: bigint | undefined;
   /**
-   * The revisions at which watches were created since `askIfCompacted` first asked. etcd may confirm a watch before it
-   * sends the answer to an earlier request, so only progress beyond that revision counts for the watch.
+   * The revisions at which watches were created since `advanceIfCompacted` first asked. etcd may confirm a watch before
+   * it sends the answer to an earlier request, so only progress beyond that revision counts for the watch.
    */
   #createdAt: WeakMap<Watcher, number> | undefined;
-  #isOver = false;
+  #isClosed = false;
   /** When `silent` was last called, and when the stream is given up if those calls go on. */
-  #stall = { notedMs: Number.NEGATIVE_INFINITY, endMs: 0 };
+  #stall = { reportedMs: Number.NEGATIVE_INFINITY, endMs: 0 };
 
   constructor(caller: Caller, events: WatchStreamEvents<Watcher>) {
     this.#caller = caller;
@@ -98,7 +98,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     const id = this.#nextId++;
     this.#watchers.set(id, watcher);
     this.#ids.set(watcher, id);
-    this.#asked.add(id);
+    this.#pendingCreates.add(id);
     this.#stream.send({ createRequest: { ...watcher.request(id), watchId: id } });
   }
 
@@ -106,7 +106,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
    * Tests the server by requesting progress before any watch exists. Only etcd before 3.4.25 or 3.5.8 responds, and its
    * notifications are unreliable because they can overtake events.
    */
-  examine(): void {
+  probeProgress(): void {
     this.#stream.send({ progressRequest: {} });
   }
 
@@ -114,19 +114,19 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
    * Requests a progress notification. Callers must retry, because a server responds only if all watches on the stream
    * have caught up. Proxies never respond.
    */
-  askProgress(): void {
-    if (this.#hasServed) this.#stream.send({ progressRequest: {} });
+  requestProgress(): void {
+    if (this.#hasAccepted) this.#stream.send({ progressRequest: {} });
   }
 
   /** Resolves to true if a compaction keeps the watch from resuming elsewhere, and then requests progress here. */
-  async askIfCompacted(watcher: Watcher): Promise<boolean> {
+  async advanceIfCompacted(watcher: Watcher): Promise<boolean> {
     if (!this.#ids.has(watcher) || !(await this.#isCompacted(watcher.resumesAt))) return false;
     if (this.#createdAt === undefined) {
       const memberId = await probeProgress(this.#caller, watcher.resumesAt.key);
       if (memberId === undefined || memberId !== this.#memberId) return true;
       this.#createdAt ??= new WeakMap();
     }
-    this.askProgress();
+    this.requestProgress();
     return true;
   }
 
@@ -138,15 +138,15 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   }
 
   #progressed(response: WatchResponse): void {
-    if (!this.#hasServed) this.#isExact = false;
-    if (!this.#isExact) return;
+    if (!this.#hasAccepted) this.#trustsProgress = false;
+    if (!this.#trustsProgress) return;
     // The notification says nothing about a watch that the server does not have.
     if (this.#events.progressed !== undefined && this.#overQuota.size > 0) return;
     const revision = response.header?.revision ?? 0;
     if (this.#events.progressed !== undefined) return this.#events.progressed(revision);
     // Skip watches that are still being created, because their events may arrive after this notification.
     for (const [id, watcher] of this.#watchers)
-      if (!this.#asked.has(id) && revision > (this.#createdAt?.get(watcher) ?? -1)) watcher.receive(response);
+      if (!this.#pendingCreates.has(id) && revision > (this.#createdAt?.get(watcher) ?? -1)) watcher.receive(response);
   }
 
   /** Cancels a watch. Any further responses for it are ignored. */
@@ -172,29 +172,29 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   }
 
   close(): void {
-    this.#isOver = true;
+    this.#isClosed = true;
     clearTimeout(this.#quotaRetry);
     this.#stream.cancel();
   }
 
   message(response: WatchResponse): void {
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     if (response.watchId === allWatches && !response.created && !response.canceled) return this.#progressed(response);
     // A rejected create request has no watch ID, so match it to the oldest pending request.
-    const [oldest = response.watchId] = this.#asked;
+    const [oldest = response.watchId] = this.#pendingCreates;
     const id = response.created && response.canceled ? oldest : response.watchId;
     const watcher = this.#watchers.get(id);
-    if (response.created) this.#asked.delete(id);
+    if (response.created) this.#pendingCreates.delete(id);
     if (watcher === undefined) return;
     if (response.canceled) this.#canceled(id, watcher, response);
     else if (response.created) {
-      this.#hasServed = true;
+      this.#hasAccepted = true;
       this.#memberId = response.header?.memberId;
       this.#createdAt?.set(watcher, response.header?.revision ?? 0);
       accepted.add(watcher);
-      if (this.#overQuota.delete(watcher)) setTimeout(() => this.#retryOverQuota(2), refusalWaitMs).unref();
+      if (this.#overQuota.delete(watcher)) setTimeout(() => this.#retryOverQuota(2), rejectionWaitMs).unref();
       watcher.created(response);
-      this.#events.served();
+      this.#events.accepted();
     } else watcher.receive(response);
   }
 
@@ -212,12 +212,12 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   }
 
   #retryOverQuota(count: number): void {
-    for (let left = count; left > 0 && !this.#isOver; ) {
+    for (let remaining = count; remaining > 0 && !this.#isClosed; ) {
       const watcher = this.#untried.pop();
       if (watcher === undefined) return;
       if (this.#ids.has(watcher) || !this.#overQuota.has(watcher)) continue;
       this.create(watcher);
-      left--;
+      remaining--;
     }
   }
 
@@ -227,7 +227,7 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
     if (compactRevision > 0) this.cancel(watcher);
     this.#forget(id, watcher);
     this.#overQuota.delete(watcher);
-    const cause = refusalOf(cancelReason);
+    const cause = cancelErrorOf(cancelReason);
     if (cause?.is('quotaExceeded')) {
       const waits = watcher.waitsForRoom ?? resumed.has(watcher);
       this.#untried = [];
@@ -236,8 +236,8 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
       this.#events.overQuota?.(cause, delayMs);
       if (waits) return;
     }
-    if (compactRevision > 0) return this.#events.refused(watcher, new WatchCompactedError(compactRevision), response);
-    if (cause !== undefined) return this.#events.refused(watcher, cause, response);
+    if (compactRevision > 0) return this.#events.rejected(watcher, new WatchCompactedError(compactRevision), response);
+    if (cause !== undefined) return this.#events.rejected(watcher, cause, response);
     // Proxies cancel a watch without a reason when they lose their upstream watch.
     this.close();
     this.#events.lost(EtcdError.of('watchCanceled'));
@@ -246,37 +246,37 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
   /** Leaves a member that cannot serve, so that the watches resume at another. */
   silent(isAlive = false): void {
     const nowMs = performance.now();
-    const isNewStall = nowMs - this.#stall.notedMs > 2_000;
-    this.#stall = { notedMs: nowMs, endMs: isNewStall ? nowMs + compactedWaitMs : this.#stall.endMs };
-    if ((!isAlive && this.#events.endsOnCompaction !== true) || nowMs >= this.#stall.endMs) this.#leave();
-    else if (isNewStall) void this.#leaveIfResumable();
+    const isNewStall = nowMs - this.#stall.reportedMs > 2_000;
+    this.#stall = { reportedMs: nowMs, endMs: isNewStall ? nowMs + compactedWaitMs : this.#stall.endMs };
+    if ((!isAlive && this.#events.endsOnCompaction !== true) || nowMs >= this.#stall.endMs) this.#abandon();
+    else if (isNewStall) void this.#abandonIfResumable();
   }
 
   /** A defragmentation usually follows a compaction, and leaving for that short stall would end the idle watches. */
-  async #leaveIfResumable(): Promise<void> {
+  async #abandonIfResumable(): Promise<void> {
     const [oldest] = Array.from(this.#ids.keys(), ({ resumesAt }) => resumesAt).sort((a, b) => a.revision - b.revision);
-    if (oldest === undefined || !(await this.#isCompacted(oldest))) this.#leave();
+    if (oldest === undefined || !(await this.#isCompacted(oldest))) this.#abandon();
   }
 
-  #leave(): void {
-    if (this.#isOver) return;
+  #abandon(): void {
+    if (this.#isClosed) return;
     this.close();
     this.#events.lost(new EtcdError(grpcCode.unavailable, 'the server is not responding'));
   }
 
   ended(error: EtcdError | undefined): void {
-    if (this.#isOver) return;
-    if (error?.is('quotaExceeded')) return this.#refusedWhole(error);
-    this.#isOver = true;
+    if (this.#isClosed) return;
+    if (error?.is('quotaExceeded')) return this.#streamOverQuota(error);
+    this.#isClosed = true;
     clearTimeout(this.#quotaRetry);
     this.#events.lost(error);
   }
 
   /** A quota has refused the stream, and so each of its watches. To those that wait, that is a transient error. */
-  #refusedWhole(cause: EtcdError): void {
-    const refusal = { header: {}, watchId: allWatches, created: true, canceled: true, cancelReason: cause.text };
-    const response = decode(WatchResponse, encode(WatchResponse, refusal));
-    for (const [id, watcher] of [...this.#watchers]) if (!this.#isOver) this.#canceled(id, watcher, response);
+  #streamOverQuota(cause: EtcdError): void {
+    const rejection = { header: {}, watchId: allWatches, created: true, canceled: true, cancelReason: cause.text };
+    const response = decode(WatchResponse, encode(WatchResponse, rejection));
+    for (const [id, watcher] of [...this.#watchers]) if (!this.#isClosed) this.#canceled(id, watcher, response);
     this.ended(new EtcdError(cause.code, `no room: ${cause.text}`, { cause }));
   }
 }
@@ -284,16 +284,16 @@ export class WatchStream<Watcher extends StreamWatch> implements StreamEvents<Wa
 /** Returns the pause before the watches of a lost stream resume on a new one, or undefined if they cannot. */
 export function resumeDelayMs(cause: EtcdError | undefined, backoff: Backoff): number | undefined {
   // A server that stops may cancel its streams.
-  const isPassing = cause === undefined || cause.code === grpcCode.canceled || isTransient(cause);
-  if (!isPassing || isClientClosed(cause)) return undefined;
+  const isRetryable = cause === undefined || cause.code === grpcCode.canceled || isTransient(cause);
+  if (!isRetryable || isClientClosed(cause)) return undefined;
   // Always pause after a cancellation, to avoid a busy loop with a server that cancels every watch.
-  return cause?.is('watchCanceled') === true ? canceledMs : backoff.delayMs();
+  return cause?.is('watchCanceled') === true ? cancelDelayMs : backoff.delayMs();
 }
 
 const statusPattern = /^rpc error: code = \w+ desc = /;
 
 /** Converts a watch's cancel reason to an error. Returns undefined if the reason is empty. */
-export function refusalOf(cancelReason: string): EtcdError | undefined {
+export function cancelErrorOf(cancelReason: string): EtcdError | undefined {
   const text = cancelReason.replace(statusPattern, '');
   if (text === '') return undefined;
   const plain = new EtcdError(grpcCode.unknown, text);

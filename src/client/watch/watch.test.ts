@@ -141,11 +141,11 @@ test('many watches begin in one batch, on one stream', async () => {
 });
 
 test('one question finds the beginning of all watches of a turn, also if the first may not be read', async () => {
-  const asked: string[] = [];
+  const requested: string[] = [];
   const channel = new Channel({ endpoints: member.clientUrl });
   const call: typeof channel.call = (method, request, options) => {
     const key = new TextDecoder().decode((request as unknown as { key: Uint8Array }).key);
-    asked.push(key);
+    requested.push(key);
     return key === 'secret' ? Promise.reject(EtcdError.of('permissionDenied')) : channel.call(method, request, options);
   };
   await using client = new Etcd({ call, open: channel.open.bind(channel), close: () => channel.close() });
@@ -153,7 +153,7 @@ test('one question finds the beginning of all watches of a turn, also if the fir
   const watches = Array.from({ length: 50 }, (_, i) => client.watch(`open/${i}`));
   await rejects(secret.ready, /permission denied/);
   await Promise.all(watches.map(({ ready }) => ready));
-  deepEqual(asked, ['secret', 'open/0']);
+  deepEqual(requested, ['secret', 'open/0']);
   await etcd.put('open/49', 'x');
   deepEqual((await take(watches[49] as Watch, 1)).map(brief), ['put open/49 x']);
 });

@@ -7,7 +7,7 @@ import type { Keys } from '../kv/keys.js';
 import { revisionOf } from '../kv/requests.js';
 import type { Space } from '../kv/space.js';
 import { listenForAbort } from '../listen-for-abort.js';
-import { checkWatchOptions, refusePrefixOption } from '../mistyped-options.js';
+import { checkWatchOptions, rejectPrefixOption } from '../mistyped-options.js';
 import { explainTimeout, type Limits, signalOf } from '../time-limit.js';
 import { type Change, changeOf } from './change.js';
 import type { WatchHub } from './hub.js';
@@ -52,20 +52,20 @@ export class Watch<Value = Uint8Array> implements AsyncIterableIterator<Change<V
   constructor(hub: WatchHub, space: Space<never, Value>, keys: Keys, options: WatchOptions) {
     checkWatchOptions(options);
     const { revision, only, previous = false, signal } = options;
-    refusePrefixOption('watch', options);
+    rejectPrefixOption('watch', options);
     if (only !== undefined) checkOneOf('only', only, Object.keys(filters));
     this.#hub = hub;
     this.#space = space;
     this.#signal = signal;
-    const question = { ...space.span(keys), filters: only === undefined ? [] : filters[only], prevKv: previous };
-    this.#watcher = new Watcher(hub, question, revisionOf(revision) || undefined);
+    const spec = { ...space.span(keys), filters: only === undefined ? [] : filters[only], prevKv: previous };
+    this.#watcher = new Watcher(hub, spec, revisionOf(revision) || undefined);
     this.#watcher.waitsForRoom = options.waitsForRoom;
     if (signal?.aborted) this.#watcher.close(signal.reason);
     else {
       if (signal !== undefined) listenForAbort(signal, this.#abort);
       hub.add(this.#watcher);
-      const late = signalOf({ timeoutMs: options.timeoutMs });
-      if (late !== undefined) abortable(this.ready, late).catch((cause: unknown) => this.#end(cause));
+      const timeout = signalOf({ timeoutMs: options.timeoutMs });
+      if (timeout !== undefined) abortable(this.ready, timeout).catch((cause: unknown) => this.#end(cause));
     }
   }
 

@@ -22,7 +22,7 @@ export interface WatcherHost {
 
 export interface WatchSpec extends Span, Pick<WatchCreateRequest, 'filters' | 'prevKv'> {}
 
-const heldBytesMax = 4 << 20;
+const bufferedBytesMax = 4 << 20;
 /** The memory overhead of an event, excluding its keys and values. */
 const eventBytes = 200;
 
@@ -41,8 +41,8 @@ export class Watcher {
   /** The latest event, held back until it is known whether it is the last of its revision. */
   #latest: Event | undefined;
   #revision = 0;
-  readonly #goals = new RevisionWaiters();
-  #heldBytes = 0;
+  readonly #waiters = new RevisionWaiters();
+  #bufferedBytes = 0;
   #isFull = false;
   /** True if it was given a revision, or resumes. */
   #mayHaveHistory: boolean;
@@ -50,8 +50,8 @@ export class Watcher {
   #discarded: ReportedEvent | undefined;
   /** Resolves to the start revision once the server has created the watch. */
   readonly begun: Promise<number>;
-  #begin: (revision: number) => void = () => {};
-  #refuse: (cause: unknown) => void = () => {};
+  #resolveStart: (revision: number) => void = () => {};
+  #rejectStart: (cause: unknown) => void = () => {};
 
   constructor(host: WatcherHost, question: WatchSpec, revision: number | undefined) {
     this.host = host;
@@ -60,8 +60,8 @@ export class Watcher {
     this.#mayHaveHistory = revision !== undefined;
     if (revision !== undefined) this.#position = new Position(revision);
     this.begun = new Promise((resolve, reject) => {
-      this.#begin = resolve;
-      this.#refuse = reject;
+      this.#resolveStart = resolve;
+      this.#rejectStart = reject;
     });
     // Most callers never await `begun`. They get the error from their next read.
     this.begun.catch(() => {});
@@ -97,24 +97,24 @@ export class Watcher {
 
   /** Whether a `reached` call is pending. Its revision may have no event for this watch. */
   get needsProgress(): boolean {
-    return this.#goals.areOpen;
+    return this.#waiters.hasWaiters;
   }
 
   /** Resolves when the reader is done with all events up to a revision. */
   async reached(revision: number, signal: AbortSignal | undefined): Promise<void> {
-    if (revision > this.#revision || this.wasReset) await this.#goals.wait(revision, signal);
+    if (revision > this.#revision || this.wasReset) await this.#waiters.wait(revision, signal);
   }
 
   /** Advances the processed revision. A consumer that requests the next event has finished with all earlier ones. */
-  #readerIsHere(): void {
+  #markProcessed(): void {
     const next = (this.#discarded ?? this.#events.first)?.event.kv?.modRevision ?? this.#position?.next ?? 1;
     this.#revision = next - 1;
-    this.#goals.reached(this.#revision);
+    this.#waiters.reached(this.#revision);
   }
 
   /** Builds the request that starts or resumes the watch at its current position. */
   request(watchId: number): Init<WatchCreateRequest> {
-    this.#position?.begin();
+    this.#position?.restart();
     // etcd would send 1,000 revisions of history in one response. But its work for a fragment grows with the square of
     // the events, so a watch that starts now does without.
     const fragment = this.#mayHaveHistory;
@@ -125,7 +125,7 @@ export class Watcher {
   }
 
   created(): void {
-    this.#begin(this.#position?.next ?? 0);
+    this.#resolveStart(this.#position?.next ?? 0);
   }
 
   receive(response: WatchResponse): void {
@@ -135,8 +135,8 @@ export class Watcher {
     }
     const isComplete = this.#latest !== undefined && revisionOf(this.#latest) < (this.#position?.next ?? 0);
     if (isComplete) this.#pushLatest(true);
-    if (this.#events.isAwaited) this.#readerIsHere();
-    if (this.#heldBytes <= heldBytesMax || this.#isFull) return;
+    if (this.#events.hasReader) this.#markProcessed();
+    if (this.#bufferedBytes <= bufferedBytesMax || this.#isFull) return;
     this.#isFull = true;
     this.host.detach(this);
   }
@@ -147,16 +147,16 @@ export class Watcher {
   }
 
   #push(event: Event, isLast: boolean): void {
-    this.#heldBytes += sizeOf(event);
+    this.#bufferedBytes += sizeOf(event);
     this.#events.push({ event, isLast });
   }
 
   /** Resolves to the next event, or to undefined after the end. */
   async next(): Promise<ReportedEvent | undefined> {
-    this.#readerIsHere();
+    this.#markProcessed();
     const reported = await this.#events.next();
     if (reported === undefined) return undefined;
-    this.#heldBytes -= sizeOf(reported.event);
+    this.#bufferedBytes -= sizeOf(reported.event);
     if (this.#isFull && this.#events.size === 0) {
       this.#isFull = false;
       if (!this.hasEnded) this.host.attach(this);
@@ -167,23 +167,23 @@ export class Watcher {
   /** Fails the watch. The consumer gets the buffered events, and then the error. */
   fail(cause: unknown): void {
     this.wasReset = cause instanceof HistoryResetError;
-    this.#refuse(cause);
-    this.#goals.end(cause);
+    this.#rejectStart(cause);
+    this.#waiters.end(cause);
     this.#pushLatest(false);
     this.#events.end(cause);
   }
 
   /** Closes the watch and discards its buffered events. A pending read rejects with `cause`, if given. */
   close(cause?: unknown): void {
-    this.#refuse(cause ?? closed());
-    this.#goals.end(cause ?? closed());
+    this.#rejectStart(cause ?? closedError());
+    this.#waiters.end(cause ?? closedError());
     this.#discarded ??= this.#events.first;
     this.#events.clear();
     this.#events.end(cause);
   }
 }
 
-const closed = () => new Error('the watch was closed');
+const closedError = () => new Error('the watch was closed');
 
 const revisionOf = ({ kv }: Event) => kv?.modRevision ?? 0;
 

@@ -14,7 +14,7 @@ import { existsSync, linkSync, readdirSync, rmSync, statSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { uint64Of } from '../../base/bytes.js';
 import { isBug } from '../../base/check.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { printBytes, printDuration } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
 import { shellCommand } from '../../base/shell-word.js';
@@ -27,7 +27,7 @@ import { replayMembers } from '../../member/records/trusted-members.js';
 import { stateFits } from '../../member/resources/state-size.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import { BoltFile } from '../../wire/bolt/bolt-file.js';
-import { BoltFault } from '../../wire/bolt/format.js';
+import { BoltError } from '../../wire/bolt/format.js';
 import type { OpenWal } from '../../wire/wal/open.js';
 import { snapDbName } from '../../wire/wal/snap-file.js';
 import { DamagedFile } from '../damage.js';
@@ -40,7 +40,7 @@ import { identityOf, recoveredOf } from '../member-log.js';
 import { renameNow, syncFolderNow } from '../platform.js';
 import { reportProgress } from '../progress-channel.js';
 import { freeBytesOf } from '../values/held-files.js';
-import { folderInUse, settleReplacement } from '../values/replacement.js';
+import { folderInUse, recoverReplacement } from '../values/replacement.js';
 import { checkCatalog } from '../values/stopped-catalog.js';
 import { openStoredValues, type StoredValues } from '../values/stored-values.js';
 import { logExists } from '../wal.js';
@@ -50,7 +50,7 @@ import { metaRecord } from './rewritten-database.js';
 import { newestSnapshot, openStoppedLog } from './stopped-log.js';
 import { onFatal, rejectOnWriteFailure, writeFailure } from './tool-failure.js';
 
-interface Conversion extends V2Options {
+interface ConversionOptions extends V2Options {
   readonly dataDir: string;
   /** The WAL directory. */
   readonly walDir: string;
@@ -66,14 +66,14 @@ const progressEveryMs = 2000;
 const spareBytes = 8 << 20;
 
 /** Converts a locked directory that contains etcd's database. If this fails, etcd can still use the directory. */
-export async function convertFromEtcd(conversion: Conversion): Promise<void> {
+export async function convertFromEtcd(conversion: ConversionOptions): Promise<void> {
   const { dataDir, walDir } = conversion;
   // Releases with formats 1 and 2 served a new etcd directory by replaying its log, and left etcd's database in place.
   const applied = checkCatalog(folderInUse(valuesFolderOf(dataDir)));
-  const ofEtcd = appliedInDatabase(dataDir);
-  if (applied > ofEtcd && ofEtcd > 0) keepOlderDatabase(conversion);
+  const etcdApplied = appliedInDatabase(dataDir);
+  if (applied > etcdApplied && etcdApplied > 0) keepOlderDatabase(conversion);
   // etcd creates its database before its log, and may have been killed in between.
-  if (applied > ofEtcd || (ofEtcd === 0 && !logExists(walDir))) blockEtcdStartup(dataDir);
+  if (applied > etcdApplied || (etcdApplied === 0 && !logExists(walDir))) blockEtcdStartup(dataDir);
   else await convertInPlace(conversion);
 }
 
@@ -81,7 +81,7 @@ export async function convertFromEtcd(conversion: Conversion): Promise<void> {
  * Preserves an outdated etcd database. Some runbooks restore by copying a backup over the database, so it may be the
  * only copy.
  */
-function keepOlderDatabase({ dataDir, log }: Conversion): void {
+function keepOlderDatabase({ dataDir, log }: ConversionOptions): void {
   const path = databaseIn(dataDir);
   const remedy = 'to restore a backup, use quorateutl snapshot restore';
   // A snapshot file has a SHA-256 hash after its pages.
@@ -90,9 +90,9 @@ function keepOlderDatabase({ dataDir, log }: Conversion): void {
       `${path} is a snapshot file, but this member has newer data; nothing was changed`,
       `move the file away; ${remedy}`,
     );
-  const kept = `${path}.ignored-${Date.now()}`;
-  if (!tryLink(path, kept)) copyDurably(path, kept);
-  log.warn('ignored an older etcd database', { path: kept, remedy });
+  const keptPath = `${path}.ignored-${Date.now()}`;
+  if (!tryLink(path, keptPath)) copyDurably(path, keptPath);
+  log.warn('ignored an older etcd database', { path: keptPath, remedy });
 }
 
 export function appliedInDatabase(dataDir: string): number {
@@ -100,13 +100,13 @@ export function appliedInDatabase(dataDir: string): number {
     const recorded = metaRecord(databaseIn(dataDir), appliedKey);
     return recorded === undefined ? 0 : uint64Of(recorded);
   } catch (cause) {
-    throw cause instanceof BoltFault ? new DamagedFile(databaseIn(dataDir), faultText(cause), { cause }) : cause;
+    throw cause instanceof BoltError ? new DamagedFile(databaseIn(dataDir), errorText(cause), { cause }) : cause;
   }
 }
 
-async function convertInPlace(conversion: Conversion): Promise<void> {
+async function convertInPlace(conversion: ConversionOptions): Promise<void> {
   const { dataDir, walDir, log } = conversion;
-  const beganMs = performance.now();
+  const startedMs = performance.now();
   reportProgress();
   const wal = openLog(conversion);
   // Lock the log, to detect a Go etcd that is running in another container and to keep one from starting.
@@ -115,26 +115,26 @@ async function convertInPlace(conversion: Conversion): Promise<void> {
   const [newValues, newOriginal] = [`${values}.new`, `${original}.new`];
   try {
     const hasV2 = checkV2Data(dataDir, recoveredOf(wal), conversion);
-    for (const left of [newValues, newOriginal]) rmSync(left, { recursive: true, force: true });
-    checkRoom(conversion, wal);
+    for (const leftover of [newValues, newOriginal]) rmSync(leftover, { recursive: true, force: true });
+    requireConversionSpace(conversion, wal);
     log.info('converting the data directory of etcd', { 'data-dir': dataDir });
-    await rejectOnWriteFailure(() => fill(newValues, conversion, { wal, hasV2 }));
+    await rejectOnWriteFailure(() => importValues(newValues, conversion, { wal, hasV2 }));
     copyOriginal(newOriginal, conversion, wal);
-    settleReplacement(values);
+    recoverReplacement(values);
     replaceFolder(newOriginal, original);
     replaceFolder(newValues, values);
     blockEtcdStartup(dataDir);
   } catch (cause) {
-    for (const left of [newValues, newOriginal]) rmSync(left, { recursive: true, force: true });
-    if (cause instanceof BoltFault) throw new DamagedFile(databaseIn(dataDir), faultText(cause), { cause });
+    for (const leftover of [newValues, newOriginal]) rmSync(leftover, { recursive: true, force: true });
+    if (cause instanceof BoltError) throw new DamagedFile(databaseIn(dataDir), errorText(cause), { cause });
     throw (isBug(cause) ? undefined : writeFailure(dataDir, cause)) ?? cause;
   } finally {
     lock.close();
   }
-  log.info('converted the data directory of etcd', { took: printDuration(performance.now() - beganMs) });
+  log.info('converted the data directory of etcd', { took: printDuration(performance.now() - startedMs) });
 }
 
-function openLog({ dataDir, walDir, budget }: Conversion): OpenWal {
+function openLog({ dataDir, walDir, budget }: ConversionOptions): OpenWal {
   if (!logExists(walDir)) {
     throw new Unservable(
       `the data directory has an etcd database, but there is no log in ${walDir}`,
@@ -163,7 +163,7 @@ const lastSegmentOf = ({ tail }: OpenWal): string => tail.segments.at(-1)?.name 
  * Checks for enough free space. The values need about as much as the database's entries. Only the original files that
  * will change are copied.
  */
-function checkRoom({ dataDir, walDir }: Conversion, wal: OpenWal): void {
+function requireConversionSpace({ dataDir, walDir }: ConversionOptions, wal: OpenWal): void {
   const isOnOtherDisk = statSync(walDir).dev !== statSync(dataDir).dev;
   const copied = isOnOtherDisk ? wal.tail.segments.map(({ name }) => name) : [lastSegmentOf(wal)];
   const logBytes = copied.reduce((bytes, name) => bytes + statSync(join(walDir, name)).size, 0);
@@ -192,9 +192,9 @@ function contentBytesOf(path: string): number {
   }
 }
 
-async function fill(
+async function importValues(
   folder: string,
-  conversion: Conversion,
+  conversion: ConversionOptions,
   { wal, hasV2 }: { readonly wal: OpenWal; readonly hasV2: boolean },
 ): Promise<void> {
   const { dataDir, walDir, log } = conversion;
@@ -220,17 +220,17 @@ async function fill(
         databaseIn(dataDir),
         `it stops at entry ${applied}, but the log begins after entry ${index}`,
       );
-    if (conversion.forceNewCluster !== true) refuseTooOld(values, dataDir, wal);
+    if (conversion.forceNewCluster !== true) rejectTooOld(values, dataDir, wal);
     if (hasV2)
       await importV2Data({ dataDir, log: recoveredOf(wal), self: identityOf(wal).memberId }, values, conversion);
-    refuseTooLarge(values, conversion);
+    rejectTooLarge(values, conversion);
   } finally {
     await values.close();
   }
   syncFolderNow(folder);
 }
 
-function refuseTooLarge(values: StoredValues, { dataDir, budget }: Conversion): void {
+function rejectTooLarge(values: StoredValues, { dataDir, budget }: ConversionOptions): void {
   if (stateFits(values, unreservedShare * budget.stateBytes)) return;
   throw new Unservable(
     `the keys, revisions and leases in ${dataDir} do not fit in the memory limit of ${printBytes(budget.limitBytes)}; nothing was changed`,
@@ -239,7 +239,7 @@ function refuseTooLarge(values: StoredValues, { dataDir, budget }: Conversion): 
 }
 
 /** Refuses a 3.4 cluster, whose members would stop permanently at the first entry that a later version proposes. */
-function refuseTooOld(values: StoredValues, dataDir: string, { entries }: OpenWal): void {
+function rejectTooOld(values: StoredValues, dataDir: string, { entries }: OpenWal): void {
   const members = new MembershipStore(Number.POSITIVE_INFINITY);
   loadMembers(values, members);
   const applied = readRecordedNumber(values, appliedKey);
@@ -255,7 +255,7 @@ function refuseTooOld(values: StoredValues, dataDir: string, { entries }: OpenWa
 }
 
 /** Copies etcd's files. Immutable files are hard-linked, so they take no extra space. */
-function copyOriginal(to: string, { dataDir, walDir }: Conversion, wal: OpenWal): void {
+function copyOriginal(to: string, { dataDir, walDir }: ConversionOptions, wal: OpenWal): void {
   const snap = snapFolderOf(dataDir);
   const files = {
     snap: readdirSync(snap)

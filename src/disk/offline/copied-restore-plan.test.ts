@@ -21,14 +21,14 @@ function* allFacts(): Generator<CopiedRestoreFacts> {
 test('the state that is kept belongs to the log, and a log with foreign segments is refused', () => {
   for (const facts of allFacts()) {
     const [plan, { segment }] = [planCopiedRestore(facts), facts];
-    const why = JSON.stringify(facts);
+    const reason = JSON.stringify(facts);
     const hasMovedOn = !segment.isUnused && [facts.database, facts.values].every((index = 900) => index === 900);
-    if (segment.later === 'foreign' && !hasMovedOn) deepEqual(plan, { do: 'refuse', why: 'mixedLog' }, why);
-    else if (segment.later !== 'none') equal(plan.do, 'nothing', why);
+    if (segment.later === 'foreign' && !hasMovedOn) deepEqual(plan, { do: 'refuse', reason: 'mixedLog' }, reason);
+    else if (segment.later !== 'none') equal(plan.do, 'nothing', reason);
     if (plan.do === 'keep')
-      ok((facts[plan.state] ?? 0) >= restoredIndex && (facts[plan.state] ?? 0) <= segment.lastIndex, why);
+      ok((facts[plan.state] ?? 0) >= restoredIndex && (facts[plan.state] ?? 0) <= segment.lastIndex, reason);
     if (plan.do === 'nothing' && segment.later === 'none' && segment.isUnused)
-      ok(Math.max(facts.database ?? 0, facts.values ?? 0) <= restoredIndex, why);
+      ok(Math.max(facts.database ?? 0, facts.values ?? 0) <= restoredIndex, reason);
   }
 });
 

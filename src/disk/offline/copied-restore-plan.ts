@@ -37,7 +37,7 @@ export type CopiedRestorePlan =
   | { readonly do: 'nothing' }
   /** Sets aside whatever does not belong to this state. */
   | { readonly do: 'keep'; readonly state: 'database' | 'values' }
-  | { readonly do: 'refuse'; readonly why: 'mixedLog' | 'oldState' };
+  | { readonly do: 'refuse'; readonly reason: 'mixedLog' | 'oldState' };
 
 export function planCopiedRestore(facts: CopiedRestoreFacts): CopiedRestorePlan {
   const { segment, database, values } = facts;
@@ -45,14 +45,14 @@ export function planCopiedRestore(facts: CopiedRestoreFacts): CopiedRestorePlan 
   // A member whose state is past the first segment has written the later ones itself. A break there is only damage.
   const isInFirst = (applied = Number.POSITIVE_INFINITY) => applied <= lastIndex;
   if (later === 'foreign' && (isUnused || isInFirst(database) || isInFirst(values)))
-    return { do: 'refuse', why: 'mixedLog' };
+    return { do: 'refuse', reason: 'mixedLog' };
   if (later !== 'none' || facts.isSnapshotFile) return { do: 'nothing' };
   const isAhead = (applied = 0) => applied > lastIndex;
   if (!isUnused) {
     // A member has run on the restored folder before it was copied.
-    const isOfLog = (applied = 0) => applied > restoredIndex && !isAhead(applied);
-    if (isOfLog(database) && isAhead(values)) return { do: 'keep', state: 'database' };
-    return isOfLog(values) && isAhead(database) ? { do: 'keep', state: 'values' } : { do: 'nothing' };
+    const matchesLog = (applied = 0) => applied > restoredIndex && !isAhead(applied);
+    if (matchesLog(database) && isAhead(values)) return { do: 'keep', state: 'database' };
+    return matchesLog(values) && isAhead(database) ? { do: 'keep', state: 'values' } : { do: 'nothing' };
   }
   if (database === restoredIndex && values === restoredIndex) {
     // The values are the result of an interrupted conversion, which begins again.
@@ -61,5 +61,5 @@ export function planCopiedRestore(facts: CopiedRestoreFacts): CopiedRestorePlan 
   }
   if (database === restoredIndex) return { do: 'keep', state: 'database' };
   if (values === restoredIndex) return { do: 'keep', state: 'values' };
-  return isAhead(database) || isAhead(values) ? { do: 'refuse', why: 'oldState' } : { do: 'nothing' };
+  return isAhead(database) || isAhead(values) ? { do: 'refuse', reason: 'oldState' } : { do: 'nothing' };
 }

@@ -16,8 +16,8 @@ import { failPowerAtEachCall, filesIn } from '../fixtures/power-failures.js';
 import { databaseIn } from '../go-data-dir.js';
 import { snapFolderOf, valuesFolderOf } from '../member-folders.js';
 import { restoredSegmentIn } from '../restored-log.js';
-import { refuseStaleLog } from '../stale-log.js';
-import { settleCopiedRestore } from './copied-restore.js';
+import { rejectStaleLog } from '../stale-log.js';
+import { resolveCopiedRestore } from './copied-restore.js';
 
 const home = mkdtempSync(join(tmpdir(), 'quorate-copied-'));
 const root = join(home, 'root');
@@ -51,10 +51,10 @@ async function served(write?: string): Promise<string> {
   return state;
 }
 
-async function refused(why: RegExp): Promise<void> {
+async function expectRejected(reason: RegExp): Promise<void> {
   const files = dataFiles();
   await rejects(served(), ({ message, whatToDo }: Unservable) => {
-    match(message, why);
+    match(message, reason);
     match(whatToDo, /move .*member out of the way/);
     return true;
   });
@@ -86,7 +86,7 @@ for (const restored of kinds) {
       ok(segments.length > 3);
       if (isPurged) for (const name of segments.slice(0, 2)) rmSync(join(wal, name));
       copyOver(sources.restored[restored]);
-      await refused(/mixes two histories.*nothing was changed/);
+      await expectRejected(/mixes two histories.*nothing was changed/);
     });
   }
 }
@@ -116,7 +116,7 @@ test('a restored log without its database is refused', async () => {
   stage(sources.old.etcd);
   equal(await served(), 'later');
   cpSync(sources.restored.etcd, dir, { recursive: true, filter: (path) => !path.endsWith('db') });
-  await refused(/is from a restore, but the data .* is from before it/);
+  await expectRejected(/is from a restore, but the data .* is from before it/);
 });
 
 for (const old of kinds)
@@ -126,7 +126,7 @@ for (const old of kinds)
       const walDir = join(root, 'wal');
       cpSync(join(dir, 'member', 'wal'), walDir, { recursive: true });
       copyOver(sources.restored[restored]);
-      return rejects(async () => refuseStaleLog(dir, walDir), /has the log from before the restore/);
+      return rejects(async () => rejectStaleLog(dir, walDir), /has the log from before the restore/);
     });
 
 test('a restored folder on which a member has run is recognized too', async () => {
@@ -136,7 +136,7 @@ test('a restored folder on which a member has run is recognized too', async () =
   cpSync(dir, tried, { recursive: true });
   stage(longLog);
   copyOver(tried);
-  await refused(/mixes two histories/);
+  await expectRejected(/mixes two histories/);
   stage(sources.old.etcd);
   copyOver(tried);
   equal(await served(), 'tried');
@@ -158,7 +158,7 @@ test("a break in a restored member's own log, before its state, is not taken for
   rmSync(join(wal, second));
   equal(restoredSegmentIn(wal)?.later, 'foreign');
   const files = dataFiles();
-  settleCopiedRestore({ dataDir: dir, walDir: '' }, silentLogger);
+  resolveCopiedRestore({ dataDir: dir, walDir: '' }, silentLogger);
   deepEqual(dataFiles(), files);
 });
 
@@ -180,7 +180,7 @@ test('after a power failure at any call, the restore is served and the old value
   const oldValues = filesIn(valuesFolderOf(dir));
   const { states } = await failPowerAtEachCall({
     root,
-    work: async () => settleCopiedRestore({ dataDir: dir, walDir: '' }, silentLogger),
+    work: async () => resolveCopiedRestore({ dataDir: dir, walDir: '' }, silentLogger),
     async check() {
       equal(await served(), 'backup');
       const kept = readdirSync(join(aside, '..')).map((name) => valuesFolderOf(join(aside, '..', name)));

@@ -26,11 +26,11 @@ import { type CopiedRestoreFacts, planCopiedRestore } from './copied-restore-pla
 const recordNames = ['identity', 'repair', 'conflict'];
 
 /** The directory must be locked. Throws `Unservable`, and changes nothing, if the restore cannot be served. */
-export function settleCopiedRestore(folders: MemberFolders, log: Logger): void {
+export function resolveCopiedRestore(folders: MemberFolders, log: Logger): void {
   const facts = factsOf(folders);
   if (facts === undefined) return;
   const plan = planCopiedRestore(facts);
-  if (plan.do === 'refuse') throw refusal(folders, plan.why);
+  if (plan.do === 'refuse') throw mixedRestoreError(folders, plan.reason);
   const path = plan.do === 'keep' ? setOldFilesAside(folders.dataDir, plan.state, facts) : undefined;
   if (path !== undefined)
     log.warn('found a restore that was copied over older data; serving the restore', { 'older-data': path });
@@ -78,7 +78,7 @@ function setOldFilesAside(dataDir: string, kept: 'database' | 'values', facts: C
   const oldInSnap = readdirSync(snap).filter(isOld);
   const oldValueFiles = kept === 'values' ? unlistedFilesIn(values) : [];
   if (oldInSnap.length + oldValueFiles.length === 0 && !existsSync(join(member, 'conflict'))) return undefined;
-  const aside = vacantFolderIn(join(member, beforeRestoreName));
+  const aside = unusedFolderIn(join(member, beforeRestoreName));
   // A conversion would delete the files of an earlier one.
   const records = kept === 'database' ? [...recordNames, basename(etcdOriginalDir(dataDir))] : recordNames;
   moveEntries(member, join(aside, 'member'), (name) => records.includes(name));
@@ -96,16 +96,16 @@ function unlistedFilesIn(folder: string): string[] {
   return readdirSync(folder).filter((name) => name.endsWith('.values') && !listed.includes(name) && hasData(name));
 }
 
-function vacantFolderIn(parent: string): string {
+function unusedFolderIn(parent: string): string {
   let number = 1;
   while (existsSync(join(parent, String(number)))) number++;
   return join(parent, String(number));
 }
 
-function refusal(folders: MemberFolders, why: 'mixedLog' | 'oldState'): Unservable {
+function mixedRestoreError(folders: MemberFolders, reason: 'mixedLog' | 'oldState'): Unservable {
   const [member, logFolder] = [join(folders.dataDir, 'member'), logFolderOf(folders)];
   const found =
-    why === 'mixedLog'
+    reason === 'mixedLog'
       ? `the log in ${logFolder} mixes two histories: its first file is from a restore, and the others are from before it`
       : `the log in ${logFolder} is from a restore, but the data in ${snapFolderOf(folders.dataDir)} is from before it`;
   const old = folders.walDir === '' ? member : `${member} and the files in ${logFolder}`;

@@ -27,18 +27,18 @@ class DatabaseValues extends MemoryValues {
     const setRecord = (bucket: string, key: Bytes, value: Bytes) => {
       if (bucket === buckets.meta) this.setRecord(bucket, key, value);
     };
-    const reading = new DatabaseImport(this.#file, { append() {}, setRecord });
-    while (!reading.step(Number.POSITIVE_INFINITY));
+    const importer = new DatabaseImport(this.#file, { append() {}, setRecord });
+    while (!importer.step(Number.POSITIVE_INFINITY));
   }
 
   override scan(main: number, sub: number, endMain: number, visit: ValueVisitor): void {
-    let isWanted = true;
-    const append = (here: number, part: number, tombstone: boolean, value: Bytes) => {
-      if (!isWanted || here < main || (here === main && part < sub)) return;
-      isWanted = here < endMain && visit(here, part, tombstone, value, 0);
+    let wantsMore = true;
+    const append = (rowMain: number, rowSub: number, tombstone: boolean, value: Bytes) => {
+      if (!wantsMore || rowMain < main || (rowMain === main && rowSub < sub)) return;
+      wantsMore = rowMain < endMain && visit(rowMain, rowSub, tombstone, value, 0);
     };
-    const reading = new DatabaseImport(this.#file, { append, setRecord() {} });
-    while (isWanted && !reading.step(1 << 20));
+    const importer = new DatabaseImport(this.#file, { append, setRecord() {} });
+    while (wantsMore && !importer.step(1 << 20));
   }
 }
 

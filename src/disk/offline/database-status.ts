@@ -6,7 +6,7 @@ import { KeyState } from '../../mvcc/key-index.js';
 import { RevisionKey } from '../../mvcc/revision-bytes.js';
 import { BoltFile } from '../../wire/bolt/bolt-file.js';
 import type { BoltPage } from '../../wire/bolt/bolt-page.js';
-import { BoltFault } from '../../wire/bolt/format.js';
+import { BoltError } from '../../wire/bolt/format.js';
 import { KeyValue } from '../../wire/messages/key-value.js';
 import { decodeFailure } from '../../wire/proto/failure.js';
 import { checksum } from '../checksum.js';
@@ -22,7 +22,7 @@ export interface DatabaseStatus {
   readonly version: string;
 }
 
-/** Throws a `BoltFault` if the file is damaged or not a database. */
+/** Throws a `BoltError` if the file is damaged or not a database. */
 export function databaseStatus(path: string): DatabaseStatus {
   const source = new DatabaseFile(path);
   try {
@@ -36,7 +36,7 @@ function statusOf(file: BoltFile): DatabaseStatus {
   let hash = 0;
   let revision = 0;
   let version = '';
-  const keys = new Keys();
+  const keys = new KeyCounter();
   const content = file.buckets();
   while (content.next()) {
     const name = text(content.key());
@@ -48,32 +48,32 @@ function statusOf(file: BoltFile): DatabaseStatus {
       // Nested buckets are not hashed.
       if (cursor.isBucket) continue;
       hash = checksum(bytes, keyEnd, valueEnd, hash);
-      if (name === buckets.key) revision = keys.take(cursor.page);
+      if (name === buckets.key) revision = keys.add(cursor.page);
       else if (name === buckets.meta && equalBytes(cursor.key(), storageVersionKey)) version = text(cursor.value());
     }
   }
-  return { hash, revision, totalKeys: keys.alive, totalBytes: file.sizeBytes, version };
+  return { hash, revision, totalKeys: keys.liveKeys, totalBytes: file.sizeBytes, version };
 }
 
 /** Counts the live keys with a member's key index, which needs no object per key. */
-class Keys {
+class KeyCounter {
   readonly #index = new PagedKeyIndex();
   readonly #state = new KeyState();
   readonly #kv = new KeyValue();
   readonly #revision = new RevisionKey();
 
-  get alive(): number {
+  get liveKeys(): number {
     return this.#index.liveKeys;
   }
 
   /** Adds an entry and returns its revision. */
-  take({ bytes, keyStart, keyEnd, valueEnd, id }: BoltPage): number {
+  add({ bytes, keyStart, keyEnd, valueEnd, id }: BoltPage): number {
     const revision = this.#revision;
-    const fault = revision.read(bytes, keyStart, keyEnd);
-    if (fault !== undefined) throw new BoltFault(id, fault);
+    const problem = revision.read(bytes, keyStart, keyEnd);
+    if (problem !== undefined) throw new BoltError(id, problem);
     const kv = this.#kv;
     if (kv.decode(bytes, keyEnd, valueEnd) !== decodeFailure.none) {
-      throw new BoltFault(id, `cannot unmarshal the value of revision ${revision.main}`);
+      throw new BoltError(id, `cannot unmarshal the value of revision ${revision.main}`);
     }
     const state = this.#state;
     state.main = revision.main;

@@ -4,10 +4,10 @@ import type { MemberId } from '../../base/ids.js';
 import { Unservable } from '../../base/unservable.js';
 import { MembershipStore } from '../../cluster/store.js';
 import { forceSingleMember } from '../../member/log/force-new.js';
-import { carryV2Store } from '../../member/log/old-v2-store.js';
+import { migrateV2Store } from '../../member/log/old-v2-store.js';
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
 import { loadMembers } from '../../member/records/recorded-members.js';
-import { type History, hasOldClientData, trustMembers } from '../../member/records/trusted-members.js';
+import { type EtcdHistory, hasOldClientData, reconcileMembers } from '../../member/records/trusted-members.js';
 import { appliedKey, buckets, readRecordedNumber, termKey } from '../../mvcc/buckets.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import { databaseIn } from '../go-data-dir.js';
@@ -17,7 +17,7 @@ import { committed } from '../values/stored-values.js';
 import { snapshotAt } from './stopped-log.js';
 import type { Progress } from './verify/findings.js';
 
-function historyOf(dataDir: string, { snapshot, entries }: RecoveredLog): History {
+function historyOf(dataDir: string, { snapshot, entries }: RecoveredLog): EtcdHistory {
   return { image: snapshot.index === 0 ? 'fresh' : snapshotAt(snapFolderOf(dataDir), snapshot.index)?.data, entries };
 }
 
@@ -57,7 +57,7 @@ export async function importV2Data(
     );
   }
   const entries = log.entries.slice(0, log.entries.length - discarded);
-  carryV2Store(values, historyOf(dataDir, { ...log, entries }), entries.at(-1)?.index ?? index);
+  migrateV2Store(values, historyOf(dataDir, { ...log, entries }), entries.at(-1)?.index ?? index);
   await committed(values);
 }
 
@@ -76,7 +76,7 @@ export async function importGoState(
   if (applied < log.snapshot.index) return;
   const entries = log.entries.filter(({ index }) => index <= applied);
   // A member that has applied nothing yet gets its members from the log.
-  if (applied > 0) trustMembers(values, historyOf(dataDir, { ...log, entries }));
+  if (applied > 0) reconcileMembers(values, historyOf(dataDir, { ...log, entries }));
   values.setRecord(buckets.meta, appliedKey, uint64Bytes(applied));
   // etcd 3.4 does not record the term, and a restore leaves the backup's term.
   values.setRecord(buckets.meta, termKey, uint64Bytes(entries.at(-1)?.term ?? log.snapshot.term));

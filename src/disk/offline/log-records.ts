@@ -20,7 +20,7 @@ export function readLogRecords(directory: string, visitor: LogVisitor): void {
   for (const segment of segments) {
     const path = join(directory, segment.name);
     const { bytes, length } = disk.read(path, reader.bytes);
-    reader.sum = 0;
+    reader.crc = 0;
     reader.open(bytes, length, segment === segments.at(-1));
     visitor.file(path);
     for (let offset = 0; reader.next(); offset = reader.offset) if (!visitor.record(reader, offset)) return;

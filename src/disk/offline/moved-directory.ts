@@ -32,7 +32,7 @@ import { NodeDisk } from '../disk.js';
 import { blockEtcdStartup, isGoDataDir } from '../go-data-dir.js';
 import { logFolderOf, snapFolderOf } from '../member-folders.js';
 import { identityOf, recoveredOf } from '../member-log.js';
-import { isVacant, makeDirectory } from '../new-directory.js';
+import { createDataDir, isEmptyDir } from '../new-directory.js';
 import { syncFolderNow } from '../platform.js';
 import { writeDump } from '../snapshot-file.js';
 import { logExists } from '../wal.js';
@@ -42,7 +42,7 @@ import { copyValues } from './scratch-values.js';
 import { newestSnapshot, openStoppedLog } from './stopped-log.js';
 import type { Progress } from './verify/findings.js';
 
-export interface MoveOptions {
+export interface ConvertOptions {
   readonly from: string;
   /** The WAL directory of `from`. Empty if it is inside the data directory. */
   readonly walDir: string;
@@ -53,7 +53,7 @@ export interface MoveOptions {
   readonly servesV2?: boolean;
 }
 
-export interface MovedDirectory {
+export interface ConvertedDirectory {
   readonly identity: WalMetadata;
   /** The last entry applied to the values. The server applies the rest of the log at startup. */
   readonly applied: number;
@@ -65,14 +65,14 @@ export interface MovedDirectory {
 }
 
 /** Converts an etcd directory for Quorate. On failure, it cleans up and rejects with a one-line reason. */
-export async function adopt(options: MoveOptions): Promise<MovedDirectory> {
+export async function adopt(options: ConvertOptions): Promise<ConvertedDirectory> {
   if (!isGoDataDir(options.from)) throw new Error(`${options.from} is not a Go etcd data directory`);
-  return move(options, async (log, folders, dataDir) => {
+  return convertDirectory(options, async (log, folders, dataDir) => {
     const hasV2 = checkV2Data(options.from, recoveredOf(log), options);
     recordFormat(dataDir);
     blockEtcdStartup(dataDir);
-    const place = { dataDir: options.from, scratch: folders.values };
-    const values = await copyValues(place, recoveredOf(log), options.progress);
+    const paths = { dataDir: options.from, scratch: folders.values };
+    const values = await copyValues(paths, recoveredOf(log), options.progress);
     try {
       const source = { dataDir: options.from, log: recoveredOf(log), self: identityOf(log).memberId };
       if (hasV2) await importV2Data(source, values, {});
@@ -84,9 +84,9 @@ export async function adopt(options: MoveOptions): Promise<MovedDirectory> {
 }
 
 /** Like `adopt`, but from Quorate to Go etcd. */
-export async function exportDirectory(options: MoveOptions): Promise<MovedDirectory> {
+export async function exportDirectory(options: ConvertOptions): Promise<ConvertedDirectory> {
   if (isGoDataDir(options.from)) throw new Error(`${options.from} is already a Go etcd data directory`);
-  return move(options, async (log, folders) => {
+  return convertDirectory(options, async (log, folders) => {
     const values = await copyValues({ dataDir: options.from, scratch: folders.values }, recoveredOf(log));
     try {
       // Later entries stay in the log, and etcd applies them itself.
@@ -104,7 +104,7 @@ export async function exportDirectory(options: MoveOptions): Promise<MovedDirect
   });
 }
 
-type State = Pick<MovedDirectory, 'applied' | 'clusterVersion' | 'hasV2Store' | 'sizeBytes'> & {
+type State = Pick<ConvertedDirectory, 'applied' | 'clusterVersion' | 'hasV2Store' | 'sizeBytes'> & {
   /** The snapshot at which the new directory's log starts. */
   readonly snapshot?: Snapshot;
 };
@@ -122,8 +122,8 @@ function stateOf(values: ValueStore): State {
 type Convert = (log: OpenWal, folders: DataDirectory, dataDir: string) => Promise<State>;
 
 /** Creates the target directory. `convert` writes the state and returns a summary of it. */
-async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promise<MovedDirectory> {
-  if (!isVacant(to)) throw new Error(`${to} is not empty`);
+async function convertDirectory({ from, walDir, to }: ConvertOptions, convert: Convert): Promise<ConvertedDirectory> {
+  if (!isEmptyDir(to)) throw new Error(`${to} is not empty`);
   const directory = logFolderOf({ dataDir: from, walDir });
   if (!logExists(directory)) throw new Error(`there is no log in ${directory}: pass the member's --wal-dir`);
   const payloads = isGoDataDir(from) ? withoutPayloads : undefined;
@@ -132,20 +132,20 @@ async function move({ from, walDir, to }: MoveOptions, convert: Convert): Promis
   const fill = async (unfinished: string): Promise<State> => {
     const folders = makeDataDirectory(new NodeDisk(), unfinished);
     const state = await convert(log, folders, unfinished);
-    const done = state.applied;
+    const applied = state.applied;
     const last = lastOf(log);
-    if (done < log.snapshot.index || done > last)
+    if (applied < log.snapshot.index || applied > last)
       throw new Error(
-        `the database is at entry ${done}, which is outside the log's range of ${log.snapshot.index} to ${last}`,
+        `the database is at entry ${applied}, which is outside the log's range of ${log.snapshot.index} to ${last}`,
       );
     copyFiles(snapFolderOf(from), folders.snap, (name) => name.endsWith('.snap'));
-    if (state.snapshot !== undefined && done > 0) await writeLogFrom(state.snapshot, log, folders);
+    if (state.snapshot !== undefined && applied > 0) await writeLogFrom(state.snapshot, log, folders);
     else copyFiles(directory, folders.wal, (name) => parseSegmentName(name) !== undefined);
     syncFolderNow(dirname(folders.wal));
     return state;
   };
   // Take the ownership from `member/`, because its parent may belong to another user.
-  const state = await makeDirectory(to, fill, join(from, 'member'));
+  const state = await createDataDir(to, fill, join(from, 'member'));
   return { identity: identityOf(log), ...state, clusterVersion: highestVersion(state, log), last: lastOf(log) };
 }
 

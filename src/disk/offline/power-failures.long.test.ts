@@ -27,7 +27,7 @@ import { diskStorage } from '../disk-storage.js';
 import { failPowerAtEachCall, filesIn, type PowerFailures } from '../fixtures/power-failures.js';
 import { hasGoDatabase } from '../go-data-dir.js';
 import { valuesFolderOf } from '../member-folders.js';
-import { refuseUnfinished } from '../new-directory.js';
+import { rejectUnfinished } from '../new-directory.js';
 import { nodeIo } from '../node-io.js';
 import { catalogIn, lmdbCatalogIn } from '../values/catalog-entries.js';
 import { readCatalog } from '../values/stopped-catalog.js';
@@ -191,7 +191,7 @@ const revert: Scenario = async () => {
     async check({ isAfterEnd, reset }) {
       ok(typeof next() === 'string', 'it can go on');
       ok(!isAfterEnd || next() === 'none', "etcd's files are durable");
-      if (next() === 'finish') throws(() => refuseUnfinished(dataDir), /interrupted/);
+      if (next() === 'finish') throws(() => rejectUnfinished(dataDir), /interrupted/);
       else equal(await start(), content);
       reset();
       await work();

@@ -8,7 +8,7 @@ import { NodeDisk } from '../disk.js';
 export class ReadOnlyDisk extends NodeDisk {
   override open(path: string): DiskFile {
     const sizeBytes = this.io.statNow(path)?.sizeBytes ?? 0;
-    const soon = (done: Done) => this.soon(() => done(undefined));
+    const soon = (done: Done) => this.defer(() => done(undefined));
     return {
       path,
       sizeBytes,
@@ -27,14 +27,14 @@ export class ReadOnlyDisk extends NodeDisk {
   override syncDirectoryNow(): void {}
 
   override rename(_from: string, _to: string, done: Done): void {
-    this.soon(() => done(undefined));
+    this.defer(() => done(undefined));
   }
 
   override remove(_path: string, done: Done): void {
-    this.soon(() => done(undefined));
+    this.defer(() => done(undefined));
   }
 
   override syncDirectory(_path: string, done: Done): void {
-    this.soon(() => done(undefined));
+    this.defer(() => done(undefined));
   }
 }

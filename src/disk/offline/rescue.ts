@@ -30,7 +30,7 @@ import { hashOf } from './database-hash.js';
 import { salvageValues } from './salvage.js';
 import { copyValues } from './scratch-values.js';
 import { newestSnapshot, openStoppedLog } from './stopped-log.js';
-import { NoRoom, onFatal, rejectOnWriteFailure } from './tool-failure.js';
+import { NoSpaceError, onFatal, rejectOnWriteFailure } from './tool-failure.js';
 import type { Progress } from './verify/findings.js';
 
 export interface RescueOptions {
@@ -53,7 +53,7 @@ export interface RescueResult extends SavedSnapshot {
 }
 
 /** A placeholder identity for when the log is lost. A snapshot file does not record its member. */
-const anybody: WalMetadata = { memberId: 1n as MemberId, clusterId: 1n as ClusterId };
+const placeholderIdentity: WalMetadata = { memberId: 1n as MemberId, clusterId: 1n as ClusterId };
 
 /** Rejects if a part cannot be read and `despiteDamage` is not set. */
 export async function rescue(options: RescueOptions): Promise<RescueResult> {
@@ -74,9 +74,9 @@ interface Source {
 /** Hashes a stopped member's history, including the unapplied entries of its log. */
 export async function stoppedHash(dataDir: string, revision: number): Promise<KvHash | ErrorName> {
   const scratch = mkdtempSync(join(tmpdir(), 'quorateutl-'));
-  const nothing = { walDir: '', file: '', despiteDamage: false, progress() {} };
+  const defaults = { walDir: '', file: '', despiteDamage: false, progress() {} };
   try {
-    return await new Rescue({ ...nothing, dataDir }, join(scratch, 'values')).replay(async (_state, values) =>
+    return await new Rescue({ ...defaults, dataDir }, join(scratch, 'values')).replay(async (_state, values) =>
       hashOf(values, revision),
     );
   } finally {
@@ -103,7 +103,7 @@ class Rescue {
     const { file, progress } = this.#options;
     return this.replay(async (state, _values, last) => {
       const saved = await saveSnapshotFile(state.dump(), file, progress);
-      const uncommitted = state.fault === undefined ? Math.max(0, last - state.applied) : 0;
+      const uncommitted = state.error === undefined ? Math.max(0, last - state.applied) : 0;
       return { ...saved, lost: this.#lost, risks: this.#risks, uncommitted };
     });
   }
@@ -115,7 +115,7 @@ class Rescue {
     try {
       const state = new Replay({ identity, values, recovered, log: silentLogger });
       while (!state.step()) await nextTurn();
-      if (state.fault !== undefined) this.#lose(`the rest of the log: ${state.fault}`);
+      if (state.error !== undefined) this.#reportLoss(`the rest of the log: ${state.error}`);
       return await use(state, values, recovered.entries.at(-1)?.index ?? 0);
     } finally {
       await values.close();
@@ -125,8 +125,8 @@ class Rescue {
   #openLog(): { readonly identity: WalMetadata; readonly log: RecoveredLog } {
     const wal = logExists(this.#directory) ? this.#openWal() : `there is no log in ${this.#directory}`;
     if (typeof wal === 'string') {
-      this.#lose(`the log: ${wal}`);
-      return { identity: anybody, log: emptyLog };
+      this.#reportLoss(`the log: ${wal}`);
+      return { identity: placeholderIdentity, log: emptyLog };
     }
     return { identity: identityOf(wal), log: recoveredOf(wal) };
   }
@@ -134,11 +134,11 @@ class Rescue {
   /** Opens the log. Returns an error message if it is completely unreadable. */
   #openWal(): OpenWal | string {
     const newest = newestSnapshot(this.#snapFolder);
-    const whole = openStoppedLog(this.#directory, newest);
-    if (typeof whole !== 'string') return whole;
+    const fullLog = openStoppedLog(this.#directory, newest);
+    if (typeof fullLog !== 'string') return fullLog;
     const untilDamage = openStoppedLog(this.#directory, newest, true);
-    if (typeof untilDamage === 'string') return whole;
-    this.#lose(`the log after entry ${untilDamage.tail.lastIndex}, because of damage: ${whole}`);
+    if (typeof untilDamage === 'string') return fullLog;
+    this.#reportLoss(`the log after entry ${untilDamage.tail.lastIndex}, because of damage: ${fullLog}`);
     return untilDamage;
   }
 
@@ -148,26 +148,26 @@ class Rescue {
       values = await copyValues({ dataDir: this.#options.dataDir, scratch: this.#scratch }, log);
       // Scan everything now, while it is still possible to work around damage.
       if (this.#options.despiteDamage) values.scan(0, 0, Number.POSITIVE_INFINITY, () => true);
-      return { values, recovered: this.#beyond(values, log) };
+      return { values, recovered: this.#unappliedLog(values, log) };
     } catch (cause) {
       await values?.close();
-      if (!this.#options.despiteDamage || cause instanceof NoRoom) throw cause;
+      if (!this.#options.despiteDamage || cause instanceof NoSpaceError) throw cause;
       rmSync(this.#scratch, { recursive: true, force: true });
-      return this.#readAround(log, cause);
+      return this.#salvage(log, cause);
     }
   }
 
   /** Returns the log entries after the applied index, if there are any. */
-  #beyond(values: StoredValues, log: RecoveredLog): RecoveredLog {
+  #unappliedLog(values: StoredValues, log: RecoveredLog): RecoveredLog {
     const applied = readRecordedNumber(values, appliedKey);
     const last = log.entries.at(-1)?.index ?? log.snapshot.index;
     if (applied > 0 && applied < log.snapshot.index)
-      this.#lose(
+      this.#reportLoss(
         `all changes after entry ${applied}: the value store ends there, and the log continues after ${log.snapshot.index}`,
       );
     else if (applied <= last) return log;
     else if (log !== emptyLog)
-      this.#lose(`the end of the log: it stops at entry ${last}, but the value store is at entry ${applied}`);
+      this.#reportLoss(`the end of the log: it stops at entry ${last}, but the value store is at entry ${applied}`);
     const term = readRecordedNumber(values, termKey);
     const snapshot = { index: applied, term, confState: undefined };
     return { snapshot, hardState: { term, vote: noMember, commit: applied }, entries: [] };
@@ -177,23 +177,24 @@ class Rescue {
    * Works around damaged values: replays the whole log if it was never truncated, and otherwise uses the readable
    * values.
    */
-  async #readAround(log: RecoveredLog, cause: unknown): Promise<Source> {
-    const whole = openStoppedLog(this.#directory, { index: 0, term: 0 }, true);
-    const hasAll = typeof whole !== 'string' && whole.entries[0]?.index === 1 && !isRestoredLog(this.#directory);
+  async #salvage(log: RecoveredLog, cause: unknown): Promise<Source> {
+    const fullLog = openStoppedLog(this.#directory, { index: 0, term: 0 }, true);
+    const isComplete =
+      typeof fullLog !== 'string' && fullLog.entries[0]?.index === 1 && !isRestoredLog(this.#directory);
     // Reading the log from the start can reveal damage before the newest snapshot.
-    const isCut = hasAll && whole.tail.lastIndex < (log.entries.at(-1)?.index ?? log.snapshot.index);
-    if (!hasAll || isCut || this.#lost.length > 0) {
-      const around = await this.#readableValues(log).catch((failure: unknown) => {
-        if (failure instanceof NoRoom) throw failure;
+    const isTruncated = isComplete && fullLog.tail.lastIndex < (log.entries.at(-1)?.index ?? log.snapshot.index);
+    if (!isComplete || isTruncated || this.#lost.length > 0) {
+      const salvaged = await this.#readableValues(log).catch((failure: unknown) => {
+        if (failure instanceof NoSpaceError) throw failure;
         return undefined;
       });
-      if (around !== undefined) return around;
+      if (salvaged !== undefined) return salvaged;
     }
-    if (!hasAll) throw cause;
-    if (isCut) this.#lose(`the values, and the log after entry ${whole.tail.lastIndex}`);
+    if (!isComplete) throw cause;
+    if (isTruncated) this.#reportLoss(`the values, and the log after entry ${fullLog.tail.lastIndex}`);
     return {
       values: openStoredValues(join(this.#scratch, 'replayed'), { onFatal }),
-      recovered: recoveredOf(whole),
+      recovered: recoveredOf(fullLog),
     };
   }
 
@@ -201,14 +202,14 @@ class Rescue {
   async #readableValues(log: RecoveredLog): Promise<Source> {
     const place = { dataDir: this.#options.dataDir, scratch: this.#scratch };
     const hasLogAfter = (index: number) => log.snapshot.index <= index && index < (log.entries.at(-1)?.index ?? 0);
-    const { values, lost, risks, takesLog } = await salvageValues(place, hasLogAfter);
-    for (const what of lost) this.#lose(what);
+    const { values, lost, risks, canApplyLog: takesLog } = await salvageValues(place, hasLogAfter);
+    for (const what of lost) this.#reportLoss(what);
     this.#risks = risks;
-    if (!takesLog) this.#lose('the log, because it is unknown which of its entries the values include');
-    return { values, recovered: this.#beyond(values, takesLog ? log : emptyLog) };
+    if (!takesLog) this.#reportLoss('the log, because it is unknown which of its entries the values include');
+    return { values, recovered: this.#unappliedLog(values, takesLog ? log : emptyLog) };
   }
 
-  #lose(what: string): void {
+  #reportLoss(what: string): void {
     if (!this.#options.despiteDamage) throw new Error(`cannot read ${what}`);
     this.#lost.push(what);
   }

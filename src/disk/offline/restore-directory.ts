@@ -38,15 +38,15 @@ import { DatabaseFile } from '../database-file.js';
 import { NodeDisk } from '../disk.js';
 import { makeFolders } from '../make-folders.js';
 import { identityOf } from '../member-log.js';
-import { isVacant, makeDirectory, removeEmpty } from '../new-directory.js';
+import { createDataDir, isEmptyDir, removeEmpty } from '../new-directory.js';
 import { inheritOwner } from '../owner.js';
 import { importDatabase } from '../restore-values.js';
-import { digestFault, digestOf } from '../snapshot-digest.js';
+import { checkDigest, digestOf } from '../snapshot-digest.js';
 import { rowHeaderBytes } from '../values/block.js';
 import { freeBytesOf } from '../values/held-files.js';
 import { committed, openStoredValues } from '../values/stored-values.js';
 import { openStoppedLog } from './stopped-log.js';
-import { onFatal, requireRoom } from './tool-failure.js';
+import { onFatal, requireSpace } from './tool-failure.js';
 
 export interface RestoreOptions {
   readonly file: string;
@@ -75,18 +75,18 @@ const firstSegment = segmentName(0, 0);
 export async function restoreDirectory(options: RestoreOptions): Promise<string | undefined> {
   const { file, dataDir, walDir, log } = options;
   // A log inside `member/` is created along with that folder. Any other log is created directly at its final path.
-  const way = relative(dataDir, walDir);
-  const [top] = isAbsolute(way) ? [] : way.split(sep);
+  const walPath = relative(dataDir, walDir);
+  const [top] = isAbsolute(walPath) ? [] : walPath.split(sep);
   const isInside = top === 'member';
-  if (!isReadableAndVacant(dataDir, isInside ? undefined : top || firstSegment))
+  if (!isReadableAndEmpty(dataDir, isInside ? undefined : top || firstSegment))
     return `data-dir ${quote(dataDir)} not empty or could not be read`;
-  if (!isReadableAndVacant(walDir) && !isLeftover(options)) return `wal-dir ${quote(walDir)} exists`;
+  if (!isReadableAndEmpty(walDir) && !isLeftover(options)) return `wal-dir ${quote(walDir)} exists`;
   const fields = { path: file, 'wal-dir': walDir, 'data-dir': dataDir, 'snap-dir': `${dataDir}/member/snap` };
   log.info('restoring snapshot', fields);
-  await makeDirectory(dataDir, (path) => {
+  await createDataDir(dataDir, (path) => {
     const identity = identityFor(options);
-    if (isInside) return make({ ...options, dataDir: path, walDir: join(path, way) }, identity);
-    return inLogFolder(walDir, () => make({ ...options, dataDir: path }, identity));
+    if (isInside) return populate({ ...options, dataDir: path, walDir: join(path, walPath) }, identity);
+    return inLogFolder(walDir, () => populate({ ...options, dataDir: path }, identity));
   });
   log.info('restored snapshot', fields);
   return undefined;
@@ -94,21 +94,21 @@ export async function restoreDirectory(options: RestoreOptions): Promise<string 
 
 /** Runs `write`, which creates a log in `walDir`. On failure, removes only the files that it created. */
 async function inLogFolder(walDir: string, write: () => Promise<void>): Promise<void> {
-  const made = makeFolders(walDir);
+  const topmost = makeFolders(walDir);
   try {
     await write();
-    if (made === undefined) inheritOwner(join(walDir, firstSegment));
-    else inheritOwner(walDir, made);
+    if (topmost === undefined) inheritOwner(join(walDir, firstSegment));
+    else inheritOwner(walDir, topmost);
   } catch (cause) {
     for (const name of [firstSegment, ...temporaryNames]) rmSync(join(walDir, name), { force: true });
-    if (made !== undefined) removeEmpty(resolve(walDir), resolve(made));
+    if (topmost !== undefined) removeEmpty(resolve(walDir), resolve(topmost));
     throw cause;
   }
 }
 
-function isReadableAndVacant(path: string, allowed?: string): boolean {
+function isReadableAndEmpty(path: string, allowed?: string): boolean {
   try {
-    return isVacant(path, allowed);
+    return isEmptyDir(path, allowed);
   } catch {
     return false;
   }
@@ -123,8 +123,8 @@ function isLeftover(options: RestoreOptions): boolean {
   const log = openStoppedLog(options.walDir, undefined);
   if (typeof log === 'string' || log.tail.lastIndex > options.founders.length || log.hardState.term > term)
     return false;
-  const [found, wanted] = [identityOf(log), identityFor(options)];
-  return found.memberId === wanted.memberId && found.clusterId === wanted.clusterId;
+  const [found, expected] = [identityOf(log), identityFor(options)];
+  return found.memberId === expected.memberId && found.clusterId === expected.clusterId;
 }
 
 /** The ID of the cluster that a restore with these options creates. This reads the whole file. */
@@ -142,14 +142,14 @@ function identityFor(options: RestoreOptions): WalMetadata {
  */
 function originOf(options: RestoreOptions): Bytes {
   const digest = digestOf(options.file);
-  const fault = options.skipHashCheck ? undefined : digestFault(digest);
-  if (fault !== undefined) throw new Error(fault);
+  const problem = options.skipHashCheck ? undefined : checkDigest(digest);
+  if (problem !== undefined) throw new Error(problem);
   return concatBytes([digest.computed, utf8(`${options.bumpRevision} ${options.withoutAuth}`)]);
 }
 
-async function make(options: RestoreOptions, identity: WalMetadata): Promise<void> {
+async function populate(options: RestoreOptions, identity: WalMetadata): Promise<void> {
   const { dataDir, walDir, founders, log } = options;
-  requireRoomFor(options.file, dataDir);
+  requireSpaceFor(options.file, dataDir);
   const disk = new NodeDisk();
   const folders = makeDataDirectory(disk, dataDir);
   recordFormat(dataDir);
@@ -163,9 +163,9 @@ async function make(options: RestoreOptions, identity: WalMetadata): Promise<voi
       values.setRecord(buckets.auth, authEnabledKey, Uint8Array.of(0));
       log.info('disabled authentication');
     }
-    if (options.bumpRevision > 0) bump(values, options.bumpRevision, log);
+    if (options.bumpRevision > 0) bumpRevision(values, options.bumpRevision, log);
     addMembers(values, founders, { clusterId: identity.clusterId, log });
-    new Records(values).settle(readRecordedNumber(values, appliedKey));
+    new Records(values).checkUsable(readRecordedNumber(values, appliedKey));
     values.setRecord(buckets.meta, appliedKey, uint64Bytes(founders.length));
     values.setRecord(buckets.meta, termKey, uint64Bytes(term));
     values.setRecord(buckets.meta, confStateKey, encodeConfState(confState));
@@ -186,12 +186,12 @@ async function make(options: RestoreOptions, identity: WalMetadata): Promise<voi
 }
 
 /** A database of etcd may consist mostly of free pages, so its content is measured if the file itself would not fit. */
-function requireRoomFor(file: string, dataDir: string): void {
+function requireSpaceFor(file: string, dataDir: string): void {
   const source = new DatabaseFile(file);
   try {
     if (source.sizeBytes <= freeBytesOf(dataDir)) return;
     let bytes = 0;
-    const measuring = new DatabaseImport(new BoltFile(source), {
+    const importer = new DatabaseImport(new BoltFile(source), {
       append: (_main, _sub, _tombstone, value) => {
         bytes += rowHeaderBytes + value.length;
       },
@@ -199,8 +199,8 @@ function requireRoomFor(file: string, dataDir: string): void {
         bytes += key.length + value.length;
       },
     });
-    while (!measuring.step(Number.POSITIVE_INFINITY));
-    requireRoom(dataDir, bytes);
+    while (!importer.step(Number.POSITIVE_INFINITY));
+    requireSpace(dataDir, bytes);
   } finally {
     source.close();
   }
@@ -235,7 +235,7 @@ function addMembers(
 const bumpedRevisionMax = 9e15;
 
 /** Raises the revision, so that clients of the old cluster never see one of its revisions with a new meaning. */
-function bump(values: ValueStore, amount: number, log: Logger): void {
+function bumpRevision(values: ValueStore, amount: number, log: Logger): void {
   let latest = 0;
   values.scan(0, 0, Number.POSITIVE_INFINITY, (main) => {
     latest = main;

@@ -13,7 +13,7 @@
  */
 import { existsSync, lstatSync, readdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { compareVersions, parseVersion, shortVersion, type Version, versionText } from '../../cluster/version.js';
 import { hasGoDatabase } from '../go-data-dir.js';
 import { logFolderOf, valuesFolderOf } from '../member-folders.js';
@@ -23,18 +23,18 @@ import { folderInUse } from '../values/replacement.js';
 import { checkCatalog } from '../values/stopped-catalog.js';
 import { logExists } from '../wal.js';
 import { appliedInDatabase } from './conversion.js';
-import { exportDirectory, type MoveOptions } from './moved-directory.js';
+import { type ConvertOptions, exportDirectory } from './moved-directory.js';
 
 export interface RevertState {
   /** Who can run on `member`. `both`: it has an etcd database, but Quorate's values are newer. */
   readonly member: 'missing' | 'etcd' | 'quorate' | 'both';
   readonly hasExport: boolean;
-  readonly hasKept: boolean;
+  readonly hasQuorateCopy: boolean;
 }
 
-export type RevertStep = 'none' | 'export' | 'finish' | { readonly refusal: string };
+export type RevertStep = 'none' | 'export' | 'finish' | { readonly error: string };
 
-export function revertStep({ member, hasExport, hasKept }: RevertState): RevertStep {
+export function revertStep({ member, hasExport, hasQuorateCopy }: RevertState): RevertStep {
   switch (member) {
     case 'etcd':
       return 'none';
@@ -42,29 +42,29 @@ export function revertStep({ member, hasExport, hasKept }: RevertState): RevertS
     case 'quorate':
       return 'export';
     case 'both':
-      return { refusal: "has an etcd database that is older than Quorate's data: start Quorate on it once" };
+      return { error: "has an etcd database that is older than Quorate's data: start Quorate on it once" };
     case 'missing':
-      return hasExport && hasKept ? 'finish' : { refusal: "has no member's data" };
+      return hasExport && hasQuorateCopy ? 'finish' : { error: "has no member's data" };
   }
 }
 
-export interface LogPlaces {
+export interface LogLocations {
   readonly inMember: boolean;
   readonly besideMember: boolean;
 }
 
 /** Which log is the member's. The export rejects one that is older than the data. */
-export const logToRevert = ({ inMember, besideMember }: LogPlaces): keyof LogPlaces | 'none' =>
+export const logToRevert = ({ inMember, besideMember }: LogLocations): keyof LogLocations | 'none' =>
   inMember ? 'inMember' : besideMember ? 'besideMember' : 'none';
 
 const logName = 'wal';
-const keptName = 'member.quorate';
+const quorateCopyName = 'member.quorate';
 
 export function revertStateOf(dataDir: string): RevertState {
   return {
     member: ownerOf(dataDir),
     hasExport: hasGoDatabase(revertFolderOf(dataDir)),
-    hasKept: existsSync(dataDir) && readdirSync(dataDir).some((name) => name.startsWith(keptName)),
+    hasQuorateCopy: existsSync(dataDir) && readdirSync(dataDir).some((name) => name.startsWith(quorateCopyName)),
   };
 }
 
@@ -80,30 +80,30 @@ function ownerOf(dataDir: string): RevertState['member'] {
 export async function exportAside(
   dataDir: string,
   etcd: Version,
-  progress: MoveOptions['progress'],
+  progress: ConvertOptions['progress'],
 ): Promise<{ readonly kept: string; readonly hasV2Store: boolean }> {
   // The directory may have changed while this waited for the lock.
   if (revertStep(revertStateOf(dataDir)) !== 'export') throw new Error(`${dataDir} has changed; try again`);
   const logFolder = logFolderOf({ dataDir, walDir: '' });
-  const beside = join(dataDir, logName);
-  const log = logToRevert({ inMember: logExists(logFolder), besideMember: logExists(beside) });
+  const siblingLog = join(dataDir, logName);
+  const log = logToRevert({ inMember: logExists(logFolder), besideMember: logExists(siblingLog) });
   if (log === 'none')
     throw new Error(
       `there is no log in ${logFolder}. If the member keeps it elsewhere, use "quorateutl export" with --wal-dir instead`,
     );
   // A mount point cannot be renamed, and renaming a link would leave Quorate's log where etcd may look for its own.
-  if (log === 'besideMember' && (lstatSync(beside).isSymbolicLink() || isMountPoint(beside)))
+  if (log === 'besideMember' && (lstatSync(siblingLog).isSymbolicLink() || isMountPoint(siblingLog)))
     throw new Error(
-      `${beside} is a link or a mount point, so it cannot be replaced; nothing was changed. Use "quorateutl export" with --wal-dir instead`,
+      `${siblingLog} is a link or a mount point, so it cannot be replaced; nothing was changed. Use "quorateutl export" with --wal-dir instead`,
     );
   const to = revertFolderOf(dataDir);
   for (const name of ['member', logName, 'unfinished']) rmSync(join(to, name), { recursive: true, force: true });
-  const walDir = log === 'besideMember' ? beside : '';
+  const walDir = log === 'besideMember' ? siblingLog : '';
   const exporting = exportDirectory({ from: dataDir, walDir, to, progress });
   const { clusterVersion = '', hasV2Store } = await exporting.catch((cause: unknown) => {
-    if (log !== 'inMember' || !logExists(beside)) throw cause;
+    if (log !== 'inMember' || !logExists(siblingLog)) throw cause;
     const advice = `both hold a log; if the member runs with --wal-dir, move ${logFolder} aside`;
-    throw new Error(`${faultText(cause)}. ${logFolder} and ${beside} ${advice}`, { cause });
+    throw new Error(`${errorText(cause)}. ${logFolder} and ${siblingLog} ${advice}`, { cause });
   });
   const needed = parseVersion(clusterVersion);
   if (needed !== undefined && compareVersions(needed, etcd) > 0) {
@@ -116,7 +116,7 @@ export async function exportAside(
     renameNow(join(to, 'member', logName), join(to, logName));
     for (const folder of [join(to, 'member'), to]) syncFolderNow(folder);
   }
-  const kept = unusedPath(join(dataDir, keptName));
+  const kept = unusedPath(join(dataDir, quorateCopyName));
   renameNow(join(dataDir, 'member'), kept);
   syncFolderNow(dataDir);
   return { kept, hasV2Store };

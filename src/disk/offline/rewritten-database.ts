@@ -7,7 +7,7 @@ import { buckets } from '../../mvcc/buckets.js';
 import { BoltFile } from '../../wire/bolt/bolt-file.js';
 import { BoltPlan, BoltWriter } from '../../wire/bolt/bolt-writer.js';
 import { DatabaseFile } from '../database-file.js';
-import { UnfinishedFile } from '../unfinished-file.js';
+import { AtomicFile } from '../unfinished-file.js';
 import type { Progress } from './verify/findings.js';
 
 export interface MetaChange {
@@ -24,17 +24,17 @@ interface Sink {
 }
 
 export function rewriteDatabase(path: string, progress: Progress, change?: MetaChange): void {
-  const result = new UnfinishedFile(path, '.tmp');
+  const result = new AtomicFile(path, '.tmp');
   try {
     copy(path, result, progress, change);
     // The original is closed by now, because Windows cannot replace an open file.
     result.finish();
   } finally {
-    result.drop();
+    result.discard();
   }
 }
 
-function copy(path: string, result: UnfinishedFile, progress: Progress, change: MetaChange | undefined): void {
+function copy(path: string, result: AtomicFile, progress: Progress, change: MetaChange | undefined): void {
   const source = new DatabaseFile(path);
   try {
     const file = new BoltFile(source);
@@ -71,17 +71,17 @@ function walk(file: BoltFile, change: MetaChange | undefined, sink: Sink): void 
     const name = content.key().slice();
     sink.begin(name);
     // Insert the changed record in key order.
-    let left = text(name) === (change?.bucket ?? buckets.meta) ? change : undefined;
-    const place = (before?: Bytes) => {
-      if (left === undefined || (before !== undefined && compareBytes(before, left.key) < 0)) return false;
-      const { key, value } = left;
-      left = undefined;
+    let pending = text(name) === (change?.bucket ?? buckets.meta) ? change : undefined;
+    const insertChange = (before?: Bytes) => {
+      if (pending === undefined || (before !== undefined && compareBytes(before, pending.key) < 0)) return false;
+      const { key, value } = pending;
+      pending = undefined;
       if (value !== undefined) sink.entry(key, value);
       return before !== undefined && compareBytes(before, key) === 0;
     };
     const cursor = content.open();
-    while (cursor.next()) if (!place(cursor.key())) sink.entry(cursor.key(), cursor.value());
-    place();
+    while (cursor.next()) if (!insertChange(cursor.key())) sink.entry(cursor.key(), cursor.value());
+    insertChange();
   }
 }
 

@@ -12,9 +12,9 @@ import { join } from 'node:path';
 import { printBytes } from '../../base/go-text.js';
 import { buckets, savedIndexKey } from '../../mvcc/buckets.js';
 import { checkFormat, formatFileOf, oldLockOf, writeFormat } from '../data-format.js';
-import { hasGoDatabase, refuseFilledPlaceholder, restoreOldPlaceholder } from '../go-data-dir.js';
+import { hasGoDatabase, requireEmptyPlaceholder, restoreOldPlaceholder } from '../go-data-dir.js';
 import { beforeRestoreName, snapFolderOf, valuesFolderOf } from '../member-folders.js';
-import { nativeFault } from '../native-packages.js';
+import { checkNativePackage } from '../native-packages.js';
 import { nodeIo } from '../node-io.js';
 import { syncFolderNow } from '../platform.js';
 import { savedIndexIn } from '../saved-index.js';
@@ -64,9 +64,9 @@ export async function rollBack(options: VerifyOptions, format: OlderFormat): Pro
   const hasLockFolder = statSync(oldLock, { throwIfNoEntry: false })?.isDirectory() === true;
   const isOlder = (checkFormat(dataDir) ?? (hasLockFolder ? 3 : 2)) <= format && !existsSync(manifestIn(folder));
   if (isOlder && !hasGoDatabase(dataDir)) return void rollBackPlaceholder(dataDir);
-  refuseFilledPlaceholder(dataDir);
-  const obstacle = nativeFault('lmdb') ?? obstacleTo(options) ?? lackOfSpace(folderInUse(folder));
-  if (obstacle !== undefined) throw new Error(`${obstacle}; nothing was changed`);
+  requireEmptyPlaceholder(dataDir);
+  const problem = checkNativePackage('lmdb') ?? checkRollback(options) ?? checkSpace(folderInUse(folder));
+  if (problem !== undefined) throw new Error(`${problem}; nothing was changed`);
   const sizeBytes = await decompress(dataDir);
   await writeOldCatalog(folder, format);
   for (const path of [savedIndexIn(folder), `${savedIndexIn(folder)}.tmp`, manifestIn(folder)])
@@ -86,12 +86,12 @@ export async function rollBack(options: VerifyOptions, format: OlderFormat): Pro
 
 /** Prepares a locked directory for 0.3.0 and 0.4.0, which have this release's format but another placeholder. */
 export function rollBackPlaceholder(dataDir: string): void {
-  if (hasGoDatabase(dataDir)) throw new Error(`${needsNoRollback(dataDir)}; nothing was changed`);
-  refuseFilledPlaceholder(dataDir);
+  if (hasGoDatabase(dataDir)) throw new Error(`${noRollbackText(dataDir)}; nothing was changed`);
+  requireEmptyPlaceholder(dataDir);
   restoreOldPlaceholder(dataDir);
 }
 
-const needsNoRollback = (dataDir: string) => `${dataDir} contains a Go etcd database, which needs no rollback`;
+const noRollbackText = (dataDir: string) => `${dataDir} contains a Go etcd database, which needs no rollback`;
 
 async function decompress(dataDir: string): Promise<number> {
   const values = openStoppedValues(dataDir, 'undo');
@@ -143,7 +143,7 @@ function entriesIn(path: string): number {
  * Checks for free space first, because LMDB crashes on a full disk. The estimate allows for mostly empty pages, and for
  * the extra blocks of uncompressed files.
  */
-function lackOfSpace(folder: string): string | undefined {
+function checkSpace(folder: string): string | undefined {
   const files = readCatalog(folder).filter(({ index }) => index.dictionaryBytes > 0);
   const growth = files.reduce(
     (sum, { plainBytes, droppedBytes, length }) => sum + Math.max(0, 1.03 * (plainBytes - droppedBytes) - length),
@@ -161,9 +161,9 @@ function lackOfSpace(folder: string): string | undefined {
     : undefined;
 }
 
-function obstacleTo(options: VerifyOptions): string | undefined {
+function checkRollback(options: VerifyOptions): string | undefined {
   const { dataDir } = options;
-  if (hasGoDatabase(dataDir)) return needsNoRollback(dataDir);
+  if (hasGoDatabase(dataDir)) return noRollbackText(dataDir);
   const member = join(dataDir, 'member');
   const names = readdirSync(member).filter((name) => !name.startsWith('.'));
   if (names.includes('repair') || names.includes('replacing'))

@@ -77,7 +77,7 @@ function stage(t: TestContext, fileBytes = 1 << 20) {
       return {
         keys: keys.join(''),
         revisions,
-        takesLog: saved.takesLog,
+        takesLog: saved.canApplyLog,
         lost: saved.lost.join('\n'),
         risks: saved.risks.join('\n'),
       };

@@ -10,7 +10,7 @@
 import { existsSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { readAppliedRevision } from '../../member/applying/applied-revision.js';
-import { compareRevisions, type Position } from '../../member/repair/revisions.js';
+import { compareRevisions, type RowPosition } from '../../member/repair/revisions.js';
 import { appliedKey, buckets, finishedCompactionKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import { readCompactions, scheduleCompaction } from '../../mvcc/compaction.js';
 import { valuesFolderOf } from '../member-folders.js';
@@ -22,25 +22,25 @@ import { committed, openStoredValues, type StoredValues } from '../values/stored
 import { valueFileName } from '../values/value-file.js';
 import { salvagedFiles, valueFilesIn } from './salvaged-files.js';
 import type { ValuesPaths } from './scratch-values.js';
-import { onFatal, requireRoom } from './tool-failure.js';
+import { onFatal, requireSpace } from './tool-failure.js';
 
-export interface Salvaged {
+export interface SalvageResult {
   readonly values: StoredValues;
   /** One line for each part that could not be read. */
   readonly lost: readonly string[];
   /** One line for each way in which the values may be wrong as a result. */
   readonly risks: readonly string[];
   /** False if the values include an unknown part of the log, which must then not be applied to them. */
-  readonly takesLog: boolean;
+  readonly canApplyLog: boolean;
 }
 
 /** Tells whether the log has the entries that follow an index. */
 export type LogAfter = (index: number) => boolean;
 
-const ofLostChanges = 'may be missing, have an older value, or be back after a deletion';
+const riskText = 'may be missing, have an older value, or be back after a deletion';
 
 /** Rejects if the catalog cannot be read at all. */
-export async function salvageValues({ dataDir, scratch }: ValuesPaths, hasLogAfter: LogAfter): Promise<Salvaged> {
+export async function salvageValues({ dataDir, scratch }: ValuesPaths, hasLogAfter: LogAfter): Promise<SalvageResult> {
   const salvage = new Salvage(folderInUse(valuesFolderOf(dataDir)), openStoredValues(scratch, { onFatal }));
   try {
     await salvage.run(scratch, hasLogAfter);
@@ -51,15 +51,15 @@ export async function salvageValues({ dataDir, scratch }: ValuesPaths, hasLogAft
   }
 }
 
-class Salvage implements Salvaged {
+class Salvage implements SalvageResult {
   readonly lost: string[] = [];
   readonly risks: string[] = [];
-  takesLog = true;
-  #isCatalogWhole = true;
+  canApplyLog = true;
+  #isCatalogComplete = true;
   /** Later revisions are left to the log. */
   #revisionMax = Number.POSITIVE_INFINITY;
   /** The last row that was read, and whether anything after it was lost. */
-  #last: Position = { main: 0, sub: 0 };
+  #last: RowPosition = { main: 0, sub: 0 };
   #isInGap = false;
 
   constructor(
@@ -72,18 +72,18 @@ class Salvage implements Salvaged {
     let files = readCatalog(
       folder,
       (bucket, key, value) => values.setRecord(bucket, key, value),
-      (from, to) => this.#lose(catalogIn(folder), from, to),
+      (from, to) => this.#reportLoss(catalogIn(folder), from, to),
     );
     // The values are written twice, without compression: to the working copy, and to the snapshot file.
-    requireRoom(scratch, 2 * files.reduce((bytes, file) => bytes + file.plainBytes - file.droppedBytes, 0));
-    this.#isCatalogWhole = this.lost.length === 0 && files.every((file) => file.dropLists === file.dropListsFound);
-    if (!this.#isCatalogWhole) {
+    requireSpace(scratch, 2 * files.reduce((bytes, file) => bytes + file.plainBytes - file.droppedBytes, 0));
+    this.#isCatalogComplete = this.lost.length === 0 && files.every((file) => file.dropLists === file.dropListsFound);
+    if (!this.#isCatalogComplete) {
       files = salvagedFiles(folder, files);
       this.risks.push(
-        `leases, users, roles, alarms and v2 keys ${ofLostChanges}`,
+        `leases, users, roles, alarms and v2 keys ${riskText}`,
         'keys that were deleted and then compacted may be back, and compacted revisions may be readable in part',
       );
-      this.#meetLog(files, hasLogAfter);
+      this.#alignWithLog(files, hasLogAfter);
       this.#reportUnlisted(files);
       this.#repeatCompaction();
     }
@@ -93,46 +93,46 @@ class Salvage implements Salvaged {
     }
     if (this.#isInGap)
       this.risks.push(
-        `keys changed from revision ${Math.max(1, this.#last.main)} on ${ofLostChanges}, and these revisions may be used again`,
+        `keys changed from revision ${Math.max(1, this.#last.main)} on ${riskText}, and these revisions may be used again`,
       );
     await committed(values);
   }
 
   /** Decides where the values end and the log takes over. */
-  #meetLog(files: readonly ListedFile[], hasLogAfter: LogAfter): void {
+  #alignWithLog(files: readonly ListedFile[], hasLogAfter: LogAfter): void {
     const applied = readRecordedNumber(this.values, appliedKey);
     const revision = readAppliedRevision(this.values);
     const { scheduled, finished } = readCompactions(this);
-    if (applied === 0) this.takesLog = files.every(({ rows }) => rows === 0);
+    if (applied === 0) this.canApplyLog = files.every(({ rows }) => rows === 0);
     else if (!hasLogAfter(applied)) return;
     else if (revision === undefined)
       this.risks.push('if the catalog lost its last commits, their requests may have been applied twice');
     // A later compaction has dropped revisions that the entries would have to be applied to.
-    else if (Math.max(scheduled, finished) > revision) this.takesLog = false;
+    else if (Math.max(scheduled, finished) > revision) this.canApplyLog = false;
     else this.#revisionMax = revision;
   }
 
   #copy(file: ListedFile): void {
     const path = join(this.folder, valueFileName(file.number));
-    if (!existsSync(path)) return this.#loseRows(path, 0, file.length);
+    if (!existsSync(path)) return this.#reportLostRows(path, 0, file.length);
     const dropped = new Set(file.dropped);
     for (const { offset, end, rowsBefore, block } of listedBlocks(path, file)) {
-      if (block === undefined) this.#loseRows(path, offset, end);
+      if (block === undefined) this.#reportLostRows(path, offset, end);
       for (; block?.hasRow; block.next()) {
         const { main, sub, isTombstone } = block;
         if (main > this.#revisionMax || !this.#advance({ main, sub })) continue;
         // A dropped tombstone still has to delete the puts whose own drop was lost.
-        const isKept = !dropped.has(rowsBefore + block.position) || (isTombstone && !this.#isCatalogWhole);
+        const isKept = !dropped.has(rowsBefore + block.position) || (isTombstone && !this.#isCatalogComplete);
         if (isKept) this.values.append(main, sub, isTombstone, block.value().slice());
       }
     }
   }
 
   /** Returns false if an overlapping file has already covered this revision. */
-  #advance(row: Position): boolean {
+  #advance(row: RowPosition): boolean {
     if (compareRevisions(row, this.#last) <= 0) return false;
     const [from, to] = [Math.max(1, this.#last.main), row.main];
-    if (this.#isInGap) this.risks.push(`keys changed in revisions ${from} to ${to} ${ofLostChanges}`);
+    if (this.#isInGap) this.risks.push(`keys changed in revisions ${from} to ${to} ${riskText}`);
     this.#isInGap = false;
     this.#last = row;
     return true;
@@ -153,18 +153,18 @@ class Salvage implements Salvaged {
       const { index, length = 0 } = files.find((file) => file.number === number) ?? {};
       const start = index?.count ? index.offsetOf(0) - index.dictionaryBytes : 0;
       const { size } = statSync(path);
-      if (start > 0) this.#lose(path, 0, start);
-      if (size > length) this.#lose(path, length, size);
-      if (start > 0 || size > length) this.risks.push(`keys in the unread parts of ${path} ${ofLostChanges}`);
+      if (start > 0) this.#reportLoss(path, 0, start);
+      if (size > length) this.#reportLoss(path, length, size);
+      if (start > 0 || size > length) this.risks.push(`keys in the unread parts of ${path} ${riskText}`);
     }
   }
 
-  #loseRows(path: string, from: number, to: number): void {
-    this.#lose(path, from, to);
+  #reportLostRows(path: string, from: number, to: number): void {
+    this.#reportLoss(path, from, to);
     this.#isInGap = true;
   }
 
-  #lose(path: string, from: number, to: number): void {
+  #reportLoss(path: string, from: number, to: number): void {
     this.lost.push(`bytes ${from} to ${to} of ${path}`);
   }
 }

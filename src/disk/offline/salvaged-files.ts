@@ -2,7 +2,7 @@
 import { existsSync, readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { noBytes } from '../../base/bytes.js';
-import { viewed } from '../../wire/lz.js';
+import { byteView } from '../../wire/lz.js';
 import { DatabaseFile } from '../database-file.js';
 import { Block, blockHeaderBytes, dictionaryIn, storedBytesAt } from '../values/block.js';
 import { BlockIndex } from '../values/block-index.js';
@@ -57,12 +57,12 @@ function findBlocks(path: string, lengthMax: number): Pick<ListedFile, 'index' |
     const end = Math.min(lengthMax, source.sizeBytes);
     const read = (at: number, length: number) => (length > 0 && at + length <= end ? source.read(at, length) : noBytes);
     const sizeAt = (at: number) =>
-      at + blockHeaderBytes > end ? 0 : storedBytesAt(viewed(read(at, blockHeaderBytes)).view, 0);
+      at + blockHeaderBytes > end ? 0 : storedBytesAt(byteView(read(at, blockHeaderBytes)).view, 0);
     const dictionary = dictionaryIn(read(0, 2 * sizeAt(0)));
     const found = { index: new BlockIndex(), length: dictionary ? 2 * sizeAt(0) : 0, rows: 0 };
     for (const block = new Block(); ; ) {
       const bytes = read(found.length, sizeAt(found.length));
-      if (!block.openStored(viewed(bytes), 0, bytes.length, dictionary)) return found;
+      if (!block.openStored(byteView(bytes), 0, bytes.length, dictionary)) return found;
       found.index.add(block.main, block.sub, found.length, found.rows, false);
       for (; block.hasRow; block.next()) found.rows++;
       found.length += bytes.length;

@@ -17,12 +17,12 @@ import { trySymlink } from '../platform.js';
 import { restoreValues } from '../restore-values.js';
 import { catalogIn } from '../values/catalog-entries.js';
 import type { Compression } from '../values/collector.js';
-import { folderInUse, settleReplacement } from '../values/replacement.js';
+import { folderInUse, recoverReplacement } from '../values/replacement.js';
 import { checkCatalog, readCatalog } from '../values/stopped-catalog.js';
 import { openStoredValues, type StoredValues } from '../values/stored-values.js';
 import { valueFileName } from '../values/value-file.js';
 import { importGoState } from './go-state.js';
-import { onFatal, requireRoom } from './tool-failure.js';
+import { onFatal, requireSpace } from './tool-failure.js';
 import type { Progress } from './verify/findings.js';
 
 export interface ValuesPaths {
@@ -37,12 +37,12 @@ export interface ValuesPaths {
  *
  * If the member stopped before installing a received snapshot, the snapshot is installed in the copy.
  */
-export async function copyValues(place: ValuesPaths, log: RecoveredLog, progress?: Progress): Promise<StoredValues> {
-  const values = await copyAsTheyAre(place, log, progress);
+export async function copyValues(paths: ValuesPaths, log: RecoveredLog, progress?: Progress): Promise<StoredValues> {
+  const values = await copyUnchanged(paths, log, progress);
   const { index } = log.snapshot;
   if (readRecordedNumber(values, appliedKey) >= index) return values;
-  const path = join(snapFolderOf(place.dataDir), snapDbName(index));
-  if (existsSync(path)) await restoreValues({ values, folder: place.scratch, options: { onFatal }, path, index });
+  const path = join(snapFolderOf(paths.dataDir), snapDbName(index));
+  if (existsSync(path)) await restoreValues({ values, folder: paths.scratch, options: { onFatal }, path, index });
   else {
     await values.close();
     throw new Error(`the value store ends before entry ${index}, where the log begins`);
@@ -50,7 +50,7 @@ export async function copyValues(place: ValuesPaths, log: RecoveredLog, progress
   return values;
 }
 
-async function copyAsTheyAre(
+async function copyUnchanged(
   { dataDir, scratch }: ValuesPaths,
   log: RecoveredLog,
   progress?: Progress,
@@ -64,10 +64,10 @@ async function copyAsTheyAre(
   const folder = folderInUse(valuesFolderOf(dataDir));
   checkCatalog(folder);
   const names = readCatalog(folder).map(({ number }) => valueFileName(number));
-  const growing = names.at(-1);
-  if (growing !== undefined) requireRoom(scratch, statSync(join(folder, growing)).size);
+  const activeFile = names.at(-1);
+  if (activeFile !== undefined) requireSpace(scratch, statSync(join(folder, activeFile)).size);
   for (const name of names) {
-    if (name === growing) copyFileSync(join(folder, name), join(scratch, name));
+    if (name === activeFile) copyFileSync(join(folder, name), join(scratch, name));
     else link(join(folder, name), join(scratch, name));
   }
   copyFileSync(catalogIn(folder), join(scratch, basename(catalogIn(folder))));
@@ -81,7 +81,7 @@ export function openStoppedValues(dataDir: string, compression: Compression = 'c
   statSync(catalogIn(folderInUse(folder)));
   checkCatalog(folderInUse(folder));
   recordFormat(dataDir);
-  settleReplacement(folder);
+  recoverReplacement(folder);
   return openStoredValues(folder, { onFatal, compression });
 }
 

@@ -27,7 +27,7 @@ export function openStoppedLog(
   untilDamage = false,
   payloads?: PayloadLimits,
 ): OpenWal | string {
-  const opening = openWalAt({ disk, directory, checksum, untilDamage, payloads }, newest);
+  const result = openWalAt({ disk, directory, checksum, untilDamage, payloads }, newest);
   // Strip the advice, which applies only to a failed startup.
-  return opening.ok ? opening.wal : opening.refusal.text.replace(/; .*/s, '');
+  return result.ok ? result.wal : result.refusal.text.replace(/; .*/s, '');
 }

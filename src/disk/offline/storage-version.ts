@@ -32,39 +32,39 @@ export interface Migration {
 /** Changes the storage version. Returns an error message on failure. */
 export async function migrateStorage(migration: Migration): Promise<string | undefined> {
   const { dataDir, target, force, log } = migration;
-  const found = await recorded(dataDir);
-  if (found === undefined) {
+  const current = await readStorageVersion(dataDir);
+  if (current === undefined) {
     log.error('failed to detect storage version. Please make sure you are using data dir from etcd v3.5 and older');
     return 'missing term information';
   }
-  if (compareVersions(found, target) === 0) {
+  if (compareVersions(current, target) === 0) {
     log.info('storage version up-to-date', { 'storage-version': `${target.major}.${target.minor}` });
     return undefined;
   }
-  const refusal = refusalOf(found, target, log) ?? clusterRefusal(await clusterVersionIn(dataDir), target);
-  if (refusal !== undefined && !force) return refusal;
-  if (refusal !== undefined) log.info('normal migrate failed, trying with force', { error: refusal });
-  await record(dataDir, target);
-  if (refusal === undefined) {
-    for (const step of stepsTo(found, target))
+  const problem = checkMigration(current, target, log) ?? checkClusterVersion(await clusterVersionIn(dataDir), target);
+  if (problem !== undefined && !force) return problem;
+  if (problem !== undefined) log.info('normal migrate failed, trying with force', { error: problem });
+  await writeStorageVersion(dataDir, target);
+  if (problem === undefined) {
+    for (const step of stepsTo(current, target))
       log.info('updated storage version', { 'new-storage-version': versionText(step) });
   } else log.warn('forcefully set storage version', { 'storage-version': `${target.major}.${target.minor}` });
   return undefined;
 }
 
-function refusalOf(found: Version, target: Version, log: Logger): string | undefined {
-  if (found.major !== target.major) {
-    const versions = { 'storage-version': versionText(found), 'target-storage-version': versionText(target) };
+function checkMigration(current: Version, target: Version, log: Logger): string | undefined {
+  if (current.major !== target.major) {
+    const versions = { 'storage-version': versionText(current), 'target-storage-version': versionText(target) };
     log.error('Changing major storage version is not supported', versions);
     return 'cannot create migration plan: changing major storage version is not supported';
   }
-  if (Math.max(found.minor, target.minor) <= newest.minor) return undefined;
+  if (Math.max(current.minor, target.minor) <= newest.minor) return undefined;
   // The first unsupported version on the migration path.
-  const unknown = found.minor > newest.minor ? found : { ...newest, minor: newest.minor + 1 };
+  const unknown = current.minor > newest.minor ? current : { ...newest, minor: newest.minor + 1 };
   return `cannot create migration plan: version "${versionText(unknown)}" is not supported`;
 }
 
-function clusterRefusal(cluster: Version | undefined, target: Version): string | undefined {
+function checkClusterVersion(cluster: Version | undefined, target: Version): string | undefined {
   if (cluster === undefined || compareVersions(cluster, target) <= 0) return undefined;
   const [from, to] = [`${cluster.major}.${cluster.minor}`, `${target.major}.${target.minor}`];
   const first = `${cluster.major}.${cluster.minor - 1}`;
@@ -83,17 +83,17 @@ async function clusterVersionIn(dataDir: string): Promise<Version | undefined> {
   }
 }
 
-function stepsTo(found: Version, target: Version): Version[] {
-  const step = found.minor < target.minor ? 1 : -1;
-  return Array.from({ length: Math.abs(target.minor - found.minor) }, (_, i) => ({
-    ...found,
-    minor: found.minor + (i + 1) * step,
+function stepsTo(current: Version, target: Version): Version[] {
+  const step = current.minor < target.minor ? 1 : -1;
+  return Array.from({ length: Math.abs(target.minor - current.minor) }, (_, i) => ({
+    ...current,
+    minor: current.minor + (i + 1) * step,
     patch: 0,
   }));
 }
 
 /** The recorded storage version. Undefined if the data predates 3.5, or the member has not recorded enough yet. */
-async function recorded(dataDir: string): Promise<Version | undefined> {
+async function readStorageVersion(dataDir: string): Promise<Version | undefined> {
   if (isGoDataDir(dataDir)) {
     const path = databaseIn(dataDir);
     return versionIn(metaRecord(path, storageVersionKey), metaRecord(path, termKey));
@@ -111,7 +111,7 @@ function versionIn(version: Bytes | undefined, term: Bytes | undefined): Version
   return term?.some((byte) => byte !== 0) ? oldestStorage : undefined;
 }
 
-async function record(dataDir: string, target: Version): Promise<void> {
+async function writeStorageVersion(dataDir: string, target: Version): Promise<void> {
   const value = compareVersions(target, firstRecorded) < 0 ? undefined : utf8(versionText(target));
   if (isGoDataDir(dataDir)) {
     rewriteDatabase(databaseIn(dataDir), () => {}, { key: storageVersionKey, value });

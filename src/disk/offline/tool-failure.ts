@@ -2,27 +2,27 @@
  * Handles write failures in offline tools. A member would exit immediately, but a tool must clean up and report the
  * error.
  */
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
 import { freeBytesOf } from '../values/held-files.js';
 
-let abandon: (cause: unknown) => void = (cause) => {
+let failWork: (cause: unknown) => void = (cause) => {
   throw cause;
 };
 
 /** The `onFatal` option for a tool's value store. */
-export const onFatal = (cause: unknown): void => abandon(cause);
+export const onFatal = (cause: unknown): void => failWork(cause);
 
 /** Runs `work`, and rejects as soon as a write fails. `work` itself would wait for that write forever. */
 export function rejectOnWriteFailure<T>(work: () => Promise<T>): Promise<T> {
   return new Promise((resolve, reject) => {
-    abandon = reject;
+    failWork = reject;
     work().then(resolve, reject);
   });
 }
 
 /** The refusal of work that would fill the disk. It is reported like the failed write that it prevents. */
-export class NoRoom extends Error {
+export class NoSpaceError extends Error {
   readonly code = 'ENOSPC';
 }
 
@@ -30,11 +30,11 @@ export class NoRoom extends Error {
  * Throws unless the disk of `folder` has room for `bytes`. Tools write without compression, so the disk that held a
  * member's data may be too small for them.
  */
-export function requireRoom(folder: string, bytes: number): void {
+export function requireSpace(folder: string, bytes: number): void {
   const free = freeBytesOf(folder);
   if (free >= bytes) return;
   const sizes = `${printBytes(Math.ceil(bytes))}, but only ${printBytes(free)} is free besides what this command has already written`;
-  throw new NoRoom(`no space left on device. The uncompressed data needs ${sizes}`);
+  throw new NoSpaceError(`no space left on device. The uncompressed data needs ${sizes}`);
 }
 
 /**
@@ -43,5 +43,5 @@ export function requireRoom(folder: string, bytes: number): void {
 export function writeFailure(path: string, cause: unknown): Error | undefined {
   const code = cause instanceof Error && (cause as NodeJS.ErrnoException).code;
   if (typeof code !== 'string' || !['ENOSPC', 'EDQUOT', 'EFBIG'].includes(code)) return undefined;
-  return new Error(`${path} cannot be written: ${faultText(cause).replace(/.*: /, '')}`, { cause });
+  return new Error(`${path} cannot be written: ${errorText(cause).replace(/.*: /, '')}`, { cause });
 }

@@ -7,7 +7,7 @@ import {
   frameBytesOf,
   frameHeaderBytes,
   headerBytes,
-  isWholeFrame,
+  isValidFrame,
 } from '../values/manifest-format.js';
 import type { StoredValues } from '../values/stored-values.js';
 import { type FileCheck, type ReadFile, sliceBytes } from './file-check.js';
@@ -33,7 +33,7 @@ async function checkFrames(manifest: Manifest, read: ReadFile): Promise<string |
     if (bytes.length < length) {
       bytes = await read(at, Math.max(length, Math.min(sliceBytes, syncedBytes - at)));
       if (bytes.length < length) return `bytes ${at + bytes.length} to ${syncedBytes} are missing`;
-    } else if (isWholeFrame(bytes.subarray(0, length), at, salt)) {
+    } else if (isValidFrame(bytes.subarray(0, length), at, salt)) {
       bytes = bytes.subarray(length);
       at += length;
     } else return damagedAt(at);

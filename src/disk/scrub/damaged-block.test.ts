@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { noBytes } from '../../base/bytes.js';
 import { Random } from '../../base/random.js';
 import { endOfRevisions } from '../../member/repair/revisions.js';
-import { Compressor, viewed } from '../../wire/lz.js';
+import { byteView, Compressor } from '../../wire/lz.js';
 import { Block, BlockWriter, packBlock } from '../values/block.js';
 import { candidateFor } from './damaged-block.js';
 
@@ -23,12 +23,12 @@ for (const [name, droppedValue, value, isPlain] of [
     const range = { from: { main: 2, sub: 0 }, to: { main: 4, sub: 0 } };
     const rows = [{ main: 3, sub: 0, isTombstone: false, isDropped: false, value }];
     const candidate = candidateFor(
-      { range, sizeBytes, isDense: true, compressor, dropped: [true, false], remains: noBytes },
+      { range, sizeBytes, isDense: true, compressor, dropped: [true, false], onDisk: noBytes },
       { rows, isComplete: true, revision: 4, compacted: 3 },
     );
     equal(candidate?.bytes.length, sizeBytes);
     const block = new Block();
-    ok(block.openStored(viewed(candidate.bytes), 0, sizeBytes, viewed(noBytes)) && block.find(3, 0));
+    ok(block.openStored(byteView(candidate.bytes), 0, sizeBytes, byteView(noBytes)) && block.find(3, 0));
     deepEqual([block.position, block.value()], [1, value]);
   });
 }
@@ -46,7 +46,7 @@ test('in the last block, a later row does not take the place of one that the pee
     writer.finish();
     const range = { from: { main: 5, sub: 0 }, to: endOfRevisions };
     const remains = writer.slab.subarray(0, keptBytes);
-    const shape = { range, sizeBytes: writer.start, isDense, dropped: [false, false], remains };
+    const shape = { range, sizeBytes: writer.start, isDense, dropped: [false, false], onDisk: remains };
     return candidateFor(shape, { rows, isComplete: true, revision: 7, compacted: 7 }) !== undefined;
   };
   equal(rebuilds(transaction, puts), false);

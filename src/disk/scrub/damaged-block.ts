@@ -3,7 +3,7 @@
  */
 
 import { type Bytes, equalBytes, noBytes } from '../../base/bytes.js';
-import type { Candidate } from '../../member/repair/examination.js';
+import type { BlockCandidate } from '../../member/repair/examination.js';
 import {
   compareRevisions,
   endOfRevisions,
@@ -17,7 +17,7 @@ import { BlockWriter, blockHeaderBytes, packBlock, rowHeaderBytes } from '../val
 
 const checksumBytes = 4;
 
-export interface BlockShape {
+export interface BlockLayout {
   /** The revision range from the block's first row up to the next block's first row. */
   readonly range: RevisionRange;
   readonly sizeBytes: number;
@@ -27,43 +27,43 @@ export interface BlockShape {
   /** For each row, whether a compaction has dropped it. */
   readonly dropped: readonly boolean[];
   /** The block's damaged bytes. Empty if they cannot be read. */
-  readonly remains: Bytes;
+  readonly onDisk: Bytes;
 }
 
-export function candidateFor(shape: BlockShape, revisions: Revisions): Candidate | undefined {
-  const { range, dropped, remains } = shape;
-  const exact = blockOf(shape, revisions.rows.slice(0, dropped.length));
+export function candidateFor(layout: BlockLayout, revisions: Revisions): BlockCandidate | undefined {
+  const { range, dropped, onDisk } = layout;
+  const exact = blockOf(layout, revisions.rows.slice(0, dropped.length));
   if (exact !== undefined) {
     // The rebuilt block is proven correct if its checksum or its rows match what is left on disk.
-    const matches = (from: number, to?: number) => equalBytes(exact.subarray(from, to), remains.subarray(from, to));
+    const matches = (from: number, to?: number) => equalBytes(exact.subarray(from, to), onDisk.subarray(from, to));
     if (matches(0, checksumBytes) || matches(blockHeaderBytes)) return { bytes: exact, isProven: true };
   }
   // The last block's range has no end, so a later row could take the place of one that the peer has compacted. Only in a
   // dense block is the revision of each row known.
   if (compareRevisions(range.to, endOfRevisions) === 0)
-    return exact && shape.isDense ? { bytes: exact, isProven: false } : undefined;
+    return exact && layout.isDense ? { bytes: exact, isProven: false } : undefined;
   const { rows, isComplete } = revisions;
   if (exact !== undefined && rows.length === dropped.length) return { bytes: exact, isProven: false };
   // All members drop the same rows in the same order, so equal counts of live rows imply equal rows.
   const live = rows.filter(({ isDropped }) => !isDropped);
   const hasRange = isComplete && (revisions.revision === 0 || revisions.revision >= range.to.main);
   const fits = hasRange && live.length === dropped.filter((isDropped) => !isDropped).length;
-  const paddedAs = (form: BlockShape) => blockOf(form, withPadding(form, live), form.sizeBytes);
+  const paddedAs = (variant: BlockLayout) => blockOf(variant, withPadding(variant, live), variant.sizeBytes);
   // Even in a compressed file, an incompressible block is stored uncompressed.
-  const padded = fits ? (paddedAs(shape) ?? paddedAs({ ...shape, compressor: undefined })) : undefined;
+  const padded = fits ? (paddedAs(layout) ?? paddedAs({ ...layout, compressor: undefined })) : undefined;
   return padded && { bytes: padded, isProven: false };
 }
 
 /** Fills in placeholders for dropped rows. They are never read, but keep the live rows at their positions. */
-function withPadding({ range, sizeBytes, isDense, dropped, compressor }: BlockShape, live: readonly Row[]): Row[] {
+function withPadding({ range, sizeBytes, isDense, dropped, compressor }: BlockLayout, live: readonly Row[]): Row[] {
   const rows: Row[] = [];
-  const left = [...live];
+  const remaining = [...live];
   const spareBytes = compressor ? 0 : sizeBytes - sizeOf(live) - (dropped.length - live.length) * rowHeaderBytes;
   for (const [at, isDropped] of dropped.entries()) {
     const last = rows.at(-1);
     const position = last === undefined ? range.from : isDense ? { main: last.main + 1, sub: 0 } : successorOf(last);
     const value = at === dropped.indexOf(true) ? new Uint8Array(Math.max(0, spareBytes)) : noBytes;
-    rows.push((isDropped ? undefined : left.shift()) ?? { ...position, isTombstone: false, isDropped, value });
+    rows.push((isDropped ? undefined : remaining.shift()) ?? { ...position, isTombstone: false, isDropped, value });
   }
   return rows;
 }
@@ -72,7 +72,7 @@ const sizeOf = (rows: readonly Row[]): number =>
   rows.reduce((bytes, { value }) => bytes + rowHeaderBytes + value.length, blockHeaderBytes);
 
 function blockOf(
-  { range, sizeBytes, isDense, dropped, compressor }: BlockShape,
+  { range, sizeBytes, isDense, dropped, compressor }: BlockLayout,
   rows: readonly Row[],
   lengthMin = 0,
 ): Bytes | undefined {

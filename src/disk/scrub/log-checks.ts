@@ -11,7 +11,7 @@ import type { WalWriter } from '../../wire/wal/writer.js';
 import { checksum } from '../checksum.js';
 import { readFileSize } from '../io.js';
 import { nodeIo } from '../node-io.js';
-import { recordFault, Sequence } from '../offline/verify/verify-log.js';
+import { checkRecord, EntrySequence } from '../offline/verify/verify-log.js';
 import { type FileCheck, type ReadFile, sliceBytes } from './file-check.js';
 
 export type WrittenLog = Pick<WalWriter, 'segments' | 'writtenTo'>;
@@ -25,9 +25,9 @@ export function* segmentChecks(directory: string, log: WrittenLog, io = nodeIo):
       const isLast = segment === log.segments.at(-1);
       const reader = new SegmentReader(checksum, sums.get(segment.sequence - 1));
       const end = isLast ? log.writtenTo : await readFileSize(io, path);
-      const fault = await segmentFault(reader, read, { end, mayEndEarly: !isLast });
-      if (fault === undefined && !isLast) sums.set(segment.sequence, reader.sum);
-      return fault;
+      const problem = await checkSegment(reader, read, { end, mayEndEarly: !isLast });
+      if (problem === undefined && !isLast) sums.set(segment.sequence, reader.crc);
+      return problem;
     };
     yield { path, isInUse: () => log.segments.includes(segment), run };
   }
@@ -39,11 +39,11 @@ interface Extent {
   readonly mayEndEarly: boolean;
 }
 
-async function segmentFault(reader: SegmentReader, read: ReadFile, extent: Extent): Promise<string | undefined> {
+async function checkSegment(reader: SegmentReader, read: ReadFile, extent: Extent): Promise<string | undefined> {
   const { end } = extent;
-  const sequence = new Sequence();
+  const sequence = new EntrySequence();
   const chunks = new SegmentChunks(reader);
-  const at = (fault: string, offset = chunks.offset) => `at byte ${offset}: ${fault}`;
+  const at = (problem: string, offset = chunks.offset) => `at byte ${offset}: ${problem}`;
   if (end === 0) return at('the file is empty');
   while (chunks.offset < end) {
     if (chunks.offset + chunks.frameBytes > end) return at('a record is longer than the rest of the file');
@@ -53,18 +53,18 @@ async function segmentFault(reader: SegmentReader, read: ReadFile, extent: Exten
     chunks.feed(bytes);
     let step = chunks.next();
     for (; step === 'record'; step = chunks.next()) {
-      const fault = recordFault(reader, sequence);
-      if (fault !== undefined) return at(fault, chunks.recordOffset);
+      const problem = checkRecord(reader, sequence);
+      if (problem !== undefined) return at(problem, chunks.recordOffset);
     }
     if (step === 'unreadable')
-      return at(reader.end?.kind === 'damaged' ? reader.end.what : 'the record cannot be read');
+      return at(reader.end?.kind === 'damaged' ? reader.end.reason : 'the record cannot be read');
     if (step === 'end')
-      return (await isUnusedRest(read, chunks.offset, extent)) ? undefined : at('found zeroes instead of a record');
+      return (await isZeroTail(read, chunks.offset, extent)) ? undefined : at('found zeroes instead of a record');
   }
   return undefined;
 }
 
-async function isUnusedRest(read: ReadFile, offset: number, { end, mayEndEarly }: Extent): Promise<boolean> {
+async function isZeroTail(read: ReadFile, offset: number, { end, mayEndEarly }: Extent): Promise<boolean> {
   if (!mayEndEarly || offset === 0) return false;
   for (let at = offset; at < end; at += sliceBytes) {
     const bytes = await read(at, sliceBytes);

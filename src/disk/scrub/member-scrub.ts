@@ -23,7 +23,7 @@ export interface ScrubbedFiles {
   readonly snapFolder: string;
   readonly logFolder: string;
   readonly writer: WrittenLog;
-  readonly trimmer: Pick<LogTrimmer, 'begin'>;
+  readonly trimmer: Pick<LogTrimmer, 'trim'>;
   readonly log: Logger;
   readonly counters: DiskCounters;
 }
@@ -35,16 +35,16 @@ export function memberScrub(files: ScrubbedFiles, settings: ScrubSettings): Scru
 
 async function* checksOf(files: ScrubbedFiles, settings: ScrubSettings): AsyncGenerator<FileCheck> {
   const { values } = files;
-  const ofValues = (check: FileCheck): FileCheck => ({
+  const withValuesRepair = (check: FileCheck): FileCheck => ({
     ...check,
     repair: (error) => settings.rebuild(check.path, error),
   });
-  const ofLog = (check: FileCheck): FileCheck => ({ ...check, repair: () => dropFromLog(files, check.path) });
+  const withLogRepair = (check: FileCheck): FileCheck => ({ ...check, repair: () => dropFromLog(files, check.path) });
   for (const check of catalogChecks(values))
     yield { ...check, repair: (error) => rewriteCatalog(files, settings, check.path, error) };
-  for (const check of valueChecks(values)) yield ofValues(check);
-  for await (const check of snapChecks(files.snapFolder, values.io)) yield ofLog(check);
-  for (const check of segmentChecks(files.logFolder, files.writer, values.io)) yield ofLog(check);
+  for (const check of valueChecks(values)) yield withValuesRepair(check);
+  for await (const check of snapChecks(files.snapFolder, values.io)) yield withLogRepair(check);
+  for (const check of segmentChecks(files.logFolder, files.writer, values.io)) yield withLogRepair(check);
   yield* settings.otherFiles;
 }
 
@@ -64,6 +64,6 @@ function rewriteCatalog({ values, log }: ScrubbedFiles, settings: ScrubSettings,
 function dropFromLog({ values, trimmer, log }: ScrubbedFiles, path: string): true {
   log.warn('replacing the damaged log with a snapshot', { path });
   if (path.endsWith('.snap')) values.io.renameNow(path, `${path}.broken`);
-  trimmer.begin();
+  trimmer.trim();
   return true;
 }

@@ -53,14 +53,14 @@ const runOn = (check: FileCheck, bytes: Uint8Array) => check.run(async (at, leng
 test('each changed byte, and each shortened file, is found', async (t) => {
   const files = filesOf(t);
   for (const bytes of [10, 33, 100]) await files.write(bytes);
-  files.trimmer.begin();
+  files.trimmer.trim();
   for (const bytes of [50, 7]) await files.write(bytes);
   const checks = [...valueChecks(files.values), ...segmentChecks(files.logFolder, files.writer)];
   equal(checks.length, 3);
   const missed: string[] = [];
   for (const check of checks) {
-    const whole = readFileSync(check.path);
-    const bytes = whole.subarray(0, check === checks.at(-1) ? files.writer.writtenTo : whole.length);
+    const intact = readFileSync(check.path);
+    const bytes = intact.subarray(0, check === checks.at(-1) ? files.writer.writtenTo : intact.length);
     for (let at = 0; at < bytes.length; at++) {
       const changed = Buffer.from(bytes);
       changed[at] = (bytes[at] ?? 0) ^ 0x08;
@@ -86,13 +86,13 @@ test('files that change during a pass are not reported', async (t) => {
       const index = await files.write(random.oneIn(20) ? 300_000 : 5000);
       if (index > 30) files.values.drop(index - 30, 0, false);
       if (index % 20 !== 0) continue;
-      files.trimmer.begin();
+      files.trimmer.trim();
       files.memberLog.release(index - 25);
       await new Promise((resolve) => files.values.defragment(resolve));
     }
   })();
   const isTrimmed = () => (files.writer.segments[0]?.sequence ?? 0) > 0;
-  for (let passes = 0; passes < 6; passes += isTrimmed() ? 1 : 0) await scrub.pass();
+  for (let passes = 0; passes < 6; passes += isTrimmed() ? 1 : 0) await scrub.runPass();
   isOver = true;
   await churn;
   equal(files.counters.damagedFiles, 0);
@@ -102,7 +102,7 @@ test('files that change during a pass are not reported', async (t) => {
 test('a pass opens, lists and reads nothing on the main thread', async (t) => {
   const files = filesOf(t);
   for (const bytes of [10, 200_000]) await files.write(bytes);
-  files.trimmer.begin();
+  files.trimmer.trim();
   await files.write(50);
   writeFileSync(join(files.snapFolder, '1.snap'), 'damaged');
   const pace = { bytesPerSecond: Number.POSITIVE_INFINITY, recheckMs: 0 };
@@ -115,7 +115,7 @@ test('a pass opens, lists and reads nothing on the main thread', async (t) => {
   });
   // The scrub's timers do not keep the process alive.
   const alive = setInterval(() => {}, 1000);
-  await scrub.pass().finally(() => clearInterval(alive));
+  await scrub.runPass().finally(() => clearInterval(alive));
   deepEqual(
     blocking.map(({ mock }) => mock.callCount()),
     [0, 0, 0],

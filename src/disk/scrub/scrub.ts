@@ -9,7 +9,7 @@
  */
 import { isBug } from '../../base/check.js';
 import type { DiskCounters } from '../../base/counters.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { printDuration } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
 import type { Io } from '../io.js';
@@ -18,9 +18,9 @@ import { DirectReader } from './direct-reader.js';
 import { damageCodes, type FileCheck } from './file-check.js';
 
 /** The first pass starts within this time, so that a frequently restarted member is still scrubbed. */
-const firstRestMsMax = 60_000;
+const firstDelayMsMax = 60_000;
 /** The longest delay that `setTimeout` supports. */
-const restMsMax = 2 ** 31 - 1;
+const delayMsMax = 2 ** 31 - 1;
 const defaultPace = { bytesPerSecond: 8 << 20, recheckMs: 1000 };
 
 export interface ScrubOptions {
@@ -46,7 +46,7 @@ export class Scrub {
   readonly #pace: typeof defaultPace;
   readonly #stopping = new AbortController();
   /** Files already reported as damaged, so that each is counted once. */
-  #known = new Set<string>();
+  #reported = new Set<string>();
   /** Ends the current rest. */
   #interrupt: (() => void) | undefined;
   #running: Promise<void> | undefined;
@@ -57,7 +57,7 @@ export class Scrub {
   }
 
   start(): void {
-    this.#running = this.#repeat();
+    this.#running = this.#loop();
   }
 
   /** Resolves when no file is being read. */
@@ -67,85 +67,85 @@ export class Scrub {
     await this.#running;
   }
 
-  async #repeat(): Promise<void> {
+  async #loop(): Promise<void> {
     const { intervalMs, log } = this.#options;
     const { signal } = this.#stopping;
-    for (let restMs = Math.min(intervalMs, firstRestMsMax); !signal.aborted; restMs = intervalMs) {
+    for (let delayMs = Math.min(intervalMs, firstDelayMsMax); !signal.aborted; delayMs = intervalMs) {
       try {
-        await this.#rest(restMs);
-        await this.pass();
+        await this.#sleep(delayMs);
+        await this.runPass();
       } catch (cause) {
         if (isBug(cause)) throw cause;
-        if (!signal.aborted) log.warn('failed to scrub', { error: faultText(cause) });
+        if (!signal.aborted) log.warn('failed to scrub', { error: errorText(cause) });
       }
     }
   }
 
-  async pass(): Promise<void> {
+  async runPass(): Promise<void> {
     const { log, counters } = this.#options;
-    const [beganMs, before] = [this.#options.io.nowMs(), counters.scrubbedBytes];
+    const [startedMs, before] = [this.#options.io.nowMs(), counters.scrubbedBytes];
     const damaged = new Set<string>();
     let isComplete = true;
     let files = 0;
     for await (const check of this.#options.checks()) {
       files++;
       try {
-        const error = await this.#confirmedFault(check);
+        const error = await this.#checkRepeatedly(check);
         if (error === undefined) continue;
         damaged.add(check.path);
         this.#report(check, error);
       } catch (cause) {
         if (isBug(cause) || this.#stopping.signal.aborted) throw cause;
         isComplete = false;
-        log.warn('failed to scrub a file', { path: check.path, error: faultText(cause) });
+        log.warn('failed to scrub a file', { path: check.path, error: errorText(cause) });
       }
     }
-    this.#known = damaged;
+    this.#reported = damaged;
     if (isComplete) counters.lastScrubSeconds = Math.floor(this.#options.io.wallMs() / 1000);
-    const took = printDuration(this.#options.io.nowMs() - beganMs);
+    const took = printDuration(this.#options.io.nowMs() - startedMs);
     log.info('finished scrub', { files, bytes: counters.scrubbedBytes - before, 'damaged-files': damaged.size, took });
   }
 
-  async #confirmedFault(check: FileCheck): Promise<string | undefined> {
+  async #checkRepeatedly(check: FileCheck): Promise<string | undefined> {
     for (let rechecks = 2; rechecks > 0; rechecks--) {
-      if ((await this.#fault(check)) === undefined) return undefined;
-      await this.#rest(this.#pace.recheckMs);
+      if ((await this.#checkOnce(check)) === undefined) return undefined;
+      await this.#sleep(this.#pace.recheckMs);
     }
-    return this.#fault(check);
+    return this.#checkOnce(check);
   }
 
-  async #fault(check: FileCheck): Promise<string | undefined> {
+  async #checkOnce(check: FileCheck): Promise<string | undefined> {
     this.#stopping.signal.throwIfAborted();
     if (!check.isInUse()) return undefined;
     // Each file system has its own rules for direct reads.
     const reader = new DirectReader(this.#options.io);
     const read = async (offset: number, length: number) => {
-      await this.#rest((length / this.#pace.bytesPerSecond) * 1000);
+      await this.#sleep((length / this.#pace.bytesPerSecond) * 1000);
       const bytes = await reader.read(check.path, offset, length);
       this.#options.counters.scrubbedBytes += bytes.length;
       return bytes;
     };
-    const fault = await check.run(read).catch((cause: unknown) => {
-      if (damageCodes.includes(codeOf(cause))) return faultText(cause);
+    const problem = await check.run(read).catch((cause: unknown) => {
+      if (damageCodes.includes(codeOf(cause))) return errorText(cause);
       throw cause;
     });
     this.#stopping.signal.throwIfAborted();
-    return check.isInUse() ? fault : undefined;
+    return check.isInUse() ? problem : undefined;
   }
 
   #report(check: FileCheck, error: string): void {
     const { log, counters, autoRepair } = this.#options;
     const { path } = check;
-    if (!this.#known.has(path)) counters.damagedFiles++;
+    if (!this.#reported.has(path)) counters.damagedFiles++;
     log.error('scrub found a damaged file', { path, error });
     if (autoRepair && check.repair?.(error) === true) return;
     log.error('the damaged file was not repaired', { path, 'what-to-do': autoRepair ? advice : adviceIfOff });
   }
 
-  #rest(ms: number): Promise<void> {
+  #sleep(ms: number): Promise<void> {
     return new Promise((resolve, reject) => {
       this.#stopping.signal.throwIfAborted();
-      const cancel = this.#options.io.after(Math.min(ms, restMsMax), resolve);
+      const cancel = this.#options.io.after(Math.min(ms, delayMsMax), resolve);
       this.#interrupt = () => {
         cancel();
         reject(this.#stopping.signal.reason);

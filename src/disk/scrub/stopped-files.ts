@@ -1,7 +1,7 @@
 /** Gives a repair access to a halted member's files. */
 import { dirname } from 'node:path';
 import type { Bytes } from '../../base/bytes.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { blocksFolderIn, type MemberFiles } from '../../member/damage/replacement.js';
 import type { Damage } from '../../member/damage/status.js';
 import type { StoppedFiles } from '../../member/repair/examination.js';
@@ -23,7 +23,7 @@ class UncachedDisk extends ReadOnlyDisk {
       into.set(this.#reader.readNow(path, offset, into.length));
       return fileBytesOf(this.io, path);
     } catch (cause) {
-      throw new DiskFailure(codeOf(cause), path, faultText(cause));
+      throw new DiskFailure(codeOf(cause), path, errorText(cause));
     }
   }
 }

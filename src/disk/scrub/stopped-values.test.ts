@@ -106,12 +106,12 @@ test('blocks of a compressed file are rewritten, and one copy of its dictionary 
   await committed(values);
   const { path, index } = values.files?.all[0] ?? fail();
   await values.close();
-  const [whole, peer] = [readFileSync(path), fill(new MemoryValues(), [2, 4], word)];
+  const [intact, peer] = [readFileSync(path), fill(new MemoryValues(), [2, 4], word)];
   const examine = async (...harmed: number[]) => {
     if (harmed.length > 0)
       writeFileSync(
         path,
-        whole.map((byte, at) => (harmed.includes(at) ? ~byte : byte)),
+        intact.map((byte, at) => (harmed.includes(at) ? ~byte : byte)),
       );
     const stopped = new StoppedValues(folder, join(folder, 'copies'));
     await stopped.examine({ cause: 'values', path, error: '' }, new Set());

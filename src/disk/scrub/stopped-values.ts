@@ -3,20 +3,20 @@
 import { basename, join } from 'node:path';
 import { type Bytes, concatBytes, equalBytes, noBytes, uint64Of } from '../../base/bytes.js';
 import { isBug } from '../../base/check.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { workSizes } from '../../base/work-sizes.js';
 import type { Damage } from '../../member/damage/status.js';
 import type { DamagedBlock, ExaminedValues } from '../../member/repair/examination.js';
 import {
   compareRevisions,
   endOfRevisions,
-  type Position,
   type RevisionRange,
   type Revisions,
   type Row,
+  type RowPosition,
 } from '../../member/repair/revisions.js';
 import { appliedKey, buckets, finishedCompactionKey } from '../../mvcc/buckets.js';
-import { Compressor, type Viewed, viewed } from '../../wire/lz.js';
+import { type ByteView, byteView, Compressor } from '../../wire/lz.js';
 import { DamagedFile, damagedBytes } from '../damage.js';
 import { withFileNow } from '../io.js';
 import { makeDurableFolders } from '../make-folders.js';
@@ -36,7 +36,7 @@ const windowBytes = 1 << 20;
 /** The size limit of a block. It exceeds any request, so a larger length means that the header is damaged. */
 const blockBytesLimit = 64 << 20;
 
-interface Place {
+interface BlockRef {
   readonly file: ListedFile;
   readonly number: number;
   readonly path: string;
@@ -57,7 +57,7 @@ export class StoppedValues implements ExaminedValues {
   #files: readonly ListedFile[] | undefined;
   readonly #block = new Block();
   #open: UncachedFile | undefined;
-  #dictionary: { readonly file: ListedFile; readonly found: Viewed | undefined } | undefined;
+  #dictionary: { readonly file: ListedFile; readonly found: ByteView | undefined } | undefined;
   /** True if a file has lost its compression dictionary, without which its blocks cannot be rebuilt. */
   #isDictionaryLost = false;
 
@@ -95,19 +95,19 @@ export class StoppedValues implements ExaminedValues {
 
   revisions({ from, to }: RevisionRange): Revisions | undefined {
     const rows: Row[] = [];
-    const answer = (isComplete: boolean) => ({ rows, isComplete, revision: 0, compacted: 0 });
+    const result = (isComplete: boolean) => ({ rows, isComplete, revision: 0, compacted: 0 });
     let bytes = 0;
-    for (const place of this.#places(from)) {
-      if (compareRevisions(place.range.from, to) >= 0) return answer(true);
-      const found = bytes < workSizes.repairPageBytes ? this.#rowsAt(place) : undefined;
+    for (const ref of this.#blocksFrom(from)) {
+      if (compareRevisions(ref.range.from, to) >= 0) return result(true);
+      const found = bytes < workSizes.repairPageBytes ? this.#rowsAt(ref) : undefined;
       if (found === undefined) break;
       for (const row of found) {
-        if (compareRevisions(row, to) >= 0) return answer(true);
+        if (compareRevisions(row, to) >= 0) return result(true);
         if (compareRevisions(row, from) >= 0) rows.push(row);
       }
-      bytes += place.end - place.offset;
+      bytes += ref.end - ref.offset;
     }
-    return answer(false);
+    return result(false);
   }
 
   *pages(): Generator<readonly Row[]> {
@@ -125,8 +125,8 @@ export class StoppedValues implements ExaminedValues {
     if (page.length > 0) yield page;
   }
 
-  *#listedRows(from: Position = { main: 0, sub: 0 }): Generator<Row> {
-    for (const place of this.#places(from)) yield* this.#rowsAt(place)?.filter(({ isDropped }) => !isDropped) ?? [];
+  *#listedRows(from: RowPosition = { main: 0, sub: 0 }): Generator<Row> {
+    for (const ref of this.#blocksFrom(from)) yield* this.#rowsAt(ref)?.filter(({ isDropped }) => !isDropped) ?? [];
   }
 
   /**
@@ -136,10 +136,10 @@ export class StoppedValues implements ExaminedValues {
   *#unlistedRows(): Generator<Row> {
     for (const name of attempt(() => this.io.listNow(this.#folder)) ?? []) {
       const path = join(this.#folder, name);
-      let dictionary: Viewed | undefined;
+      let dictionary: ByteView | undefined;
       for (let offset = 0; name.endsWith('.values'); ) {
         const head = attempt(() => this.#read({ path, offset, end: offset + blockHeaderBytes }));
-        const length = head === undefined ? 0 : storedBytesAt(viewed(head).view, 0);
+        const length = head === undefined ? 0 : storedBytesAt(byteView(head).view, 0);
         if (length <= blockHeaderBytes || length > blockBytesLimit) break;
         const read = (end: number) => attempt(() => this.#read({ path, offset, end })) ?? noBytes;
         if (offset === 0) dictionary = dictionaryIn(read(2 * length));
@@ -166,33 +166,33 @@ export class StoppedValues implements ExaminedValues {
       this.compacted = compacted;
       this.#files = files.filter(({ index }) => index.count > 0);
     } catch (cause) {
-      this.#found(path, cause);
+      this.#recordDamage(path, cause);
     }
   }
 
   async #examineFile(file: ListedFile): Promise<boolean> {
     const before = this.damagedBlocks.length;
     for (const copy of file.index.dictionaryCopies) {
-      const place = { ...this.#place(file, 0), ...copy };
-      if (this.#isIntact(place)) continue;
+      const ref = { ...this.#locate(file, 0), ...copy };
+      if (this.#isIntact(ref)) continue;
       const bytes = this.#intactCopy(file);
       this.#isDictionaryLost ||= bytes === undefined;
       if (bytes === undefined) return false;
-      this.damagedBlocks.push({ ...this.#damagedBlock(place), candidateFrom: () => ({ bytes, isProven: true }) });
+      this.damagedBlocks.push({ ...this.#damagedBlock(ref), candidateFrom: () => ({ bytes, isProven: true }) });
     }
-    for (let number = 0, restAt = 0; number < file.index.count; number++) {
+    for (let number = 0, yieldAt = 0; number < file.index.count; number++) {
       if (this.damagedBlocks.length > damagedBlocksMax) return false;
-      const place = this.#place(file, number);
-      if (place.offset >= restAt) restAt = await this.io.nextTurn().then(() => place.offset + windowBytes);
-      if (!this.#isIntact(place)) this.damagedBlocks.push(this.#damagedBlock(place));
+      const ref = this.#locate(file, number);
+      if (ref.offset >= yieldAt) yieldAt = await this.io.nextTurn().then(() => ref.offset + windowBytes);
+      if (!this.#isIntact(ref)) this.damagedBlocks.push(this.#damagedBlock(ref));
     }
     return this.damagedBlocks.length === before;
   }
 
-  #isIntact(place: Place): boolean {
+  #isIntact(ref: BlockRef): boolean {
     try {
-      const { file, offset, end } = place;
-      const stored = viewed(this.#read(place));
+      const { file, offset, end } = ref;
+      const stored = byteView(this.#read(ref));
       const isDictionary = offset < file.index.dictionaryBytes;
       if (
         isDictionary
@@ -200,9 +200,9 @@ export class StoppedValues implements ExaminedValues {
           : this.#block.openStored(stored, 0, end - offset, this.#dictionaryOf(file))
       )
         return true;
-      throw damagedBytes(place.path, place.offset, place.end);
+      throw damagedBytes(ref.path, ref.offset, ref.end);
     } catch (cause) {
-      this.#found(place.path, cause);
+      this.#recordDamage(ref.path, cause);
       return false;
     }
   }
@@ -215,10 +215,10 @@ export class StoppedValues implements ExaminedValues {
     const copies = file.index.dictionaryCopies.map((copy) =>
       attempt(() => this.#read({ ...copy, path: this.#pathOf(file) })),
     );
-    return copies.find((bytes) => bytes && isIntact(viewed(bytes), 0, bytes.length))?.slice();
+    return copies.find((bytes) => bytes && isIntact(byteView(bytes), 0, bytes.length))?.slice();
   }
 
-  #dictionaryOf(file: ListedFile): Viewed | undefined {
+  #dictionaryOf(file: ListedFile): ByteView | undefined {
     if (this.#dictionary?.file !== file) {
       const copy = this.#intactCopy(file);
       this.#dictionary = { file, found: copy && dictionaryIn(concatBytes([copy, copy])) };
@@ -226,19 +226,19 @@ export class StoppedValues implements ExaminedValues {
     return this.#dictionary.found;
   }
 
-  #found(path: string, cause: unknown): void {
+  #recordDamage(path: string, cause: unknown): void {
     const code = cause instanceof Error && 'syscall' in cause ? codeOf(cause) : undefined;
     if (code !== undefined && !damageCodes.includes(code)) throw cause;
-    const error = cause instanceof DamagedFile ? cause.what : faultText(cause);
+    const error = cause instanceof DamagedFile ? cause.what : errorText(cause);
     this.damage ??= { cause: 'values', path, error, isReadError: code !== undefined && code !== 'ENOENT' };
   }
 
-  #damagedBlock(place: Place): DamagedBlock {
-    const { file, number, path, offset, end, range } = place;
-    const remains = () => attempt(() => new UncachedFile(this.io, path, 0).read(offset, end - offset)) ?? noBytes;
-    const shape = { range, sizeBytes: end - offset, isDense: file.index.isDense(number) };
+  #damagedBlock(ref: BlockRef): DamagedBlock {
+    const { file, number, path, offset, end, range } = ref;
+    const readStored = () => attempt(() => new UncachedFile(this.io, path, 0).read(offset, end - offset)) ?? noBytes;
+    const layout = { range, sizeBytes: end - offset, isDense: file.index.isDense(number) };
     const rewrite = (bytes: Bytes) => {
-      const old = remains();
+      const old = readStored();
       const { io } = this;
       const writeDurably = (to: string, content: Bytes, at: number) =>
         withFileNow(io, to, 'create', (target) => {
@@ -250,7 +250,7 @@ export class StoppedValues implements ExaminedValues {
       writeDurably(path, bytes, offset);
       io.syncFolderNow(this.#folder);
       this.#open = undefined;
-      return equalBytes(remains(), bytes);
+      return equalBytes(readStored(), bytes);
     };
     // A failed write is not retried. The files are replaced entirely instead.
     let isWritable = true;
@@ -259,7 +259,7 @@ export class StoppedValues implements ExaminedValues {
       candidateFrom: (revisions) => {
         const dictionary = this.#dictionaryOf(file);
         const compressor = dictionary && new Compressor(dictionary.bytes);
-        return candidateFor({ ...shape, compressor, dropped: droppedIn(place), remains: remains() }, revisions);
+        return candidateFor({ ...layout, compressor, dropped: droppedIn(ref), onDisk: readStored() }, revisions);
       },
       rewrite(bytes) {
         isWritable &&= attempt(() => rewrite(bytes)) === true;
@@ -269,16 +269,16 @@ export class StoppedValues implements ExaminedValues {
   }
 
   /** Yields the blocks, starting with the one that may contain `from`. */
-  *#places(from: Position): Generator<Place> {
+  *#blocksFrom(from: RowPosition): Generator<BlockRef> {
     const files = this.#files ?? [];
     const first = files.findLastIndex((file) => compareRevisions(firstOf(file, 0), from) <= 0);
     for (const file of files.slice(Math.max(0, first))) {
       const begin = file === files[first] ? file.index.find(from.main, from.sub) : 0;
-      for (let number = begin; number < file.index.count; number++) yield this.#place(file, number);
+      for (let number = begin; number < file.index.count; number++) yield this.#locate(file, number);
     }
   }
 
-  #place(file: ListedFile, number: number): Place {
+  #locate(file: ListedFile, number: number): BlockRef {
     const { index, length } = file;
     const isLast = number + 1 === index.count;
     const next = isLast ? this.#files?.[this.#files.indexOf(file) + 1] : file;
@@ -291,17 +291,17 @@ export class StoppedValues implements ExaminedValues {
     return join(this.#folder, valueFileName(number));
   }
 
-  #rowsAt(place: Place): Row[] | undefined {
-    return rowsIn(attempt(() => this.#read(place)) ?? noBytes, this.#dictionaryOf(place.file), droppedIn(place));
+  #rowsAt(ref: BlockRef): Row[] | undefined {
+    return rowsIn(attempt(() => this.#read(ref)) ?? noBytes, this.#dictionaryOf(ref.file), droppedIn(ref));
   }
 
-  #read({ path, offset, end }: Pick<Place, 'path' | 'offset' | 'end'>): Bytes {
+  #read({ path, offset, end }: Pick<BlockRef, 'path' | 'offset' | 'end'>): Bytes {
     if (this.#open?.path !== path) this.#open = new UncachedFile(this.io, path, this.io.scaled(windowBytes));
     return this.#open.read(offset, end - offset);
   }
 }
 
-const firstOf = ({ index }: ListedFile, number: number): Position => ({
+const firstOf = ({ index }: ListedFile, number: number): RowPosition => ({
   main: index.mainOf(number),
   sub: index.subOf(number),
 });
@@ -309,18 +309,18 @@ const firstOf = ({ index }: ListedFile, number: number): Position => ({
 /** A cache of per-row flags for each file, where 1 marks a dropped row. */
 const droppedRows = new WeakMap<ListedFile, Uint8Array>();
 
-function droppedIn({ file, number }: Place): boolean[] {
+function droppedIn({ file, number }: BlockRef): boolean[] {
   const { index, rows } = file;
-  const marks = droppedRows.get(file) ?? new Uint8Array(rows);
-  if (!droppedRows.has(file)) for (const row of file.dropped) marks[row] = 1;
-  droppedRows.set(file, marks);
+  const flags = droppedRows.get(file) ?? new Uint8Array(rows);
+  if (!droppedRows.has(file)) for (const row of file.dropped) flags[row] = 1;
+  droppedRows.set(file, flags);
   const end = number + 1 < index.count ? index.rowsBefore(number + 1) : rows;
-  return Array.from(marks.subarray(index.rowsBefore(number), end), Boolean);
+  return Array.from(flags.subarray(index.rowsBefore(number), end), Boolean);
 }
 
-function rowsIn(bytes: Bytes, dictionary: Viewed | undefined, dropped: readonly boolean[]): Row[] | undefined {
+function rowsIn(bytes: Bytes, dictionary: ByteView | undefined, dropped: readonly boolean[]): Row[] | undefined {
   const block = new Block();
-  if (!block.openStored(viewed(bytes), 0, bytes.length, dictionary)) return undefined;
+  if (!block.openStored(byteView(bytes), 0, bytes.length, dictionary)) return undefined;
   const rows: Row[] = [];
   for (; block.hasRow; block.next()) {
     const { main, sub, isTombstone, position } = block;

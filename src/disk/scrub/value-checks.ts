@@ -1,5 +1,5 @@
 /** Checks the blocks of value files. Files only grow, so the blocks that were written before a check do not change. */
-import { viewed } from '../../wire/lz.js';
+import { byteView } from '../../wire/lz.js';
 import { isIntact } from '../values/block.js';
 import type { StoredValues } from '../values/stored-values.js';
 import type { ValueFile } from '../values/value-file.js';
@@ -27,7 +27,7 @@ async function checkBlocks(valueFile: ValueFile, read: ReadFile): Promise<string
   const { index, writtenBytes } = valueFile;
   for (const { offset, end } of index.dictionaryCopies) {
     const bytes = await read(offset, end - offset);
-    if (!isIntact(viewed(bytes), 0, bytes.length)) return `bytes ${offset} to ${end} are damaged`;
+    if (!isIntact(byteView(bytes), 0, bytes.length)) return `bytes ${offset} to ${end} are damaged`;
   }
   const isWritten = (number: number) => number < index.count && index.offsetOf(number) < writtenBytes;
   for (let from = 0; isWritten(from); ) {
@@ -35,7 +35,7 @@ async function checkBlocks(valueFile: ValueFile, read: ReadFile): Promise<string
     let to = from + 1;
     while (isWritten(to) && valueFile.endOf(to) - start <= sliceBytes) to++;
     const bytes = await read(start, valueFile.endOf(to - 1) - start);
-    const stored = viewed(bytes);
+    const stored = byteView(bytes);
     for (; from < to; from++) {
       const [offset, end] = [index.offsetOf(from), valueFile.endOf(from)];
       if (end - start > bytes.length) return `bytes ${start + bytes.length} to ${writtenBytes} are missing`;

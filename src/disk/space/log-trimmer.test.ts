@@ -22,11 +22,11 @@ function heldLog(headroomBytes: number) {
   const options = { directory: 'wal', keepsAll: false, log: silentLogger, io: { ...nodeIo, nowMs: () => state.nowMs } };
   const trimmer = new LogTrimmer(writer, options);
   trimmer.hold = (index) => state.savedIndex < index;
-  trimmer.fitInto(headroomBytes);
-  trimmer.begin();
+  trimmer.trimIfLow(headroomBytes);
+  trimmer.trim();
   trimmer.released();
   const segmentsAt = (bytes: number) => {
-    trimmer.fitInto(bytes);
+    trimmer.trimIfLow(bytes);
     return segments.length;
   };
   return { state, segmentsAt };

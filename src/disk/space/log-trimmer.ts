@@ -38,11 +38,11 @@ export class LogTrimmer {
   readonly #options: LogTrimmerOptions;
   readonly #io: Io;
   /** Segments with a lower sequence number are to be removed. */
-  #until = 0;
+  #removeBefore = 0;
   #pausedUntilMs = 0;
   #headroomBytes = Number.POSITIVE_INFINITY;
   /** Set while segment removal waits for the backup. The wait ends at this time or this headroom. */
-  #held: { readonly untilMs: number; readonly headroomBytesMin: number } | undefined;
+  #holdLimit: { readonly untilMs: number; readonly headroomBytesMin: number } | undefined;
 
   constructor(writer: SegmentedLog, options: LogTrimmerOptions) {
     this.#writer = writer;
@@ -51,28 +51,28 @@ export class LogTrimmer {
   }
 
   get wantsSnapshot(): boolean {
-    return this.#writer.neededSequence < this.#until;
+    return this.#writer.neededSequence < this.#removeBefore;
   }
 
-  begin(): void {
-    this.#until = this.#writer.startSegment();
+  trim(): void {
+    this.#removeBefore = this.#writer.startSegment();
   }
 
   /** Trims the log if it is larger than half of the headroom. */
-  fitInto(headroomBytes: number): void {
+  trimIfLow(headroomBytes: number): void {
     this.#headroomBytes = headroomBytes;
     if (this.#options.keepsAll || this.#io.nowMs() < this.#pausedUntilMs) return;
-    const isShort = headroomBytes < 2 * this.#io.scaled(segmentBytes);
-    if (isShort || this.#held !== undefined) this.#purge();
-    if (!isShort) return;
+    const isLow = headroomBytes < 2 * this.#io.scaled(segmentBytes);
+    if (isLow || this.#holdLimit !== undefined) this.#purge();
+    if (!isLow) return;
     const { segments, writtenTo } = this.#writer;
-    if ((segments[0]?.sequence ?? 0) < this.#until) return;
-    if (segments.length > 1 || writtenTo > Math.max(this.#io.scaled(trimBytesMin), headroomBytes / 2)) this.begin();
+    if ((segments[0]?.sequence ?? 0) < this.#removeBefore) return;
+    if (segments.length > 1 || writtenTo > Math.max(this.#io.scaled(trimBytesMin), headroomBytes / 2)) this.trim();
   }
 
   /** Called when the member has released a part of the log. */
   released(): void {
-    if ((this.#writer.segments[0]?.sequence ?? 0) < this.#until && !this.#options.keepsAll) this.#purge();
+    if ((this.#writer.segments[0]?.sequence ?? 0) < this.#removeBefore && !this.#options.keepsAll) this.#purge();
   }
 
   /**
@@ -83,13 +83,13 @@ export class LogTrimmer {
     const { segments, neededSequence } = this.#writer;
     const kept = segments.find(({ sequence }) => sequence >= neededSequence);
     if (kept === undefined || kept === segments[0] || !this.hold?.(kept.firstIndex - 1)) return false;
-    this.#held ??= { untilMs: this.#io.nowMs() + holdMsMax, headroomBytesMin: this.#headroomBytes / 2 };
-    return this.#io.nowMs() < this.#held.untilMs && this.#headroomBytes >= this.#held.headroomBytesMin;
+    this.#holdLimit ??= { untilMs: this.#io.nowMs() + holdMsMax, headroomBytesMin: this.#headroomBytes / 2 };
+    return this.#io.nowMs() < this.#holdLimit.untilMs && this.#headroomBytes >= this.#holdLimit.headroomBytesMin;
   }
 
   #purge(): void {
     if (this.#isHeld()) return;
-    this.#held = undefined;
+    this.#holdLimit = undefined;
     const { directory, log } = this.#options;
     this.#writer.purge(1, (name, failure) => {
       const path = `${directory}/${name}`;

@@ -18,7 +18,7 @@ function spaceOf(t: TestContext, freeMebibytes: number) {
   const options = { dataDir, walDir: '', reserveBytes: -1, log: silentLogger, counters: new DiskCounters() };
   const space = new MemberSpace({ ...options, io: { ...nodeIo, volumeNow: () => stats } });
   const values = { sizeBytes: () => 0, appendedBytes: 0, unwrittenBytes: 0 };
-  space.start({ values, writer: { unwrittenBytes: 0 }, trimmer: { wantsSnapshot: false, fitInto() {} } });
+  space.start({ values, writer: { unwrittenBytes: 0 }, trimmer: { wantsSnapshot: false, trimIfLow() {} } });
   t.after(() => {
     space.close();
     rmSync(dataDir, { recursive: true });
@@ -51,7 +51,7 @@ test('a member waits for space after a snapshot that did not fit, until the disk
     ok(space.headroom > -1);
     return space.isWaiting;
   };
-  space.snapshotRefused();
+  space.snapshotRejected();
   equal(await isWaiting(), true);
   stats.bavail = 40;
   equal(await isWaiting(), false);

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import type { DiskCounters } from '../../base/counters.js';
 import type { DiskSpace } from '../../base/disk-space.js';
 import type { Fields, Logger } from '../../base/logger.js';
-import { asideFolderIn } from '../../member/damage/replacement.js';
+import { quarantineIn } from '../../member/damage/replacement.js';
 import type { Io } from '../io.js';
 import { nodeIo } from '../node-io.js';
 import type { LogTrimmer } from './log-trimmer.js';
@@ -16,13 +16,13 @@ import { mebibyte, reserveBytesMin, Volume, type VolumeOptions } from './volume.
 export const logReserveName = 'quorate-reserve.tmp';
 export const reserveFolderOf = (dataDir: string): string => join(dataDir, 'member', 'reserve');
 
-const calmTickMs = 1000;
+const idleTickMs = 1000;
 const busyTickMs = 100;
 /**
  * With this much free space, the reserve is filled slowly and only after `graceMs`, so short-lived members never create
  * one.
  */
-const roomyBytes = 1024 * mebibyte;
+const ampleBytes = 1024 * mebibyte;
 const graceMs = 5000;
 /** The number of log bytes between free space measurements. */
 const measureBytes = mebibyte;
@@ -51,16 +51,16 @@ export interface StoredSnapshot {
 export interface SpaceUsers {
   readonly values: { sizeBytes(): number; readonly appendedBytes: number; readonly unwrittenBytes: number };
   readonly writer: { readonly unwrittenBytes: number };
-  readonly trimmer: Pick<LogTrimmer, 'wantsSnapshot' | 'fitInto'>;
+  readonly trimmer: Pick<LogTrimmer, 'wantsSnapshot' | 'trimIfLow'>;
 }
 
 export class MemberSpace implements DiskSpace {
   readonly data: Volume;
   readonly log: Volume;
-  mayFill = false;
+  mayUseReserve = false;
   logBytesDuringInstall = Number.POSITIVE_INFINITY;
   /** The space that was too little for the leader's snapshot. It is forgotten when there is more, or the log grows. */
-  #refusedSnapshotBytes: number | undefined;
+  #bytesAtRejection: number | undefined;
   #shortage: Fields | undefined;
   /** Whether free space has already been measured during the current call. */
   #isMeasured = false;
@@ -85,14 +85,14 @@ export class MemberSpace implements DiskSpace {
   #writtenBytes = 0;
   #appendedBytes = 0;
   /** The size of the quarantined files. Only a repair increases it, and a repair restarts the member. */
-  #setAsideBytes = 0;
+  #quarantineBytes = 0;
 
   /** Nothing is written before `start`, but existing reserves can already be used. */
   constructor(options: MemberSpaceOptions) {
     const { io = nodeIo, dataDir, walDir } = options;
     this.#io = io;
     this.#options = options;
-    const shared = { ...options, refused: () => this.#update() };
+    const shared = { ...options, onDiskFull: () => this.#update() };
     const dataBytes = () => this.#users?.values.sizeBytes() ?? 0;
     this.data = new Volume({
       ...shared,
@@ -115,7 +115,7 @@ export class MemberSpace implements DiskSpace {
   start(users: SpaceUsers): void {
     this.#users = users;
     this.#startedMs = this.#inspectedMs = this.#io.nowMs();
-    this.#setAsideBytes = allocatedBytesIn(this.#io, asideFolderIn(this.data.path));
+    this.#quarantineBytes = allocatedBytesIn(this.#io, quarantineIn(this.data.path));
     this.#tick();
   }
 
@@ -131,16 +131,16 @@ export class MemberSpace implements DiskSpace {
    * have freed space.
    */
   get shortage(): Fields | undefined {
-    if (this.mayFill) return undefined;
+    if (this.mayUseReserve) return undefined;
     if (this.#shortage !== undefined && !this.#isMeasured) this.#measure(0);
     return this.#shortage;
   }
 
   get headroom(): number {
-    const leftBytes = () => this.#headroomBytes - 2 * this.#inFlightBytes;
+    const remainingBytes = () => this.#headroomBytes - 2 * this.#inFlightBytes;
     // Space may have been freed since the last measurement.
-    if (leftBytes() < 2 * this.#updateBytes && !this.#isMeasured) this.#measure(0);
-    return leftBytes() / this.#updateBytes;
+    if (remainingBytes() < 2 * this.#updateBytes && !this.#isMeasured) this.#measure(0);
+    return remainingBytes() / this.#updateBytes;
   }
 
   get growthBytes(): number {
@@ -152,7 +152,7 @@ export class MemberSpace implements DiskSpace {
   }
 
   get isWaiting(): boolean {
-    return this.data.isWaiting || this.log.isWaiting || this.#refusedSnapshotBytes !== undefined;
+    return this.data.isWaiting || this.log.isWaiting || this.#bytesAtRejection !== undefined;
   }
 
   /**
@@ -161,19 +161,19 @@ export class MemberSpace implements DiskSpace {
    */
   snapshotStored({ databaseBytes, hasFiles }: StoredSnapshot): void {
     if (this.log !== this.data) return;
-    const leftBytes = this.data.spareBytes() - databaseBytes - (hasFiles ? this.valueFileBytes : 0);
-    this.logBytesDuringInstall = Math.max(leftBytes / 2, this.#io.scaled(logBytesDuringInstallMin));
+    const remainingBytes = this.data.spareBytes() - databaseBytes - (hasFiles ? this.valueFileBytes : 0);
+    this.logBytesDuringInstall = Math.max(remainingBytes / 2, this.#io.scaled(logBytesDuringInstallMin));
   }
 
   /** Called when a snapshot did not fit, and its file has been removed. */
-  snapshotRefused(): void {
+  snapshotRejected(): void {
     this.data.measure();
-    this.#refusedSnapshotBytes = this.data.availableBytes + this.data.reservedBytes;
+    this.#bytesAtRejection = this.data.availableBytes + this.data.reservedBytes;
   }
 
   /** Called when a snapshot may fit after all. The free space cannot show that, because the next transfer uses it. */
-  forgetRefusedSnapshot(): void {
-    this.#refusedSnapshotBytes = undefined;
+  clearRejection(): void {
+    this.#bytesAtRejection = undefined;
   }
 
   get fullestPath(): string {
@@ -189,7 +189,7 @@ export class MemberSpace implements DiskSpace {
   }
 
   admits(bytes: number): boolean {
-    if (!this.mayFill && !this.#fits(bytes)) {
+    if (!this.mayUseReserve && !this.#fits(bytes)) {
       // Space may have been freed since the last measurement.
       this.#measure(bytes);
       if (this.#shortage !== undefined) return false;
@@ -205,7 +205,7 @@ export class MemberSpace implements DiskSpace {
 
   /** Called for each write of the log. */
   logWritten(bytes: number): void {
-    this.#refusedSnapshotBytes = undefined;
+    this.#bytesAtRejection = undefined;
     this.#writtenBytes += bytes;
     if (this.#writtenBytes >= this.#io.scaled(measureBytes)) this.#measure(0);
   }
@@ -219,42 +219,42 @@ export class MemberSpace implements DiskSpace {
       this.#inFlightBytes = Math.min(this.#inFlightBytes, this.#admittedBytes);
       this.#admittedBytes = 0;
       // Measure the quarantine again, so that an operator who deletes it sees the effect.
-      if (this.#setAsideBytes > 0 && this.data.availableBytes < roomyBytes)
-        this.#setAsideBytes = allocatedBytesIn(this.#io, asideFolderIn(this.data.path));
+      if (this.#quarantineBytes > 0 && this.data.availableBytes < ampleBytes)
+        this.#quarantineBytes = allocatedBytesIn(this.#io, quarantineIn(this.data.path));
     }
     let isBusy = this.#shortage !== undefined;
     for (const volume of this.#volumes) {
-      const isRoomy = volume.availableBytes >= roomyBytes;
-      if (isRoomy && nowMs - this.#startedMs < graceMs) continue;
-      const stepBytes = isRoomy ? this.#io.scaled(mebibyte) : this.#io.scaled(reserveBytesMin);
+      const isAmple = volume.availableBytes >= ampleBytes;
+      if (isAmple && nowMs - this.#startedMs < graceMs) continue;
+      const stepBytes = isAmple ? this.#io.scaled(mebibyte) : this.#io.scaled(reserveBytesMin);
       // Blocking on the disk is allowed only during startup.
       if (this.#cancelTick === undefined ? volume.refill(stepBytes) : volume.refillUnlessStalled(stepBytes))
         isBusy = true;
     }
     this.#update();
-    this.#cancelTick = this.#io.after(isBusy ? busyTickMs : calmTickMs, this.#tick);
+    this.#cancelTick = this.#io.after(isBusy ? busyTickMs : idleTickMs, this.#tick);
   };
 
   async #inspect(): Promise<void> {
     // Calls must not pile up on a stalled disk.
     this.#inspectedMs = Number.POSITIVE_INFINITY;
     for (const volume of this.#volumes) await volume.inspect();
-    if (this.#setAsideBytes > 0) this.#setAsideBytes = allocatedBytesIn(this.#io, asideFolderIn(this.data.path));
+    if (this.#quarantineBytes > 0) this.#quarantineBytes = allocatedBytesIn(this.#io, quarantineIn(this.data.path));
     this.#inspectedMs = this.#io.nowMs();
   }
 
-  #measure(wantedBytes: number): void {
+  #measure(requestBytes: number): void {
     for (const volume of this.#volumes) {
       volume.measure();
       volume.recover();
     }
-    const gainedBytes = this.data.availableBytes + this.data.reservedBytes - (this.#refusedSnapshotBytes ?? 0);
-    if (gainedBytes > this.#io.scaled(mebibyte)) this.#refusedSnapshotBytes = undefined;
+    const gainedBytes = this.data.availableBytes + this.data.reservedBytes - (this.#bytesAtRejection ?? 0);
+    if (gainedBytes > this.#io.scaled(mebibyte)) this.#bytesAtRejection = undefined;
     const appendedBytes = this.#users?.values.appendedBytes ?? this.#appendedBytes;
     this.#inFlightBytes = Math.max(0, this.#inFlightBytes - (appendedBytes - this.#appendedBytes));
     this.#appendedBytes = appendedBytes;
     this.#writtenBytes = 0;
-    this.#update(wantedBytes);
+    this.#update(requestBytes);
     this.#isMeasured = true;
     // Defer this, because the log may be in the middle of a write.
     this.#io.soon(this.#afterMeasuring);
@@ -262,22 +262,22 @@ export class MemberSpace implements DiskSpace {
 
   readonly #afterMeasuring = () => {
     this.#isMeasured = false;
-    this.#users?.trimmer.fitInto(this.log.headroomBytes);
+    this.#users?.trimmer.trimIfLow(this.log.headroomBytes);
   };
 
-  #update(wantedBytes = 0): void {
+  #update(requestBytes = 0): void {
     const { counters } = this.#options;
     const fullest = this.log.headroomBytes < this.data.headroomBytes ? this.log : this.data;
     // Count pending log writes too, because a follower sees requests only when they reach its log.
     const logged = Math.max(0, (this.#users?.writer.unwrittenBytes ?? 0) - this.#inFlightBytes);
     this.#headroomBytes = fullest.headroomBytes - 2 * logged - (this.#users?.values.unwrittenBytes ?? 0);
-    this.#shortage = this.#fits(wantedBytes) ? undefined : shortageOf(fullest);
+    this.#shortage = this.#fits(requestBytes) ? undefined : shortageOf(fullest);
     this.#updateBytes = Math.min(this.#io.scaled(updateBytesMax), fullest.sizeBytes / 16);
     const isKnown = Number.isFinite(fullest.sizeBytes);
     counters.volumeBytes = isKnown ? fullest.sizeBytes : 0;
     counters.availableBytes = isKnown ? fullest.availableBytes : 0;
     counters.reservedBytes = fullest.reservedBytes;
-    counters.setAsideBytes = fullest === this.data ? this.#setAsideBytes : 0;
+    counters.setAsideBytes = fullest === this.data ? this.#quarantineBytes : 0;
   }
 }
 

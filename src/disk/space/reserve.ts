@@ -15,11 +15,11 @@ export const spareFilesMax = 16;
 const spareNames = Array.from({ length: spareFilesMax }, (_, i) => `inode-${i}`);
 const probeFiles = 4;
 
-let filling: Uint8Array | undefined;
+let filler: Uint8Array | undefined;
 /** Writes random bytes, because a compressing file system allocates no space for zeroes. */
 function fill(file: OpenFile, from: number, to: number): void {
-  filling ??= randomFillSync(new Uint8Array(128 << 10));
-  for (let at = from; at < to; at += filling.length) file.writeNow(filling.subarray(0, to - at), at);
+  filler ??= randomFillSync(new Uint8Array(128 << 10));
+  for (let at = from; at < to; at += filler.length) file.writeNow(filler.subarray(0, to - at), at);
 }
 
 export class Reserve {
@@ -58,7 +58,7 @@ export class Reserve {
   }
 
   /** Like `inspect`, but first brings what that reads into memory, so that a stalled disk does not block the thread. */
-  async inspectLater(): Promise<void> {
+  async inspectAsync(): Promise<void> {
     await Promise.allSettled([this.io.list(this.#folder), readFileSize(this.io, this.#path)]);
     this.inspect();
   }
@@ -98,7 +98,7 @@ export class Reserve {
 
   /** Called when the member stops, because operators copy the directory of a stopped member. */
   close(): void {
-    this.io.keepBlocksPrivate(this.#path);
+    this.io.preventReflinks(this.#path);
   }
 
   /** Releases one inode. Returns false if none is left. */

@@ -18,12 +18,12 @@ export class ReservedDisk extends NodeDisk {
     this.#volume = volume;
   }
 
-  isTight(): boolean {
+  isLowOnSpace(): boolean {
     return this.#volume.headroomBytes < 2 * this.io.scaled(segmentBytes);
   }
 
   override open(path: string): DiskFile {
-    const file = this.#volume.creating(() => super.open(path));
+    const file = this.#volume.retryCreate(() => super.open(path));
     return new ReservedFile(file, this.#volume);
   }
 
@@ -32,7 +32,7 @@ export class ReservedDisk extends NodeDisk {
       if (failure === undefined) done(undefined);
       else
         settle(
-          this.#volume.repeat(failure, 0, () => this.renameNow(from, to)),
+          this.#volume.retryWrite(failure, 0, () => this.renameNow(from, to)),
           done,
         );
     });
@@ -49,10 +49,10 @@ class ReservedFile implements DiskFile {
   #length = 0;
   #offset = 0;
   #done: Done = () => {};
-  readonly #again = () => this.#file.writeNow(this.#bytes, this.#length, this.#offset);
-  readonly #written: Done = (failure) => {
+  readonly #retryWrite = () => this.#file.writeNow(this.#bytes, this.#length, this.#offset);
+  readonly #onWritten: Done = (failure) => {
     if (failure === undefined) this.#done(undefined);
-    else settle(this.#volume.repeat(failure, this.#length, this.#again), this.#done);
+    else settle(this.#volume.retryWrite(failure, this.#length, this.#retryWrite), this.#done);
   };
 
   constructor(file: DiskFile, volume: Volume) {
@@ -70,7 +70,7 @@ class ReservedFile implements DiskFile {
     this.#length = length;
     this.#offset = offset;
     this.#done = done;
-    this.#file.write(bytes, length, offset, this.#written);
+    this.#file.write(bytes, length, offset, this.#onWritten);
   }
 
   truncate(sizeBytes: number, done: Done): void {

@@ -4,15 +4,17 @@ import { codeOf } from '../platform.js';
 
 export interface DiskReserve {
   /** Runs `create`, which adds a directory entry. On a full disk, retries it with space from the reserve. */
-  creating<T>(create: () => T): T;
+  retryCreate<T>(create: () => T): T;
   /**
    * Retries a write of `bytes` that has failed with `cause`, with space from the reserve. When that is used up, it
    * waits for space. Any other cause is thrown. `write` must block, so that other programs have no time to take the
    * space.
    */
-  repeat(cause: unknown, bytes: number, write: () => void): Promise<void>;
-  /** Like `repeat`, but for optional work. It leaves part of the reserve for the log, and throws instead of waiting. */
-  repeatOptional(cause: unknown, bytes: number, write: () => void): void;
+  retryWrite(cause: unknown, bytes: number, write: () => void): Promise<void>;
+  /**
+   * Like `retryWrite`, but for optional work. It leaves part of the reserve for the log, and throws instead of waiting.
+   */
+  retryOptional(cause: unknown, bytes: number, write: () => void): void;
   /** The space available to optional work: the free space and most of the reserve. */
   spareBytes(): number;
   /** Resolves when a few small files can be created. */
@@ -30,7 +32,7 @@ export function isDiskFull(cause: unknown): boolean {
 }
 
 /** Whether an error's text, which may be a peer's, tells of a full disk or quota. */
-export const saysDiskFull = (error: string): boolean =>
+export const isDiskFullText = (error: string): boolean =>
   /no space left on device|EDQUOT|Unknown system error -(122|69)\b/.test(error);
 
 /** The error that a member ends with when it has waited for space, and the others can do without it. */
@@ -43,5 +45,5 @@ export class DiskFull extends Error {
   }
 }
 
-export const noSpaceError = (why: string): Error =>
-  Object.assign(new Error(`no space left on device: ${why}`), { code: 'ENOSPC' });
+export const noSpaceError = (reason: string): Error =>
+  Object.assign(new Error(`no space left on device: ${reason}`), { code: 'ENOSPC' });

@@ -1,7 +1,7 @@
 /** The space that received snapshots take on a running member's disk. `IncomingSnapshots` decides what is removed. */
 import { join } from 'node:path';
 import { isBug } from '../../base/check.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
 import type { StoredDatabase } from '../../member/snapshot/incoming-snapshots.js';
 import { hex16 } from '../../wire/wal/format.js';
@@ -10,7 +10,7 @@ import type { Io } from '../io.js';
 import { IncomingFiles } from '../transfer/incoming-files.js';
 import type { MemberSpace } from './member-space.js';
 
-export interface SnapshotSpaceParts {
+export interface SnapshotSpaceDeps {
   readonly io: Io;
   readonly folder: string;
   readonly space: MemberSpace;
@@ -20,23 +20,23 @@ export interface SnapshotSpaceParts {
 }
 
 export class SnapshotSpace {
-  readonly #parts: SnapshotSpaceParts;
+  readonly #deps: SnapshotSpaceDeps;
 
-  constructor(parts: SnapshotSpaceParts) {
-    this.#parts = parts;
+  constructor(deps: SnapshotSpaceDeps) {
+    this.#deps = deps;
   }
 
   get areWritesBlocked(): boolean {
-    return this.#parts.space.data.isWaiting;
+    return this.#deps.space.data.isWaiting;
   }
 
   setWaiting(isWaiting: boolean): void {
-    if (isWaiting) this.#parts.space.snapshotRefused();
-    else this.#parts.space.forgetRefusedSnapshot();
+    if (isWaiting) this.#deps.space.snapshotRejected();
+    else this.#deps.space.clearRejection();
   }
 
   databases(): StoredDatabase[] {
-    const { io, folder } = this.#parts;
+    const { io, folder } = this.#deps;
     const names = this.#attempt(() => io.listNow(folder)) ?? [];
     return names
       .flatMap((name) => parseSnapDbName(name) ?? [])
@@ -45,7 +45,7 @@ export class SnapshotSpace {
 
   /** The database loses its name at once. */
   removeDatabase(index: number): void {
-    const { io, folder, log, diskFailed } = this.#parts;
+    const { io, folder, log, diskFailed } = this.#deps;
     const discarded = join(folder, `tmp-${io.random(2 ** 32)}-${snapDbName(index)}`);
     this.#attempt(() => {
       io.renameNow(join(folder, snapDbName(index)), discarded);
@@ -58,7 +58,7 @@ export class SnapshotSpace {
   }
 
   removeFiles(): void {
-    IncomingFiles.in(this.#parts.io, this.#parts.folder).remove();
+    IncomingFiles.in(this.#deps.io, this.#deps.folder).remove();
   }
 
   /** A call that fails here has changed nothing, and is repeated when the next snapshot does not fit. */
@@ -67,7 +67,7 @@ export class SnapshotSpace {
       return act();
     } catch (cause) {
       if (isBug(cause)) throw cause;
-      this.#parts.log.warn('failed to remove an unused snapshot', { error: faultText(cause) });
+      this.#deps.log.warn('failed to remove an unused snapshot', { error: errorText(cause) });
       return undefined;
     }
   }

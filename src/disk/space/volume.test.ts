@@ -20,7 +20,7 @@ function volumeOf(t: TestContext, { megabytes = 8, reserveBytes = 0, dataBytes =
   const blocks = megabytes * 256;
   const stats = { type: 0, bsize: 4096, blocks, bavail: blocks, files: 1000, ffree: 1000 };
   const reserveFolder = join(path, 'reserve');
-  const options = { path, reserveFolder, reserveBytes, dataBytes: () => dataBytes, log: silentLogger, refused() {} };
+  const options = { path, reserveFolder, reserveBytes, dataBytes: () => dataBytes, log: silentLogger, onDiskFull() {} };
   const open = () => new Volume({ ...options, io: { ...nodeIo, volumeNow: () => stats } });
   return { volume: open(), open, stats, reserveFolder, held: () => statSync(join(reserveFolder, 'space')).size };
 }
@@ -50,7 +50,7 @@ test('a quota that statfs does not show is met from the reserve, until the reser
   volume.refill(mebibyte);
   ok(volume.headroomBytes > 0);
   const quota = failure(`Unknown system error -${constants.errno.EDQUOT}`);
-  await volume.repeat(quota, 100_000, failing(2, quota));
+  await volume.retryWrite(quota, 100_000, failing(2, quota));
   ok(held() < mebibyte - 300_000 && held() > mebibyte - 400_000);
   equal(volume.headroomBytes, 0);
   volume.recover();
@@ -64,7 +64,7 @@ test('a failed sync, and any other error, is not repeated', async (t) => {
   for (const cause of [failure('ENOSPC', 'fdatasync'), failure('EDQUOT', 'fsync'), failure('EIO')]) {
     equal(isDiskFull(cause), false);
     await rejects(
-      volume.repeat(cause, 1, () => {}),
+      volume.retryWrite(cause, 1, () => {}),
       cause,
     );
   }
@@ -75,10 +75,10 @@ test('optional work leaves a part of the reserve, and a stopping member does not
   const { volume, held } = volumeOf(t);
   volume.refill(mebibyte);
   const full = failure('ENOSPC');
-  throws(() => volume.repeatOptional(full, 100_000, failing(100, full)), full);
+  throws(() => volume.retryOptional(full, 100_000, failing(100, full)), full);
   equal(held(), mebibyte / 4);
   volume.stopWaiting();
-  await rejects(volume.repeat(full, 100_000, failing(100, full)), full);
+  await rejects(volume.retryWrite(full, 100_000, failing(100, full)), full);
   equal(held(), 0);
 });
 
@@ -89,6 +89,6 @@ test('the next start uses the reserve of the last one, inodes too', (t) => {
   stats.ffree = 0;
   const next = open();
   deepEqual([next.reservedBytes, next.lacksInodes], [mebibyte, true]);
-  next.creating(failing(2, failure('ENOSPC', 'open')));
+  next.retryCreate(failing(2, failure('ENOSPC', 'open')));
   deepEqual([next.reservedBytes, readdirSync(reserveFolder).length], [mebibyte, 15]);
 });

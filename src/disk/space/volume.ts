@@ -6,7 +6,7 @@
  * The volume is low when the headroom is gone. The margin absorbs the writes in flight until the alarm stops them. The
  * reserve is a file, so other programs cannot take it: a write that fails gets a piece of it and is retried.
  */
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
 import type { Io, VolumeStats } from '../io.js';
 import { nodeIo } from '../node-io.js';
@@ -22,7 +22,7 @@ const marginBytesMax = 64 * mebibyte;
 /** A write may need this much more than its length, for partial blocks and metadata. */
 const overheadBytes = 8 << 10;
 /** The space to leave free when filling the reserve. Otherwise the next writes would immediately drain it again. */
-const untakenBytes = mebibyte;
+const keepFreeBytes = mebibyte;
 const probeBytes = 256 << 10;
 const freeFilesMin = 8;
 const retryMs = 200;
@@ -39,7 +39,7 @@ export interface VolumeOptions {
   readonly dataBytes: () => number;
   readonly log: Logger;
   /** Called when the system has refused a write. */
-  readonly refused: () => void;
+  readonly onDiskFull: () => void;
 }
 
 export class Volume implements DiskReserve {
@@ -55,11 +55,11 @@ export class Volume implements DiskReserve {
    * The reserve's size when a write was last refused. The volume counts as low until the reserve regains this size,
    * because the reported free space ignores user quotas.
    */
-  #reserveAtRefusal: number | undefined;
+  #reserveAtFailure: number | undefined;
   #waiting = 0;
   #mayWait = true;
   #hasWarned = false;
-  #isTouching = false;
+  #isProbing = false;
   #wantsMore = false;
 
   constructor(options: VolumeOptions) {
@@ -95,18 +95,18 @@ export class Volume implements DiskReserve {
   get targetBytes(): number {
     const { reserveBytes, dataBytes } = this.#options;
     if (reserveBytes !== 0) return Math.max(reserveBytes, 0);
-    const wanted = this.#io.scaled(reserveBytesMin) + Math.floor(dataBytes() / mebibyte) * mebibyte;
-    return Math.floor(Math.min(wanted, this.#io.scaled(reserveBytesMax), this.sizeBytes / 8));
+    const goalBytes = this.#io.scaled(reserveBytesMin) + Math.floor(dataBytes() / mebibyte) * mebibyte;
+    return Math.floor(Math.min(goalBytes, this.#io.scaled(reserveBytesMax), this.sizeBytes / 8));
   }
 
   /** The bytes that can be written before the volume counts as low. */
   get headroomBytes(): number {
-    return this.#reserveAtRefusal === undefined ? this.#reportedHeadroom : 0;
+    return this.#reserveAtFailure === undefined ? this.#reportedHeadroom : 0;
   }
 
   /** Whether the system has refused a write, and the volume has not recovered yet. */
   get isExhausted(): boolean {
-    return this.#reserveAtRefusal !== undefined;
+    return this.#reserveAtFailure !== undefined;
   }
 
   get #reportedHeadroom(): number {
@@ -132,7 +132,7 @@ export class Volume implements DiskReserve {
   }
 
   inspect(): Promise<void> {
-    return this.#reserve.inspectLater();
+    return this.#reserve.inspectAsync();
   }
 
   /** Moves the reserve towards its target, by up to `stepBytes`. Returns true if another call would add more. */
@@ -140,13 +140,13 @@ export class Volume implements DiskReserve {
     const reserve = this.#reserve;
     const target = this.targetBytes;
     if (reserve.bytes > target && this.headroomBytes > 0) reserve.release(reserve.bytes - target);
-    const step = Math.min(stepBytes, this.availableBytes - this.#io.scaled(untakenBytes));
-    if (this.#isReserveWhole || step <= 0 || this.isWaiting) return false;
+    const step = Math.min(stepBytes, this.availableBytes - this.#io.scaled(keepFreeBytes));
+    if (this.#isReserveFull || step <= 0 || this.isWaiting) return false;
     try {
       reserve.growTo(Math.max(reserve.bytes, Math.min(target, reserve.bytes + step)));
       return reserve.bytes < target;
     } catch (cause) {
-      this.#notReserved(cause);
+      this.#refillFailed(cause);
       return false;
     } finally {
       this.measure();
@@ -158,11 +158,11 @@ export class Volume implements DiskReserve {
    * would block the main thread and stop the heartbeats. Returns true if the next call should come soon.
    */
   refillUnlessStalled(stepBytes: number): boolean {
-    if (this.#isReserveWhole && this.#reserve.bytes === this.targetBytes) return false;
-    if (!this.#isTouching) {
-      this.#isTouching = true;
+    if (this.#isReserveFull && this.#reserve.bytes === this.targetBytes) return false;
+    if (!this.#isProbing) {
+      this.#isProbing = true;
       void this.#io.touch(this.path).then(() => {
-        this.#isTouching = false;
+        this.#isProbing = false;
         this.#wantsMore = this.#mayWait && this.refill(stepBytes);
       });
     }
@@ -170,40 +170,40 @@ export class Volume implements DiskReserve {
     return this.#wantsMore && this.#reserve.bytes < (this.#options.reserveBytes || this.#io.scaled(reserveBytesMin));
   }
 
-  get #isReserveWhole(): boolean {
+  get #isReserveFull(): boolean {
     const target = this.targetBytes;
     return this.#reserve.bytes >= target && (target === 0 || this.#reserve.spareFiles === spareFilesMax);
   }
 
-  #notReserved(cause: unknown): void {
-    if (isDiskFull(cause)) this.#reserveAtRefusal ??= this.#reserve.bytes;
+  #refillFailed(cause: unknown): void {
+    if (isDiskFull(cause)) this.#reserveAtFailure ??= this.#reserve.bytes;
     else if (!this.#hasWarned) {
       this.#hasWarned = true;
-      this.#options.log.warn('failed to reserve disk space', { path: this.path, error: faultText(cause) });
+      this.#options.log.warn('failed to reserve disk space', { path: this.path, error: errorText(cause) });
     }
   }
 
   /** After a rejected write, tests whether the disk accepts writes again. */
   recover(): void {
-    if (this.#reserveAtRefusal === undefined || this.#reportedHeadroom === 0 || this.isWaiting) return;
-    const wanted = Math.min(this.#reserveAtRefusal, this.targetBytes);
-    if (this.#reserve.bytes < wanted)
-      this.refill(Math.min(wanted - this.#reserve.bytes, 4 * this.#io.scaled(reserveBytesMin)));
-    if (this.#reserve.bytes < wanted) return;
+    if (this.#reserveAtFailure === undefined || this.#reportedHeadroom === 0 || this.isWaiting) return;
+    const goalBytes = Math.min(this.#reserveAtFailure, this.targetBytes);
+    if (this.#reserve.bytes < goalBytes)
+      this.refill(Math.min(goalBytes - this.#reserve.bytes, 4 * this.#io.scaled(reserveBytesMin)));
+    if (this.#reserve.bytes < goalBytes) return;
     try {
       this.#reserve.probe(this.#io.scaled(probeBytes));
     } catch (cause) {
       if (isDiskFull(cause)) return;
     }
-    this.#reserveAtRefusal = undefined;
+    this.#reserveAtFailure = undefined;
   }
 
-  creating<T>(create: () => T): T {
+  retryCreate<T>(create: () => T): T {
     for (;;) {
       try {
         return create();
       } catch (cause) {
-        this.#noteRefusal(cause);
+        this.#noteDiskFull(cause);
         if (!this.#releaseForFile(overheadBytes)) throw cause;
       }
     }
@@ -215,8 +215,8 @@ export class Volume implements DiskReserve {
     return (this.#freeFiles > 0 && this.#reserve.release(bytes)) || hasFile;
   }
 
-  async repeat(cause: unknown, bytes: number, write: () => void): Promise<void> {
-    await this.#persist(cause, () => this.#reserve.release(bytes + overheadBytes), write);
+  async retryWrite(cause: unknown, bytes: number, write: () => void): Promise<void> {
+    await this.#retry(cause, () => this.#reserve.release(bytes + overheadBytes), write);
   }
 
   async ensureInodes(): Promise<void> {
@@ -224,7 +224,7 @@ export class Volume implements DiskReserve {
     try {
       probe();
     } catch (cause) {
-      if (isDiskFull(cause)) await this.#persist(cause, () => this.#releaseForFile(this.#io.scaled(probeBytes)), probe);
+      if (isDiskFull(cause)) await this.#retry(cause, () => this.#releaseForFile(this.#io.scaled(probeBytes)), probe);
     }
   }
 
@@ -232,12 +232,12 @@ export class Volume implements DiskReserve {
    * Retries a write until it succeeds. Each release is followed synchronously by the write, so that nothing else takes
    * the space.
    */
-  async #persist(first: unknown, release: () => boolean, write: () => void): Promise<void> {
+  async #retry(first: unknown, release: () => boolean, write: () => void): Promise<void> {
     const { log } = this.#options;
     let hasWaited = false;
     try {
       for (let cause = first; ; ) {
-        this.#noteRefusal(cause);
+        this.#noteDiskFull(cause);
         if (!release()) {
           if (!this.#mayWait) throw cause;
           if (!hasWaited) this.#beginWaiting(cause);
@@ -261,14 +261,14 @@ export class Volume implements DiskReserve {
     this.#waiting++;
     this.#options.log.error('the disk is full and the reserve is used up; waiting for space', {
       path: this.path,
-      error: faultText(cause),
+      error: errorText(cause),
       'what-to-do': 'free up space on this disk, or enlarge it; the member will resume automatically',
     });
   }
 
-  repeatOptional(first: unknown, bytes: number, write: () => void): void {
+  retryOptional(first: unknown, bytes: number, write: () => void): void {
     for (let cause = first; ; ) {
-      this.#noteRefusal(cause);
+      this.#noteDiskFull(cause);
       const released = Math.min(bytes + overheadBytes, this.#optionalBytes);
       if (released === 0) throw cause;
       this.#reserve.release(released);
@@ -295,10 +295,10 @@ export class Volume implements DiskReserve {
   }
 
   /** Rethrows `cause` unless it is a disk-full error. */
-  #noteRefusal(cause: unknown): void {
+  #noteDiskFull(cause: unknown): void {
     if (!isDiskFull(cause)) throw cause;
-    this.#reserveAtRefusal ??= this.#reserve.bytes;
+    this.#reserveAtFailure ??= this.#reserve.bytes;
     this.measure();
-    this.#options.refused();
+    this.#options.onDiskFull();
   }
 }

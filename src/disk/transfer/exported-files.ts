@@ -4,13 +4,13 @@
  */
 import { basename } from 'node:path';
 import { type Bytes, concatBytes } from '../../base/bytes.js';
-import { viewed } from '../../wire/lz.js';
+import { byteView } from '../../wire/lz.js';
 import { damagedBytes } from '../damage.js';
 import type { Io, OpenFile } from '../io.js';
 import { isIntact } from '../values/block.js';
 import { hasBit } from '../values/block-index.js';
-import { entriesOfMark } from '../values/catalog.js';
-import { markOf, type ValueFileMark } from '../values/changes.js';
+import { entriesOfUpdate } from '../values/catalog.js';
+import { updateOf, type ValueFileUpdate } from '../values/changes.js';
 import { pageOf } from '../values/entry-table.js';
 import { encodeHeader, frameHeaderBytes, headerBytes, sealFrame } from '../values/manifest-format.js';
 import type { StoredValues } from '../values/stored-values.js';
@@ -18,7 +18,7 @@ import type { StoredView } from '../values/stored-view.js';
 import { chunkBytes, takeChunkBuffer } from './chunk-buffers.js';
 
 /** Databases below this size are sent in etcd's format, in a single request. */
-const plainBytesMin = 32 << 20;
+const exportBytesMin = 32 << 20;
 
 export interface Chunk {
   readonly name: string;
@@ -31,7 +31,7 @@ export class ExportedFiles {
   /** File lengths by name. The catalog's is 0, because it is generated while it is sent. */
   readonly lengths: Record<string, number> = { catalog: 0 };
   readonly #view: StoredView;
-  readonly #marks: readonly ValueFileMark[];
+  readonly #updates: readonly ValueFileUpdate[];
   readonly #failed: (cause: unknown) => void;
   readonly #io: Io;
   #index: OpenFile | undefined;
@@ -39,7 +39,7 @@ export class ExportedFiles {
 
   /** `failed` is called if a value file is damaged or cannot be read. */
   static of(values: StoredValues, indexPath: string, failed: (cause: unknown) => void): ExportedFiles | undefined {
-    return values.files && values.sizeInUseBytes() >= values.io.scaled(plainBytesMin)
+    return values.files && values.sizeInUseBytes() >= values.io.scaled(exportBytesMin)
       ? new ExportedFiles(values, indexPath, failed)
       : undefined;
   }
@@ -49,10 +49,10 @@ export class ExportedFiles {
     this.#failed = failed;
     this.#view = values.view(() => this.close());
     this.#view.closeRecords();
-    this.#marks = (values.files?.all ?? [])
+    this.#updates = (values.files?.all ?? [])
       .filter((file) => file.rows > file.droppedRows)
-      .map((file) => markOf(file, 0, []));
-    for (const { valueFile, length } of this.#marks) this.lengths[basename(valueFile.path)] = length;
+      .map((file) => updateOf(file, 0, []));
+    for (const { valueFile, length } of this.#updates) this.lengths[basename(valueFile.path)] = length;
     try {
       this.#index = values.io.openNow(indexPath, 'read');
       this.lengths.index = this.#index.sizeNow();
@@ -63,9 +63,9 @@ export class ExportedFiles {
 
   async *chunks(): AsyncGenerator<Chunk> {
     let catalogBytes = headerBytes;
-    for (const mark of this.#marks) {
-      yield* this.#chunksOf(mark);
-      const frame = sealFrame(this.#entriesOf(mark), catalogBytes, 0, true);
+    for (const update of this.#updates) {
+      yield* this.#chunksOf(update);
+      const frame = sealFrame(this.#entriesOf(update), catalogBytes, 0, true);
       yield { name: 'catalog', offset: catalogBytes, bytes: frame };
       catalogBytes += frame.length;
     }
@@ -81,14 +81,14 @@ export class ExportedFiles {
     }
   }
 
-  async *#chunksOf({ valueFile, blocks, length }: ValueFileMark): AsyncGenerator<Chunk> {
+  async *#chunksOf({ valueFile, blocks, length }: ValueFileUpdate): AsyncGenerator<Chunk> {
     const { index, path } = valueFile;
     for (this.#checkOpen(); valueFile.writtenBytes < length; this.#checkOpen()) await this.#io.sleep(20);
     for (let number = 0, offset = 0; number < blocks; ) {
       const ranges = offset === 0 ? index.dictionaryCopies : [];
       do ranges.push({ offset: index.offsetOf(number), end: valueFile.endOf(number++) });
       while (number < blocks && valueFile.endOf(number) - offset <= this.#io.scaled(chunkBytes));
-      const chunk = viewed(takeChunkBuffer(valueFile.endOf(number - 1) - offset));
+      const chunk = byteView(takeChunkBuffer(valueFile.endOf(number - 1) - offset));
       try {
         this.#checkOpen();
         // After a short read, the rest of the buffer could hold intact blocks of another chunk.
@@ -108,11 +108,11 @@ export class ExportedFiles {
   }
 
   /** Encodes a file's catalog entries, leaving room for a frame header. */
-  #entriesOf(mark: ValueFileMark): Bytes {
-    const bits = this.#view.droppedIn(mark.valueFile);
+  #entriesOf(update: ValueFileUpdate): Bytes {
+    const bits = this.#view.droppedIn(update.valueFile);
     const dropped: number[] = [];
     for (let row = 0; row < 32 * bits.length; row++) if (hasBit(bits, row)) dropped.push(row);
-    const entries = entriesOfMark({ ...mark, dropped }, 0).map(([name, value]) => pageOf(name, value).bytes);
+    const entries = entriesOfUpdate({ ...update, dropped }, 0).map(([name, value]) => pageOf(name, value).bytes);
     return concatBytes([new Uint8Array(frameHeaderBytes), ...entries]);
   }
 

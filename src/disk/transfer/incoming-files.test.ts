@@ -33,7 +33,7 @@ test('a sync that fails after later chunks were confirmed fails the transfer', a
   await files.write({ token, name, offset: syncOffset + chunk.length }, chunk);
 
   const moved: string[] = [];
-  const taking = files.take(token, async (path) => void moved.push(path));
+  const taking = files.complete(token, async (path) => void moved.push(path));
   setTimeout(failSync, 50, new Error('input/output error'));
   await rejects(taking, /input\/output error/);
   deepEqual(moved, []);

@@ -32,19 +32,19 @@ export interface ChunkPosition {
 }
 
 /** Receives a snapshot's files. Error messages are passed on to the sender. */
-export interface FileIntake {
+export interface FileReceiver {
   /** Resolves to how much of each file is left from earlier transfers. */
   begin(lengths: FileLengths): Promise<{ token: string; present: FileLengths }>;
-  write(place: ChunkPosition, bytes: Bytes): Promise<void>;
-  has(place: ChunkPosition, length: number, hash: string): Promise<boolean>;
+  write(position: ChunkPosition, bytes: Bytes): Promise<void>;
+  has(position: ChunkPosition, length: number, hash: string): Promise<boolean>;
 }
 
 /** One instance per folder, because a repair reopens the folder while an operation may still be running. */
 const instances = new WeakMap<Io, Map<string, IncomingFiles>>();
 
-export class IncomingFiles implements FileIntake {
+export class IncomingFiles implements FileReceiver {
   #transfer: { readonly token: string; readonly lengths: FileLengths } | undefined;
-  #last: Promise<unknown> = Promise.resolve();
+  #queue: Promise<unknown> = Promise.resolve();
   /** The sync that runs while the next chunks are written. If it fails, it removes its file and fails the transfer. */
   #syncing: Promise<void> = Promise.resolve();
 
@@ -62,14 +62,14 @@ export class IncomingFiles implements FileIntake {
     readonly folder: string,
   ) {}
 
-  #inOrder<T>(act: () => Promise<T>): Promise<T> {
-    const done = this.#last.then(act);
-    this.#last = done.catch(() => {});
+  #enqueue<T>(act: () => Promise<T>): Promise<T> {
+    const done = this.#queue.then(act);
+    this.#queue = done.catch(() => {});
     return done;
   }
 
-  begin(lengths: FileLengths): ReturnType<FileIntake['begin']> {
-    return this.#inOrder(async () => {
+  begin(lengths: FileLengths): ReturnType<FileReceiver['begin']> {
+    return this.#enqueue(async () => {
       const entries = Object.entries(lengths);
       if (!entries.every(([name, length]) => validName.test(name) && isSize(length)))
         throw new Error('invalid list of files');
@@ -118,22 +118,22 @@ export class IncomingFiles implements FileIntake {
     );
   }
 
-  write(place: ChunkPosition, bytes: Bytes): Promise<void> {
-    return this.#inOrder(async () => {
-      await this.#withFile(place, (file) => writeFully(file, bytes, place.offset));
+  write(position: ChunkPosition, bytes: Bytes): Promise<void> {
+    return this.#enqueue(async () => {
+      await this.#withFile(position, (file) => writeFully(file, bytes, position.offset));
       const intervalBytes = this.io.scaled(syncBytes);
-      if ((place.offset % intervalBytes) + bytes.length < intervalBytes) return;
+      if ((position.offset % intervalBytes) + bytes.length < intervalBytes) return;
       await this.#syncing;
-      this.#syncing = this.#use(place.name, (file) => file.sync());
+      this.#syncing = this.#openAndRun(position.name, (file) => file.sync());
       this.#syncing.catch(() => {});
     });
   }
 
-  has(place: ChunkPosition, length: number, hash: string): Promise<boolean> {
-    return this.#inOrder(() =>
-      this.#withFile(place, async (file) => {
+  has(position: ChunkPosition, length: number, hash: string): Promise<boolean> {
+    return this.#enqueue(() =>
+      this.#withFile(position, async (file) => {
         const bytes = new Uint8Array(Math.min(length, chunkBytesMax));
-        return hashOfChunk(bytes.subarray(0, await file.read(bytes, place.offset))) === hash;
+        return hashOfChunk(bytes.subarray(0, await file.read(bytes, position.offset))) === hash;
       }),
     );
   }
@@ -142,7 +142,7 @@ export class IncomingFiles implements FileIntake {
     if (!Object.hasOwn(this.#lengthsOf(token), name) || !isSize(offset)) throw new Error('invalid chunk');
     reportProgress();
     try {
-      return await this.#use(name, use);
+      return await this.#openAndRun(name, use);
     } catch (cause) {
       // If a failed sync has removed the file, the sender needs to hear of that failure.
       await this.#syncing;
@@ -156,7 +156,7 @@ export class IncomingFiles implements FileIntake {
     this.#syncing = Promise.resolve();
   }
 
-  async #use<T>(name: string, use: (file: OpenFile) => Promise<T>): Promise<T> {
+  async #openAndRun<T>(name: string, use: (file: OpenFile) => Promise<T>): Promise<T> {
     const path = join(this.folder, name);
     const file = await this.io.open(path, 'update');
     try {
@@ -176,11 +176,11 @@ export class IncomingFiles implements FileIntake {
   }
 
   /** Completes the transfer once all chunks are confirmed. `move` renames the folder to its final name. */
-  take(token: string, move: (folder: string) => Promise<void>): Promise<void> {
-    return this.#inOrder(async () => {
+  complete(token: string, move: (folder: string) => Promise<void>): Promise<void> {
+    return this.#enqueue(async () => {
       const names = Object.keys(this.#lengthsOf(token));
       await this.#syncing;
-      for (const name of names) await this.#use(name, (file) => file.sync());
+      for (const name of names) await this.#openAndRun(name, (file) => file.sync());
       this.#transfer = undefined;
       await move(this.folder);
     });
@@ -188,12 +188,12 @@ export class IncomingFiles implements FileIntake {
 
   /** Resolves when the operations that have begun so far are over. */
   settled(): Promise<unknown> {
-    return this.#last;
+    return this.#queue;
   }
 
   /** Removes the files in the background. After a failure, the next snapshot or the next start tries again. */
   remove(): void {
-    void this.#inOrder(async () => {
+    void this.#enqueue(async () => {
       await this.#endTransfer();
       return this.io.remove(this.folder);
     });

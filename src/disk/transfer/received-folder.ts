@@ -22,30 +22,30 @@ export const databaseOfReceived = (io: Io, path: string): string =>
   isReceivedFolder(io, path) ? join(path, 'db') : path;
 
 /** Populates a new value folder. The snapshot is left unchanged, so this can be repeated after a crash. */
-export async function copyReceivedFiles(io: Io, from: string, to: string, room?: DiskReserve): Promise<void> {
+export async function copyReceivedFiles(io: Io, from: string, to: string, reserve?: DiskReserve): Promise<void> {
   makeFolders(to, io);
   const copy = async (name: string) => {
     await io.copy(join(from, name), join(to, name)).catch((cause: unknown) => {
-      if (room === undefined) throw cause;
-      return copyWithReserve(io, join(from, name), join(to, name), room);
+      if (reserve === undefined) throw cause;
+      return copyWithReserve(io, join(from, name), join(to, name), reserve);
     });
     await withFile(io, join(to, name), 'update', (file) => file.sync());
   };
   const names = readCatalog(from, undefined, undefined, io).map(({ number }) => valueFileName(number));
-  for (const growing of ['catalog', ...names.splice(-1)]) await copy(growing);
+  for (const mutable of ['catalog', ...names.splice(-1)]) await copy(mutable);
   if (io.exists(join(from, 'index'))) names.push('index');
   for (const name of names) await io.link(join(from, name), join(to, name)).catch(() => copy(name));
 }
 
 /** Copies a file piece by piece, so that each write can get space from the reserve. */
-async function copyWithReserve(io: Io, from: string, to: string, room: DiskReserve): Promise<void> {
-  const target = room.creating(() => io.openNow(to, 'replace'));
+async function copyWithReserve(io: Io, from: string, to: string, reserve: DiskReserve): Promise<void> {
+  const target = reserve.retryCreate(() => io.openNow(to, 'replace'));
   const piece = new Uint8Array(io.scaled(1 << 20));
   try {
     await withFile(io, from, 'read', async (source) => {
       for (let at = 0, length = 1; length > 0; at += length) {
         length = await source.read(piece, at);
-        await writeWithReserve(target, piece.subarray(0, length), at, room.repeat.bind(room));
+        await writeWithReserve(target, piece.subarray(0, length), at, reserve.retryWrite.bind(reserve));
       }
     });
   } finally {

@@ -3,7 +3,7 @@
  * a single comparison. Of the blocks that are larger than a slot, only the last one is kept.
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
-import { type Viewed, viewed } from '../../wire/lz.js';
+import { type ByteView, byteView } from '../../wire/lz.js';
 import { damagedBytes } from '../damage.js';
 import type { Io } from '../io.js';
 import { type Block, blockBytesMax } from './block.js';
@@ -27,7 +27,7 @@ class Arena {
 
 /** The file from which the cache reads. */
 export interface BlockSource extends WindowSource {
-  readonly dictionary: Viewed | undefined;
+  readonly dictionary: ByteView | undefined;
 }
 
 /** Two misses within this distance indicate that a reader is working its way through the file. */
@@ -44,8 +44,8 @@ export class BlockCache {
   #missValueFile = empty;
   #missOffset = 0;
   /** Buffers for the last miss: its stored bytes, and its decoded bytes if they are too large for a slot. */
-  #stored = viewed(noBytes);
-  #large: (Viewed & { readonly end: number }) | undefined;
+  #stored = byteView(noBytes);
+  #large: (ByteView & { readonly end: number }) | undefined;
 
   constructor(
     io: Io,
@@ -93,7 +93,7 @@ export class BlockCache {
     this.#missOffset = offset;
     this.#large = undefined;
     // Not a `Buffer` either: callers copy values with `slice`, and `Buffer.slice` does not copy.
-    if (this.#stored.bytes.length < length) this.#stored = viewed(new Uint8Array(Math.max(length, 4 * slotBytes)));
+    if (this.#stored.bytes.length < length) this.#stored = byteView(new Uint8Array(Math.max(length, 4 * slotBytes)));
     const { bytes } = this.#stored;
     const isRead =
       (isNear && this.#windows.copy(source, offset, end, bytes, 0)) ||

@@ -61,8 +61,8 @@ export class BlockIndex {
     let high = this.count;
     while (low < high) {
       const middle = (low + high) >>> 1;
-      const here = this.#mains[middle] as number;
-      if (here < main || (here === main && (this.#subs[middle] as number) <= sub)) low = middle + 1;
+      const middleMain = this.#mains[middle] as number;
+      if (middleMain < main || (middleMain === main && (this.#subs[middle] as number) <= sub)) low = middle + 1;
       else high = middle;
     }
     return low - 1;

@@ -2,7 +2,7 @@
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { noBytes } from '../../base/bytes.js';
-import { Compressor, viewed } from '../../wire/lz.js';
+import { byteView, Compressor } from '../../wire/lz.js';
 import { checksum } from '../checksum.js';
 import { Block, BlockWriter, packBlock } from './block.js';
 
@@ -11,10 +11,10 @@ test('a packed value is not read from the bytes after its block', () => {
   writer.add(2, 0, false, new Uint8Array(5000));
   writer.finish();
   for (const cut of [0, 1]) {
-    const stored = viewed(packBlock(writer.slab.subarray(0, writer.start), new Compressor(noBytes)).slice());
+    const stored = byteView(packBlock(writer.slab.subarray(0, writer.start), new Compressor(noBytes)).slice());
     const end = stored.bytes.length - cut;
     stored.view.setUint32(4, stored.view.getUint32(4, true) - cut, true);
     stored.view.setUint32(0, checksum(stored.bytes, 4, end, 0), true);
-    equal(new Block().openStored(stored, 0, end, viewed(noBytes)), cut === 0);
+    equal(new Block().openStored(stored, 0, end, byteView(noBytes)), cut === 0);
   }
 });

@@ -15,10 +15,10 @@
  * Numbers are little-endian. The checksum (CRC-32C) covers everything after it. Revisions ascend within a block.
  */
 
-import { type Bytes, concatBytes, noBytes, wide } from '../../base/bytes.js';
+import { type Bytes, concatBytes, joinHalves, noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import type { Work } from '../../base/work.js';
-import { Compressor, Decompressor, type Viewed, viewed } from '../../wire/lz.js';
+import { type ByteView, byteView, Compressor, Decompressor } from '../../wire/lz.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { checksum } from '../checksum.js';
 import type { Io, OpenFile } from '../io.js';
@@ -39,7 +39,7 @@ const tombstoneBit = 0x8000_0000;
 const highMask = 0x1f_ffff;
 const wordSize = 0x1_0000_0000;
 
-const nothing = viewed(noBytes);
+const emptyView = byteView(noBytes);
 const decompressor = new Decompressor();
 
 /** The length of the stored block whose header is at `start`. */
@@ -47,21 +47,21 @@ export const storedBytesAt = (view: DataView, start: number): number =>
   blockHeaderBytes + (view.getUint32(start + 4, true) % packedBit);
 
 /** Whether the length and the checksum of a stored block match its bytes. */
-export const isIntact = ({ bytes, view }: Viewed, start: number, end: number): boolean =>
+export const isIntact = ({ bytes, view }: ByteView, start: number, end: number): boolean =>
   end - start >= packedHeaderBytes &&
   storedBytesAt(view, start) === end - start &&
   checksum(bytes, start + 4, end, 0) === view.getUint32(start, true);
 
 /** The block's uncompressed size, or -1 if it is not compressed. */
-const unpackedBytesAt = ({ view }: Viewed, start: number): number =>
+const unpackedBytesAt = ({ view }: ByteView, start: number): number =>
   view.getUint32(start + 4, true) < packedBit ? -1 : view.getUint32(start + 8, true);
 
-let packBuffer = nothing;
+let packBuffer = emptyView;
 
 /** Wraps compressed data in a packed block. The result is valid until the next call. */
 function pack(data: Bytes, unpackedBytes: number, lengthMin = 0): Bytes {
   const length = Math.max(lengthMin, packedHeaderBytes + data.length);
-  if (packBuffer.bytes.length < length) packBuffer = viewed(new Uint8Array(2 * length));
+  if (packBuffer.bytes.length < length) packBuffer = byteView(new Uint8Array(2 * length));
   const [bytes, { view }] = [packBuffer.bytes.subarray(0, length).fill(0, data.length), packBuffer];
   bytes.set(data, packedHeaderBytes);
   view.setUint32(4, packedBit + bytes.length - blockHeaderBytes, true);
@@ -74,7 +74,7 @@ const packedRows = new Writer(blockBytesMax);
 
 /** Compresses each row's value separately. The result is valid until the next call. */
 function compressEachRow(rows: Bytes, compressor: Compressor): Bytes {
-  const { view } = viewed(rows);
+  const { view } = byteView(rows);
   packedRows.reset();
   for (let row = 0, end = 0; row < rows.length; row = end) {
     end = row + rowHeaderBytes + view.getUint32(row + 12, true);
@@ -131,21 +131,21 @@ export function readHead(file: OpenFile, length: number): Bytes {
 }
 
 /** `head` is all that precedes a file's first block. Undefined if neither copy is intact. */
-export function dictionaryIn(head: Bytes): Viewed | undefined {
-  const [stored, half] = [viewed(head), head.length >>> 1];
+export function dictionaryIn(head: Bytes): ByteView | undefined {
+  const [stored, half] = [byteView(head), head.length >>> 1];
   const start = [0, half].find((at) => isIntact(stored, at, at + half));
   const length = start === undefined ? -1 : unpackedBytesAt(stored, start);
   if (start === undefined || length < 0 || length > blockBytesLimit) return undefined;
-  const dictionary = viewed(new Uint8Array(length));
-  return decompressor.open(stored, start + packedHeaderBytes, start + half).fill(dictionary, 0, length, nothing)
+  const dictionary = byteView(new Uint8Array(length));
+  return decompressor.open(stored, start + packedHeaderBytes, start + half).fill(dictionary, 0, length, emptyView)
     ? dictionary
     : undefined;
 }
 
 /** The values of a block that have not been unpacked yet. */
 interface PackedValues {
-  readonly stored: Viewed;
-  readonly dictionary: Viewed;
+  readonly stored: ByteView;
+  readonly dictionary: ByteView;
   /** For each row, where its compressed value begins in `stored`, or 0 once it is unpacked. */
   readonly starts: number[];
   readonly damage: (() => Error) | undefined;
@@ -159,8 +159,8 @@ export class Block {
   /** Offset of the current row, and the number of rows before it. */
   row = 0;
   position = 0;
-  #view = nothing.view;
-  #unpacked = nothing;
+  #view = emptyView.view;
+  #unpacked = emptyView;
   #packed: PackedValues | undefined;
 
   get view(): DataView {
@@ -191,7 +191,7 @@ export class Block {
 
   get main(): number {
     const low = this.#view.getUint32(this.row, true);
-    return wide(low, this.#view.getUint32(this.row + 4, true) & highMask);
+    return joinHalves(low, this.#view.getUint32(this.row + 4, true) & highMask);
   }
 
   get isTombstone(): boolean {
@@ -240,8 +240,8 @@ export class Block {
   /** Advances to the first row at or after (main, sub), starting from the current one. */
   seek(main: number, sub: number): void {
     while (this.hasRow) {
-      const here = this.main;
-      if (here > main || (here === main && this.sub >= sub)) return;
+      const current = this.main;
+      if (current > main || (current === main && this.sub >= sub)) return;
       this.next();
     }
   }
@@ -259,10 +259,10 @@ export class Block {
    * that error.
    */
   openStored(
-    stored: Viewed,
+    stored: ByteView,
     start: number,
     end: number,
-    dictionary: Viewed | undefined,
+    dictionary: ByteView | undefined,
     damage?: () => Error,
   ): boolean {
     this.#packed = undefined;
@@ -272,7 +272,7 @@ export class Block {
     else {
       if (dictionary === undefined || length > blockBytesLimit) return false;
       if (this.#unpacked.bytes.length < length)
-        this.#unpacked = viewed(new Uint8Array(Math.max(length, packedBlock.bytesMax)));
+        this.#unpacked = byteView(new Uint8Array(Math.max(length, packedBlock.bytesMax)));
       this.open(this.#unpacked.bytes, this.#unpacked.view, 0, length);
       if (length > blockBytesMax)
         return this.#openRows({ stored, dictionary, starts: [], damage }, start + packedHeaderBytes, end);
@@ -311,8 +311,8 @@ export class Block {
     const from = this.row + rowHeaderBytes;
     const target = { output: this.#unpacked, start: from, end: from + this.valueLength, dictionary };
     // Others use the shared decompressor between the slices.
-    const own = new Decompressor().open(stored, start, start + stored.view.getUint32(start - 4, true));
-    if (yield* own.fillInSlices(target, sliceBytes)) starts[this.position] = 0;
+    const ownDecompressor = new Decompressor().open(stored, start, start + stored.view.getUint32(start - 4, true));
+    if (yield* ownDecompressor.fillInSlices(target, sliceBytes)) starts[this.position] = 0;
   }
 
   /** Unpacks the current row's value if necessary. Returns false if it is invalid. */

@@ -8,7 +8,7 @@
  */
 import { join } from 'node:path';
 import type { Bytes } from '../../base/bytes.js';
-import { viewed } from '../../wire/lz.js';
+import { byteView } from '../../wire/lz.js';
 import { nodeIo } from '../node-io.js';
 
 export const manifestIn = (folder: string): string => join(folder, 'catalog');
@@ -31,18 +31,18 @@ export function recordName(bucket: string, key: Bytes): Bytes {
 }
 
 export function fileEntryName(kind: 'S' | 'I' | 'D', number: number, part?: number): Bytes {
-  const { bytes, view } = viewed(new Uint8Array(part === undefined ? 10 : 14));
+  const { bytes, view } = byteView(new Uint8Array(part === undefined ? 10 : 14));
   bytes[1] = kind.charCodeAt(0);
   view.setBigUint64(2, BigInt(number));
   if (part !== undefined) view.setUint32(10, part);
   return bytes;
 }
 
-export const fileNumberIn = (name: Bytes): number => Number(viewed(name).view.getBigUint64(2));
+export const fileNumberIn = (name: Bytes): number => Number(byteView(name).view.getBigUint64(2));
 
 /** The chunk number of a block index entry, or undefined for any other entry. */
 export const indexChunkIn = (name: Bytes): number | undefined =>
-  name[0] === 0 && name[1] === 0x49 ? viewed(name).view.getUint32(10) : undefined;
+  name[0] === 0 && name[1] === 0x49 ? byteView(name).view.getUint32(10) : undefined;
 
 export const isDropList = (name: Bytes): boolean => name[0] === 0 && name[1] === 0x44;
 
@@ -63,7 +63,7 @@ export function storedFileBytes({
   rows,
   dropLists,
 }: Omit<StoredFile, 'number'>): Bytes {
-  const { bytes, view } = viewed(new Uint8Array(32));
+  const { bytes, view } = byteView(new Uint8Array(32));
   view.setFloat64(0, length, true);
   view.setFloat64(8, droppedBytes, true);
   view.setUint32(16, rows, true);
@@ -74,7 +74,7 @@ export function storedFileBytes({
 }
 
 export function readStoredFile(name: Bytes, value: Bytes): StoredFile {
-  const { view } = viewed(value);
+  const { view } = byteView(value);
   return {
     number: fileNumberIn(name),
     length: view.getFloat64(0, true),
@@ -87,6 +87,6 @@ export function readStoredFile(name: Bytes, value: Bytes): StoredFile {
 
 /** Visits the rows of a drop list. */
 export function eachRow(list: Bytes, visit: (row: number) => void): void {
-  const { view } = viewed(list);
+  const { view } = byteView(list);
   for (let at = 0; at < list.length; at += 4) visit(view.getUint32(at, true));
 }

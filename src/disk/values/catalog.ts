@@ -8,7 +8,7 @@
 
 import { type Bytes, utf8 } from '../../base/bytes.js';
 import { isBug } from '../../base/check.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import type { RecordVisitor } from '../../mvcc/value-store.js';
 import { checksum } from '../checksum.js';
 import { DamagedFile } from '../damage.js';
@@ -30,7 +30,7 @@ import {
   type StoredFile,
   storedFileBytes,
 } from './catalog-entries.js';
-import type { ValueFileMark } from './changes.js';
+import type { ValueFileUpdate } from './changes.js';
 import { type EntryTable, type Page, pageOf, scanPages } from './entry-table.js';
 import { Manifest, type ReadLarge } from './manifest.js';
 import { entryValueOf, headerBytes, readManifest } from './manifest-format.js';
@@ -55,9 +55,9 @@ export interface RecordsView {
   close(): void;
 }
 
-export interface CatalogParts {
+export interface CatalogDeps {
   readonly io: Io;
-  readonly room?: DiskReserve | undefined;
+  readonly reserve?: DiskReserve | undefined;
   readonly valueFile: (number: number) => ValueFile | undefined;
   /** The committed drops of a file, one bit per row. Undefined while a commit is waiting. */
   readonly committedDrops: (valueFile: ValueFile) => Uint32Array | undefined;
@@ -66,7 +66,7 @@ export interface CatalogParts {
   /** Requests a call to `maintain`. */
   readonly wake: () => void;
   /** Called when a checkpoint has failed. */
-  readonly failed: (why: string) => void;
+  readonly failed: (reason: string) => void;
 }
 
 interface Checkpoint {
@@ -78,7 +78,7 @@ interface Checkpoint {
 export class Catalog {
   manifest: Manifest;
   readonly #folder: string;
-  readonly #parts: CatalogParts;
+  readonly #deps: CatalogDeps;
   readonly #records: EntryTable;
   /** The value files' entries. They change only immediately before a commit. */
   readonly #files: EntryTable;
@@ -96,12 +96,12 @@ export class Catalog {
   readonly #relisted = new Set<number>();
 
   /** Creates the catalog if there is none, and migrates one of an older format. */
-  constructor(folder: string, parts: CatalogParts) {
+  constructor(folder: string, deps: CatalogDeps) {
     this.#folder = folder;
-    this.#parts = parts;
-    const { io } = parts;
+    this.#deps = deps;
+    const { io } = deps;
     const path = manifestIn(folder);
-    if (!io.exists(path)) Manifest.createNow(io, path, parts.room, (add) => copyOldEntries(io, folder, add));
+    if (!io.exists(path)) Manifest.createNow(io, path, deps.reserve, (add) => copyOldEntries(io, folder, add));
     // The previous process may have died between renaming the file and syncing the folder.
     else io.syncFolderNow(folder);
     const source = new DatabaseFile(path, io);
@@ -110,7 +110,7 @@ export class Catalog {
       for (const end of ['-lock', '']) io.removeNow(lmdbCatalogIn(folder) + end);
       this.#records = content.records;
       this.#files = content.files;
-      this.manifest = Manifest.open(io, path, content, parts.room);
+      this.manifest = Manifest.open(io, path, content, deps.reserve);
     } finally {
       source.close();
     }
@@ -155,7 +155,7 @@ export class Catalog {
     const pages = this.#records.snapshot();
     this.#views++;
     const close = () => {
-      if (--this.#views === 0 && this.#rewriteFailed !== undefined) this.#parts.wake();
+      if (--this.#views === 0 && this.#rewriteFailed !== undefined) this.#deps.wake();
     };
     return { scan: (bucket, from, visit) => this.scan(bucket, from, visit, pages), close };
   }
@@ -166,10 +166,10 @@ export class Catalog {
   }
 
   /** Records everything that a commit has changed in a value file. `commit` must follow in the same turn. */
-  writeMark(mark: ValueFileMark): void {
-    for (const [name, value] of entriesOfMark(mark, mark.valueFile.dropLists))
+  writeUpdate(update: ValueFileUpdate): void {
+    for (const [name, value] of entriesOfUpdate(update, update.valueFile.dropLists))
       this.#files.change(name, entryValueOf(value));
-    if (mark.dropped.length > 0) mark.valueFile.dropLists++;
+    if (update.dropped.length > 0) update.valueFile.dropLists++;
   }
 
   removeValueFile({ number, index, dropLists }: ValueFile): void {
@@ -198,9 +198,9 @@ export class Catalog {
 
   /** Makes the marks and these records durable together. One commit runs at a time. */
   async commit(records: readonly SealedRecords[] = []): Promise<void> {
-    const { room } = this.#parts;
+    const { reserve } = this.#deps;
     const changes = [...records.flatMap((each) => each.changes), ...this.#files.takeChanges()];
-    if (changes.length > 0) await this.manifest.commit(changes, room?.repeat.bind(room));
+    if (changes.length > 0) await this.manifest.commit(changes, reserve?.retryWrite.bind(reserve));
     this.#committedRecords = records.at(-1)?.all ?? this.#committedRecords;
     this.#checkpoint?.commits.push(changes);
   }
@@ -208,19 +208,19 @@ export class Catalog {
   /** Replaces a damaged file from memory. That fails if the damage is in a large record that is still in use. */
   rewrite(failed: () => void): void {
     this.#rewriteFailed = failed;
-    this.#parts.wake();
+    this.#deps.wake();
   }
 
   /** Begins or completes a checkpoint if that is due. No commit may run until this has settled. */
   async maintain(): Promise<void> {
-    const { room, wake } = this.#parts;
-    const repeat = room?.repeatOptional.bind(room);
+    const { reserve, wake } = this.#deps;
+    const retry = reserve?.retryOptional.bind(reserve);
     const [old, running] = [this.manifest, this.#checkpoint];
     if (running?.isWritten && running.next !== undefined) {
       const { next, commits } = running;
-      await this.#optionally(async () => {
-        await next.append(commits.flat(), repeat, this.#readLarge);
-        await next.replace(old, repeat, () => {
+      await this.#tryCheckpoint(async () => {
+        await next.append(commits.flat(), retry, this.#readLarge);
+        await next.replace(old, retry, () => {
           this.manifest = next;
           this.#checkpoint = this.#rewriteFailed = undefined;
           this.#failedAtBytes = 0;
@@ -228,16 +228,16 @@ export class Catalog {
           this.#relisted.clear();
         });
       });
-      if (this.manifest === next) await this.#parts.io.syncFolder(this.#folder);
+      if (this.manifest === next) await this.#deps.io.syncFolder(this.#folder);
     } else if (running === undefined && this.#toRelist !== undefined) {
       await this.#relist(this.#toRelist);
     } else if (running === undefined && this.#isCheckpointDue) {
       const pages = [...this.#files.snapshot(), ...this.#committedRecords];
       const checkpoint: Checkpoint = { next: undefined, isWritten: false, commits: [] };
       this.#checkpoint = checkpoint;
-      this.#writing = this.#optionally(async () => {
-        checkpoint.next = await old.beginNext(room);
-        await checkpoint.next.append(pages, repeat, this.#readLarge);
+      this.#writing = this.#tryCheckpoint(async () => {
+        checkpoint.next = await old.beginNext(reserve);
+        await checkpoint.next.append(pages, retry, this.#readLarge);
         await checkpoint.next.sync();
         checkpoint.isWritten = true;
         wake();
@@ -247,9 +247,9 @@ export class Catalog {
 
   /** Replaces a file's drop lists from memory. The first gets all rows, and the others remain as empty lists. */
   async #relist(number: number): Promise<void> {
-    const valueFile = this.#parts.valueFile(number);
+    const valueFile = this.#deps.valueFile(number);
     if (valueFile !== undefined) {
-      const bits = this.#parts.committedDrops(valueFile);
+      const bits = this.#deps.committedDrops(valueFile);
       if (bits === undefined) return;
       const rows: number[] = [];
       for (let row = 0; row < valueFile.rows; row++) if (hasBit(bits, row)) rows.push(row);
@@ -259,21 +259,21 @@ export class Catalog {
     }
     this.#relisted.add(number);
     this.#toRelist = undefined;
-    this.#parts.wake();
+    this.#deps.wake();
   }
 
   /** Block indexes come from memory, so damage to them does not stop a checkpoint. */
   readonly #readLarge: ReadLarge = (large, name) => {
     const chunk = indexChunkIn(name);
     const from = (chunk ?? 0) * blocksPerChunk;
-    const index = chunk === undefined ? undefined : this.#parts.valueFile(fileNumberIn(name))?.index;
+    const index = chunk === undefined ? undefined : this.#deps.valueFile(fileNumberIn(name))?.index;
     const packed = index?.pack(from, from + large.length / packedEntryBytes);
     if (packed && checksum(packed, 0, packed.length, 0) === large.sum) return packed;
     try {
       return this.manifest.bytesOf(large);
     } catch (cause) {
       if (isDropList(name) && !this.#relisted.has(fileNumberIn(name))) this.#toRelist = fileNumberIn(name);
-      throw codeOf(cause) === 'EIO' ? new DamagedFile(this.manifest.path, faultText(cause), { cause }) : cause;
+      throw codeOf(cause) === 'EIO' ? new DamagedFile(this.manifest.path, errorText(cause), { cause }) : cause;
     }
   };
 
@@ -282,26 +282,26 @@ export class Catalog {
     if (this.#views === 0 && this.#rewriteFailed !== undefined) return true;
     if (
       this.#views > 0 ||
-      length < Math.max(2 * this.sizeBytes, this.#failedAtBytes) + this.#parts.io.scaled(outdatedBytesMin)
+      length < Math.max(2 * this.sizeBytes, this.#failedAtBytes) + this.#deps.io.scaled(outdatedBytesMin)
     )
       return false;
-    return (this.#parts.room?.spareBytes() ?? Infinity) > this.sizeBytes;
+    return (this.#deps.reserve?.spareBytes() ?? Infinity) > this.sizeBytes;
   }
 
-  async #optionally(work: () => Promise<void>): Promise<void> {
+  async #tryCheckpoint(work: () => Promise<void>): Promise<void> {
     try {
       await work();
     } catch (cause) {
       if (isBug(cause)) throw cause;
       this.#dropCheckpoint();
-      this.#parts.failed(faultText(cause));
-      if (this.#toRelist !== undefined) return this.#parts.wake();
+      this.#deps.failed(errorText(cause));
+      if (this.#toRelist !== undefined) return this.#deps.wake();
       const isDamage = cause instanceof DamagedFile && this.#rewriteFailed === undefined;
       // Try once more: the read may succeed, or the record may have been replaced meanwhile.
       this.#isRetrying = isDamage && !this.#isRetrying;
-      if (this.#isRetrying) return this.#parts.wake();
+      if (this.#isRetrying) return this.#deps.wake();
       this.#failedAtBytes = this.manifest.length;
-      if (isDamage) this.#parts.damaged(cause);
+      if (isDamage) this.#deps.damaged(cause);
       this.#rewriteFailed?.();
       this.#rewriteFailed = undefined;
     }
@@ -326,8 +326,8 @@ export class Catalog {
 const dropListOf = (rows: readonly number[]): Bytes => new Uint8Array(Uint32Array.from(rows).buffer);
 
 /** `dropLists` is the number of lists that the catalog has for the file so far. */
-export function entriesOfMark(mark: ValueFileMark, dropLists: number): [name: Bytes, value: Bytes][] {
-  const { valueFile, fromBlock, blocks, dropped } = mark;
+export function entriesOfUpdate(update: ValueFileUpdate, dropLists: number): [name: Bytes, value: Bytes][] {
+  const { valueFile, fromBlock, blocks, dropped } = update;
   const { number, index } = valueFile;
   const entries: [Bytes, Bytes][] = [];
   const first = fromBlock < blocks ? fromBlock - (fromBlock % blocksPerChunk) : blocks;
@@ -339,7 +339,7 @@ export function entriesOfMark(mark: ValueFileMark, dropLists: number): [name: By
   if (dropped.length > 0) entries.push([fileEntryName('D', number, dropLists), dropListOf(dropped)]);
   entries.push([
     fileEntryName('S', number),
-    storedFileBytes({ ...mark, dropLists: dropLists + Math.sign(dropped.length) }),
+    storedFileBytes({ ...update, dropLists: dropLists + Math.sign(dropped.length) }),
   ]);
   return entries;
 }

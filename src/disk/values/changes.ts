@@ -9,7 +9,7 @@ import type { ValueFile } from './value-file.js';
 import { type UnwrittenBlock, writeBlocksNow } from './write-blocks.js';
 
 /** The state of a value file when a commit was requested, and what that commit adds to the catalog. */
-export interface ValueFileMark {
+export interface ValueFileUpdate {
   readonly valueFile: ValueFile;
   readonly fromBlock: number;
   readonly blocks: number;
@@ -45,7 +45,7 @@ export class Changes {
 
   /** Adds the block that `writer` has filled to the end of the file. */
   addBlock(valueFile: ValueFile, writer: BlockWriter): void {
-    this.#of(valueFile);
+    this.#changeOf(valueFile);
     this.#writer = writer;
     this.bytes += writer.length;
     this.#blocks.push(valueFile.addBlock(writer));
@@ -53,12 +53,12 @@ export class Changes {
 
   drop(valueFile: ValueFile, row: number, bytes: number): void {
     if (!valueFile.markDropped(row, bytes)) return;
-    const change = this.#of(valueFile);
+    const change = this.#changeOf(valueFile);
     change.dropped.push(row);
     change.droppedBytes += bytes;
   }
 
-  #of(valueFile: ValueFile): Change {
+  #changeOf(valueFile: ValueFile): Change {
     let change = this.#byValueFile.get(valueFile);
     if (change === undefined) {
       change = { fromBlock: valueFile.index.count, dropped: [], droppedBytes: 0 };
@@ -68,14 +68,14 @@ export class Changes {
   }
 
   /** Assigns all changes since the last call to a commit. */
-  seal(): { readonly blocks: readonly UnwrittenBlock[]; readonly marks: readonly ValueFileMark[] } {
+  seal(): { readonly blocks: readonly UnwrittenBlock[]; readonly updates: readonly ValueFileUpdate[] } {
     const blocks = this.#spilled.splice(0).concat(this.#blocks.slice(this.#sealedBlocks));
     this.#sealedBlocks = this.#blocks.length;
-    const marks = [...this.#byValueFile].map(([valueFile, { fromBlock, dropped }]) =>
-      markOf(valueFile, fromBlock, dropped),
+    const updates = [...this.#byValueFile].map(([valueFile, { fromBlock, dropped }]) =>
+      updateOf(valueFile, fromBlock, dropped),
     );
     this.#byValueFile = new Map();
-    return { blocks, marks };
+    return { blocks, updates };
   }
 
   /** Called once the blocks of the oldest commits have been written to their files. */
@@ -143,7 +143,7 @@ export class Changes {
   }
 }
 
-export function markOf(valueFile: ValueFile, fromBlock: number, dropped: readonly number[]): ValueFileMark {
+export function updateOf(valueFile: ValueFile, fromBlock: number, dropped: readonly number[]): ValueFileUpdate {
   const { length, plainBytes, rows, droppedBytes, index } = valueFile;
   return { valueFile, fromBlock, blocks: index.count, length, plainBytes, rows, droppedBytes, dropped };
 }

@@ -17,15 +17,15 @@ const syncBytes = 1 << 20;
 /** A value file that is being copied, and the rows to leave out. */
 export interface Source {
   readonly valueFile: ValueFile;
-  readonly leftOut: Uint32Array;
+  readonly omitted: Uint32Array;
 }
 
-/** Rules for choosing files. `takes` says which files may be copied now. */
+/** Rules for choosing files. `isEligible` says which files may be copied now. */
 export interface RunRules {
   readonly fileBytes: number;
   /** Whether to also copy files that have only a few dropped rows. */
   readonly eager: boolean;
-  takes(valueFile: ValueFile): boolean;
+  isEligible(valueFile: ValueFile): boolean;
   liveBytesOf(valueFile: ValueFile): number;
 }
 
@@ -40,12 +40,12 @@ export function pickRun(valueFiles: readonly ValueFile[], rules: RunRules): Valu
     const live = rules.liveBytesOf(valueFile);
     const isSparse =
       live < Math.max(rules.fileBytes, valueFile.plainBytes) / 2 || (rules.eager && valueFile.droppedRows > 0);
-    if (!isSparse || !rules.takes(valueFile) || liveBytes + live > rules.fileBytes) {
+    if (!isSparse || !rules.isEligible(valueFile) || liveBytes + live > rules.fileBytes) {
       if (isWorthwhile(run, rules)) return run;
       run = [];
       liveBytes = 0;
     }
-    if (!isSparse || !rules.takes(valueFile)) continue;
+    if (!isSparse || !rules.isEligible(valueFile)) continue;
     run.push(valueFile);
     liveBytes += live;
   }
@@ -53,9 +53,9 @@ export function pickRun(valueFiles: readonly ValueFile[], rules: RunRules): Valu
 }
 
 /** The file with the largest share of dropped bytes, if that is at least a tenth. */
-export function pickSparsest(valueFiles: readonly ValueFile[], { takes, liveBytesOf }: RunRules): ValueFile[] {
+export function pickSparsest(valueFiles: readonly ValueFile[], { isEligible, liveBytesOf }: RunRules): ValueFile[] {
   const liveShare = (file: ValueFile) => liveBytesOf(file) / file.plainBytes;
-  const sparse = valueFiles.filter((file) => takes(file) && liveShare(file) <= 0.9);
+  const sparse = valueFiles.filter((file) => isEligible(file) && liveShare(file) <= 0.9);
   return sparse.sort((a, b) => liveShare(a) - liveShare(b)).slice(0, 1);
 }
 
@@ -65,25 +65,25 @@ function isWorthwhile(run: readonly ValueFile[], { eager, liveBytesOf }: RunRule
 }
 
 /**
- * Copies the live rows into a new file. `goOn` is called after each piece, and throws to abort the copy. Resolves to
- * false if nothing was written.
+ * Copies the live rows into a new file. `checkAbort` is called after each piece, and throws to abort the copy. Resolves
+ * to false if nothing was written.
  */
-export async function collect(
+export async function copyLiveRows(
   io: Io,
   folder: string,
   pieces: AsyncIterable<Piece>,
   into: ValueFile,
-  { goOn, repeat }: { readonly goOn: () => void; readonly repeat: RetryWrite | undefined },
+  { checkAbort, retry }: { readonly checkAbort: () => void; readonly retry: RetryWrite | undefined },
 ): Promise<boolean> {
   for await (const { bytes, index, rows, plainBytes } of pieces) {
-    await writeWithReserve(into.file, bytes, into.length, repeat);
+    await writeWithReserve(into.file, bytes, into.length, retry);
     into.index.unpack(index);
     Object.assign(into, { length: into.length + bytes.length, rows, plainBytes, isRecoded: true });
     if (into.length - into.writtenBytes >= io.scaled(syncBytes)) {
       await into.file.sync();
       into.writtenBytes = into.length;
     }
-    goOn();
+    checkAbort();
   }
   if (!into.isRecoded) return false;
   into.index.trim();
@@ -102,24 +102,24 @@ export function eachDroppedSince(
   visit: (row: number, valueFile: ValueFile, old: number) => void,
 ) {
   let row = 0;
-  for (const { valueFile, leftOut } of sources) {
+  for (const { valueFile, omitted } of sources) {
     for (let first = 0; first < valueFile.rows; first += 32) {
-      const out = leftOut[first >>> 5] ?? 0;
+      const out = omitted[first >>> 5] ?? 0;
       const rows = Math.min(32, valueFile.rows - first);
       if (valueFile.droppedWord(first >>> 5) !== out) {
         for (let old = first, to = row; old < first + rows; old++) {
-          if (hasBit(leftOut, old)) continue;
+          if (hasBit(omitted, old)) continue;
           if (valueFile.isDropped(old)) visit(to, valueFile, old);
           to++;
         }
       }
-      row += rows - ones(out);
+      row += rows - popCount(out);
     }
   }
 }
 
 /** The number of bits set in a word. */
-function ones(word: number): number {
+function popCount(word: number): number {
   let count = word - ((word >>> 1) & 0x5555_5555);
   count = (count & 0x3333_3333) + ((count >>> 2) & 0x3333_3333);
   return Math.imul((count + (count >>> 4)) & 0x0f0f_0f0f, 0x0101_0101) >>> 24;

@@ -19,7 +19,7 @@ async function sparseStore(t: TestContext, dropped: number) {
     onFatal: (cause) => {
       throw cause;
     },
-    onCollectFailed: (why) => world.failures.push(why),
+    onCollectFailed: (reason) => world.failures.push(reason),
     fileBytes: 80 * valueBytes,
     io: testIo(
       () => world.free(),
@@ -38,8 +38,8 @@ async function sparseStore(t: TestContext, dropped: number) {
 test('a defragmentation without room fails, before or during its copy', async (t) => {
   const { store, world, defragment, files } = await sparseStore(t, 10);
   const before = files();
-  let asked = 0;
-  for (const free of [() => 1e6, () => (asked++ < 3 ? 1e9 : 0)]) {
+  let checks = 0;
+  for (const free of [() => 1e6, () => (checks++ < 3 ? 1e9 : 0)]) {
     world.free = free;
     match((await defragment()) ?? '', /^no space left on device: copying the values in .* needs/);
     deepEqual(files(), before);

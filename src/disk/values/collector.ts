@@ -15,22 +15,22 @@
 
 import { isBug } from '../../base/check.js';
 import type { DiskCounters } from '../../base/counters.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
 import type { Io } from '../io.js';
 import { codeOf } from '../platform.js';
 import { type DiskReserve, isDiskFull } from '../space/room.js';
 import type { Catalog } from './catalog.js';
-import { type Changes, markOf } from './changes.js';
-import { collect, eachDroppedSince, pickRun, pickSparsest, type RunRules, type Source } from './collect.js';
-import { type Debt, restMsOf, shareOf } from './debt.js';
+import { type Changes, updateOf } from './changes.js';
+import { copyLiveRows, eachDroppedSince, pickRun, pickSparsest, type RunRules, type Source } from './collect.js';
+import { type Debt, pauseMsOf, shareOf } from './debt.js';
 import type { HeldFiles } from './held-files.js';
 import type { RecodeSource, RecodeTask } from './recode.js';
 import { Recoder } from './recoder.js';
 import type { ValueFile } from './value-file.js';
 import type { ValueFiles } from './value-files.js';
 
-export interface CollectorParts {
+export interface CollectorDeps {
   readonly io: Io;
   readonly folder: string;
   readonly fileBytes: number;
@@ -41,7 +41,7 @@ export interface CollectorParts {
   readonly held: HeldFiles;
   readonly counters: DiskCounters;
   readonly freeBytes: () => number;
-  readonly room: DiskReserve | undefined;
+  readonly reserve: DiskReserve | undefined;
   readonly compression: Compression;
   readonly mayUseThread: boolean;
   /** Grows with every write. */
@@ -49,11 +49,11 @@ export interface CollectorParts {
   /** How much more data views may keep on disk before the store nears its quota. */
   readonly holdableBytes: () => number;
   /** Whether to copy files even if less than half of their data is dropped. */
-  readonly isCrowded: () => boolean;
-  /** Asks for the next `place` and `begin`, usually because a copy has finished or failed. */
-  readonly copied: () => void;
+  readonly isNearQuota: () => boolean;
+  /** Asks for the next `install` and `begin`, usually because a copy has finished or failed. */
+  readonly wake: () => void;
   /** Called when a background copy fails. */
-  readonly failed: (why: string) => void;
+  readonly failed: (reason: string) => void;
 }
 
 /** `all` compresses every full file, `copies` only those that are copied anyway. With `undo`, `collectAll` decompresses. */
@@ -66,7 +66,7 @@ export type CollectCallback = (failed: string | undefined) => void;
  * A copy leaves this much of the disk to the log and the commits, or its own size if that is less. A `DiskReserve`
  * applies its own margin instead.
  */
-const reserveBytes = 16 << 20;
+const marginBytesMax = 16 << 20;
 /** Background copies pause for this long after a failure. */
 const pauseMs = 30_000;
 /** The store counts as idle after this long without a write. */
@@ -79,19 +79,19 @@ interface Copy {
   readonly into: ValueFile;
   /** The live size of the source files when the copy began. */
   readonly liveBytes: number;
-  isWhole: boolean;
+  isComplete: boolean;
 }
 
-const recodeSourceOf = ({ valueFile: { path, index, length, rows }, leftOut }: Source): RecodeSource => ({
+const recodeSourceOf = ({ valueFile: { path, index, length, rows }, omitted }: Source): RecodeSource => ({
   path,
   index: index.pack(0, index.count),
   length,
   rows,
-  leftOut,
+  omitted,
 });
 
 export class Collector {
-  readonly #parts: CollectorParts;
+  readonly #deps: CollectorDeps;
   readonly #recoder: Recoder;
   /** When the last copy ended, and how long it took. */
   #last = { endedMs: 0, tookMs: 0 };
@@ -102,14 +102,14 @@ export class Collector {
   #copying: Promise<void> | undefined;
   #isStopped = false;
   /** Callbacks of `collectAll` calls that have not finished. */
-  #asked: CollectCallback[] = [];
+  #requests: CollectCallback[] = [];
   /** The files that those calls cover. */
-  readonly #askedFiles = new Set<ValueFile>();
+  readonly #requestedFiles = new Set<ValueFile>();
   #pausedUntilMs = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: CollectorParts) {
-    this.#parts = parts;
-    this.#recoder = new Recoder(parts.io, parts.mayUseThread);
+  constructor(deps: CollectorDeps) {
+    this.#deps = deps;
+    this.#recoder = new Recoder(deps.io, deps.mayUseThread);
   }
 
   get isCopying(): boolean {
@@ -140,22 +140,22 @@ export class Collector {
 
   /** Reclaims even small amounts of space, in all files but the last. Calls `done` when nothing is left to reclaim. */
   collectAll(done: CollectCallback): void {
-    this.#asked.push(done);
-    for (const valueFile of this.#parts.valueFiles.all.slice(0, -1)) this.#askedFiles.add(valueFile);
-    if (this.#copy !== undefined) this.#askedFiles.add(this.#copy.into);
+    this.#requests.push(done);
+    for (const valueFile of this.#deps.valueFiles.all.slice(0, -1)) this.#requestedFiles.add(valueFile);
+    if (this.#copy !== undefined) this.#requestedFiles.add(this.#copy.into);
   }
 
   /** Calls the callbacks of all `collectAll` calls. */
   finish(failed?: string): void {
-    this.#askedFiles.clear();
-    for (const done of this.#asked.splice(0)) done(failed);
+    this.#requestedFiles.clear();
+    for (const done of this.#requests.splice(0)) done(failed);
   }
 
   /** Replaces the copied files with a finished copy, and removes the files that have no live rows. */
-  async place(): Promise<void> {
-    const { io, catalog, valueFiles, held, counters } = this.#parts;
-    const beganMs = io.nowMs();
-    const copy = this.#copy?.isWhole ? this.#copy : undefined;
+  async install(): Promise<void> {
+    const { io, catalog, valueFiles, held, counters } = this.#deps;
+    const startedMs = io.nowMs();
+    const copy = this.#copy?.isComplete ? this.#copy : undefined;
     if (copy !== undefined) {
       this.#copy = undefined;
       this.#replace(copy);
@@ -166,56 +166,56 @@ export class Collector {
       catalog.removeValueFile(file);
       valueFiles.replace([file], undefined);
     }
-    const gone = [...(copy?.sources.map(({ valueFile }) => valueFile) ?? []), ...dead];
-    if (gone.length === 0) return;
+    const obsolete = [...(copy?.sources.map(({ valueFile }) => valueFile) ?? []), ...dead];
+    if (obsolete.length === 0) return;
     await catalog.commit();
     const removals: Promise<void>[] = [];
-    held.add(gone, (valueFile) => void removals.push(valueFile.remove()));
+    held.add(obsolete, (valueFile) => void removals.push(valueFile.remove()));
     valueFiles.measure();
     // The space that is now free may let a copy succeed that has failed.
     if (dead.length > 0) this.#pausedUntilMs = Number.NEGATIVE_INFINITY;
-    if (this.#asked.length > 0) await Promise.all(removals);
-    counters.commitRebalanceSeconds.observe((io.nowMs() - beganMs) / 1000);
+    if (this.#requests.length > 0) await Promise.all(removals);
+    counters.commitRebalanceSeconds.observe((io.nowMs() - startedMs) / 1000);
   }
 
   #isCommitted(file: ValueFile): boolean {
-    return file !== this.#parts.valueFiles.last && !this.#parts.changes.hasBlocksOf(file);
+    return file !== this.#deps.valueFiles.last && !this.#deps.changes.hasBlocksOf(file);
   }
 
   #isDead(file: ValueFile): boolean {
     if (file.droppedRows < file.rows || !this.#isCommitted(file)) return false;
     const isCopied = this.#copy?.sources.some(({ valueFile }) => valueFile === file) === true;
-    return !isCopied && this.#parts.changes.droppedIn(file).length === 0;
+    return !isCopied && this.#deps.changes.droppedIn(file).length === 0;
   }
 
   /** Starts copying the next files that are worth reclaiming or compressing. */
   begin(): void {
     if (this.#copy !== undefined || this.#isStopped) return;
-    const { io, changes, fileBytes, copied } = this.#parts;
-    const eager = this.#asked.length > 0;
+    const { io, changes, fileBytes, wake } = this.#deps;
+    const eager = this.#requests.length > 0;
     const rules: RunRules = {
       fileBytes,
       eager,
-      takes: (valueFile) => this.#isCommitted(valueFile) && (!eager || this.#askedFiles.has(valueFile)),
+      isEligible: (valueFile) => this.#isCommitted(valueFile) && (!eager || this.#requestedFiles.has(valueFile)),
       liveBytesOf: (valueFile) => changes.liveBytesOf(valueFile),
     };
     const isWriting = this.#isWriting();
     const run = this.#runToReclaim(rules);
     if (run.length === 0) this.finish();
     // The callbacks may have stopped the collector, or requested a commit.
-    if (run.length === 0 && eager) return copied();
+    if (run.length === 0 && eager) return wake();
     const plain = run.length === 0 ? this.#fileToCompress(rules) : undefined;
     this.#cancelRetry?.();
     if (plain === undefined && run.length === 0) {
-      this.#cancelRetry = io.after(recheckMs, copied);
+      this.#cancelRetry = io.after(recheckMs, wake);
       return;
     }
     const share = eager ? 1 : this.#share();
-    const restsUntilMs = this.#last.endedMs + (isWriting ? restMsOf(this.#last.tookMs, share) : 0);
-    const restMs = eager ? 0 : Math.max(restsUntilMs, this.#pausedUntilMs) - io.nowMs();
-    if (restMs > 0) {
+    const resumeAtMs = this.#last.endedMs + (isWriting ? pauseMsOf(this.#last.tookMs, share) : 0);
+    const delayMs = eager ? 0 : Math.max(resumeAtMs, this.#pausedUntilMs) - io.nowMs();
+    if (delayMs > 0) {
       // Look again later, because no commit may follow.
-      this.#cancelRetry = io.after(Math.min(restMs, idleMs), copied);
+      this.#cancelRetry = io.after(Math.min(delayMs, idleMs), wake);
       return;
     }
     // Rows that have outlived their neighbours may soon be dropped too, so their compression waits its own turn.
@@ -224,18 +224,18 @@ export class Collector {
       if (plain !== undefined) plain.isRecoded = true;
       this.#start(plain ? [plain] : run, plain ? 'required' : staysPlain ? 'none' : 'optional', share === 1);
     } catch (cause) {
-      this.#giveUp(cause, plain !== undefined);
+      this.#copyFailed(cause, plain !== undefined);
     }
   }
 
   #isWriting(): boolean {
-    const { io, appendedBytes } = this.#parts;
+    const { io, appendedBytes } = this.#deps;
     if (appendedBytes() !== this.#written.bytes) this.#written = { bytes: appendedBytes(), atMs: io.nowMs() };
     return io.nowMs() - this.#written.atMs < idleMs;
   }
 
   get debt(): Debt {
-    const { valueFiles, compression } = this.#parts;
+    const { valueFiles, compression } = this.#deps;
     const debt = { deadBytes: 0, liveBytes: 0, plainBytes: 0 };
     for (const file of valueFiles.all) {
       debt.deadBytes += file.droppedBytes;
@@ -246,17 +246,17 @@ export class Collector {
   }
 
   #share(): number {
-    const { fileBytes, freeBytes, isCrowded } = this.#parts;
-    return isCrowded() ? 1 : shareOf(this.debt, { fileBytes, freeBytes: freeBytes() });
+    const { fileBytes, freeBytes, isNearQuota } = this.#deps;
+    return isNearQuota() ? 1 : shareOf(this.debt, { fileBytes, freeBytes: freeBytes() });
   }
 
   /** If the disk has no room for the best run, it is the file that needs the least. */
   #runToReclaim(rules: RunRules): ValueFile[] {
-    const { valueFiles, compression, isCrowded, freeBytes } = this.#parts;
+    const { valueFiles, compression, isNearQuota, freeBytes } = this.#deps;
     if (compression === 'undo')
-      return valueFiles.all.filter((file) => file.isCompressed && rules.takes(file)).slice(0, 1);
+      return valueFiles.all.filter((file) => file.isCompressed && rules.isEligible(file)).slice(0, 1);
     const run = pickRun(valueFiles.all, rules);
-    if (run.length === 0) return !rules.eager && isCrowded() ? pickSparsest(valueFiles.all, rules) : run;
+    if (run.length === 0) return !rules.eager && isNearQuota() ? pickSparsest(valueFiles.all, rules) : run;
     if (this.#copyBytesOf(run) <= freeBytes()) return run;
     const singles = valueFiles.all.filter((file) => pickRun([file], rules).length > 0);
     singles.sort((a, b) => this.#copyBytesOf([a]) - this.#copyBytesOf([b]));
@@ -266,7 +266,7 @@ export class Collector {
   /** The expected size of a copy. */
   #copyBytesOf(run: readonly ValueFile[]): number {
     const bytesOf = (file: ValueFile) =>
-      (this.#parts.changes.liveBytesOf(file) * file.length) / Math.max(1, file.plainBytes);
+      (this.#deps.changes.liveBytesOf(file) * file.length) / Math.max(1, file.plainBytes);
     return Math.round(run.reduce((bytes, file) => bytes + bytesOf(file), 0));
   }
 
@@ -274,75 +274,75 @@ export class Collector {
    * Picks a file to compress, if the disk has room for the copy. It skips recent values, which watchers read. A view
    * keeps the original on disk, so that is done only if it leaves the view enough room to finish.
    */
-  #fileToCompress({ takes, fileBytes }: RunRules): ValueFile | undefined {
-    const { valueFiles, compression, held, counters, freeBytes, holdableBytes } = this.#parts;
+  #fileToCompress({ isEligible, fileBytes }: RunRules): ValueFile | undefined {
+    const { valueFiles, compression, held, counters, freeBytes, holdableBytes } = this.#deps;
     if (compression !== 'all') return undefined;
     const recent = valueFiles.last.length < fileBytes / 4 ? valueFiles.all.at(-2) : undefined;
     const waiting = valueFiles.all.filter(
-      (file) => !file.isCompressed && !file.isRecoded && file !== recent && takes(file),
+      (file) => !file.isCompressed && !file.isRecoded && file !== recent && isEligible(file),
     );
     const free = waiting.length === 0 ? 0 : freeBytes();
     const mayBeHeld = ({ length }: ValueFile) =>
       length <= holdableBytes() && counters.heldBytes + 2 * length <= free / 2;
-    return waiting.find((file) => (held.isShown(file) ? mayBeHeld(file) : this.#copyBytesOf([file]) <= free));
+    return waiting.find((file) => (held.isInView(file) ? mayBeHeld(file) : this.#copyBytesOf([file]) <= free));
   }
 
-  #start(run: readonly ValueFile[], wanted: RecodeTask['compression'], isUrgent: boolean): void {
-    const { io, folder, valueFiles, changes, copied, room } = this.#parts;
-    const beganMs = io.nowMs();
+  #start(run: readonly ValueFile[], requested: RecodeTask['compression'], isUrgent: boolean): void {
+    const { io, folder, valueFiles, changes, wake, reserve } = this.#deps;
+    const startedMs = io.nowMs();
     const liveBytes = Math.round(run.reduce((bytes, file) => bytes + changes.liveBytesOf(file), 0));
     const neededBytes = this.#copyBytesOf(run);
-    const reserve = room === undefined ? Math.min(neededBytes, reserveBytes) : 0;
-    this.#checkRoom(neededBytes + reserve);
+    const marginBytes = reserve === undefined ? Math.min(neededBytes, marginBytesMax) : 0;
+    this.#requireSpace(neededBytes + marginBytes);
     const sources = run.map((valueFile) => ({
       valueFile,
-      leftOut: valueFile.droppedBits(changes.droppedIn(valueFile)),
+      omitted: valueFile.droppedBits(changes.droppedIn(valueFile)),
     }));
-    const copy: Copy = { sources, into: valueFiles.create(), liveBytes, isWhole: false };
+    const copy: Copy = { sources, into: valueFiles.create(), liveBytes, isComplete: false };
     this.#copy = copy;
-    const compression = this.#parts.compression === 'undo' ? 'none' : wanted;
+    const compression = this.#deps.compression === 'undo' ? 'none' : requested;
     const pieces = this.#recoder.run({ sources: sources.map(recodeSourceOf), liveBytes, compression }, isUrgent);
-    const goOn = () => {
+    const checkAbort = () => {
       if (this.#isStopped) throw new Error('the store is closing');
-      this.#checkRoom(reserve);
+      this.#requireSpace(marginBytes);
     };
-    const ended = (isWhole: boolean) => {
-      copy.isWhole = isWhole;
-      this.#last = { endedMs: io.nowMs(), tookMs: io.nowMs() - beganMs };
-      if (wanted === 'none') copy.into.isRecoded = false;
-      if (!isWhole) this.#discard();
+    const onCopied = (isComplete: boolean) => {
+      copy.isComplete = isComplete;
+      this.#last = { endedMs: io.nowMs(), tookMs: io.nowMs() - startedMs };
+      if (requested === 'none') copy.into.isRecoded = false;
+      if (!isComplete) this.#discard();
     };
-    this.#copying = collect(io, folder, pieces, copy.into, {
-      goOn,
-      repeat: room?.repeatOptional.bind(room),
+    this.#copying = copyLiveRows(io, folder, pieces, copy.into, {
+      checkAbort,
+      retry: reserve?.retryOptional.bind(reserve),
     })
-      .then(ended, (cause: unknown) => this.#giveUp(cause, wanted === 'required'))
-      .finally(copied);
+      .then(onCopied, (cause: unknown) => this.#copyFailed(cause, requested === 'required'))
+      .finally(wake);
   }
 
-  #checkRoom(neededBytes: number): void {
-    const free = this.#parts.freeBytes();
+  #requireSpace(neededBytes: number): void {
+    const free = this.#deps.freeBytes();
     if (free >= neededBytes) return;
     const sizes = `needs ${printBytes(neededBytes)}, but ${printBytes(free)} is free`;
-    throw new Error(`no space left on device: copying the values in ${this.#parts.folder} ${sizes}`);
+    throw new Error(`no space left on device: copying the values in ${this.#deps.folder} ${sizes}`);
   }
 
-  #giveUp(cause: unknown, onlyCompresses: boolean): void {
+  #copyFailed(cause: unknown, onlyCompresses: boolean): void {
     if (isBug(cause)) throw cause;
     // Retry only transient errors. A damaged file would fail again.
     if (onlyCompresses && (isDiskFull(cause) || codeOf(cause) === 'EMFILE'))
       for (const { valueFile } of this.#copy?.sources ?? []) valueFile.isRecoded = false;
     this.#discard();
     if (this.#isStopped) return;
-    this.#pausedUntilMs = this.#parts.io.nowMs() + pauseMs;
-    this.#cancelRetry = this.#parts.io.after(recheckMs, this.#parts.copied);
-    if (this.#asked.length > 0 && !onlyCompresses) this.finish(faultText(cause));
-    else this.#parts.failed(faultText(cause));
+    this.#pausedUntilMs = this.#deps.io.nowMs() + pauseMs;
+    this.#cancelRetry = this.#deps.io.after(recheckMs, this.#deps.wake);
+    if (this.#requests.length > 0 && !onlyCompresses) this.finish(errorText(cause));
+    else this.#deps.failed(errorText(cause));
   }
 
   #replace(copy: Copy): void {
     const { sources, into } = copy;
-    const { catalog, valueFiles, changes } = this.#parts;
+    const { catalog, valueFiles, changes } = this.#deps;
     const committed = this.#carryDrops(copy);
     for (const { valueFile } of sources) {
       changes.forget(valueFile);
@@ -355,7 +355,7 @@ export class Collector {
       return;
     }
     valueFiles.replace(replaced, into);
-    catalog.writeMark(markOf(into, 0, committed));
+    catalog.writeUpdate(updateOf(into, 0, committed));
   }
 
   /**
@@ -363,8 +363,8 @@ export class Collector {
    * because the catalog must record them now.
    */
   #carryDrops({ sources, into, liveBytes }: Copy): number[] {
-    const { changes } = this.#parts;
-    const open = new Map(sources.map(({ valueFile }) => [valueFile, new Set(changes.droppedIn(valueFile))]));
+    const { changes } = this.#deps;
+    const uncommitted = new Map(sources.map(({ valueFile }) => [valueFile, new Set(changes.droppedIn(valueFile))]));
     const committed: number[] = [];
     const files = sources.map(({ valueFile }) => valueFile);
     const bytesSince = files.reduce(
@@ -374,7 +374,7 @@ export class Collector {
     const rowsSince = files.reduce((left, { rows, droppedRows }) => left - (rows - droppedRows), into.rows);
     const bytes = Math.max(0, bytesSince) / rowsSince;
     eachDroppedSince(sources, (row, valueFile, old) => {
-      if (open.get(valueFile)?.has(old)) changes.drop(into, row, bytes);
+      if (uncommitted.get(valueFile)?.has(old)) changes.drop(into, row, bytes);
       else if (into.markDropped(row, bytes)) committed.push(row);
     });
     return committed;

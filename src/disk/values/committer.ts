@@ -11,24 +11,24 @@ import type { DiskCounters } from '../../base/counters.js';
 import type { Io } from '../io.js';
 import type { DiskReserve } from '../space/room.js';
 import type { Catalog, SealedRecords } from './catalog.js';
-import type { Changes, ValueFileMark } from './changes.js';
+import type { Changes, ValueFileUpdate } from './changes.js';
 import { type UnwrittenBlock, writeBlocks } from './write-blocks.js';
 
 /** Everything that one `commit` call makes durable. */
 export interface Commit {
   readonly blocks: readonly UnwrittenBlock[];
-  readonly marks: readonly ValueFileMark[];
+  readonly updates: readonly ValueFileUpdate[];
   readonly records: SealedRecords;
   readonly done: () => void;
 }
 
-export interface CommitterParts {
+export interface CommitterDeps {
   readonly io: Io;
   readonly folder: string;
   readonly catalog: Catalog;
   readonly changes: Changes;
   readonly counters: DiskCounters;
-  readonly room: DiskReserve | undefined;
+  readonly reserve: DiskReserve | undefined;
   /** Called when a write or sync failed. There will be no more commits. */
   readonly onFatal: (error: unknown) => void;
   /** Does work that must not overlap with a commit. Called when none is running or requested. */
@@ -36,15 +36,15 @@ export interface CommitterParts {
 }
 
 export class Committer {
-  readonly #parts: CommitterParts;
-  #asked: Commit[] = [];
+  readonly #deps: CommitterDeps;
+  #pending: Commit[] = [];
   #isRunning = false;
   #isWoken = false;
   #failed = false;
   #runWaiters: (() => void)[] = [];
 
-  constructor(parts: CommitterParts) {
-    this.#parts = parts;
+  constructor(deps: CommitterDeps) {
+    this.#deps = deps;
   }
 
   get failed(): boolean {
@@ -56,12 +56,12 @@ export class Committer {
   }
 
   /** Whether a requested commit has not started yet. */
-  get isAsked(): boolean {
-    return this.#asked.length > 0;
+  get hasPending(): boolean {
+    return this.#pending.length > 0;
   }
 
   commit(commit: Commit): void {
-    this.#asked.push(commit);
+    this.#pending.push(commit);
     this.wake();
   }
 
@@ -81,46 +81,46 @@ export class Committer {
   fail(error: unknown): void {
     if (this.#failed) return;
     this.#failed = true;
-    this.#parts.onFatal(error);
-    this.#rest();
+    this.#deps.onFatal(error);
+    this.#notifyWaiters();
   }
 
   async #run(): Promise<void> {
     this.#isRunning = true;
     try {
       do {
-        const commits = this.#asked;
-        this.#asked = [];
+        const commits = this.#pending;
+        this.#pending = [];
         this.#isWoken = false;
         if (commits.length > 0) await this.#commit(commits);
         for (const { done } of commits) done();
-        if (!this.isAsked) await this.#parts.between();
+        if (!this.hasPending) await this.#deps.between();
       } while (this.#isWoken && !this.#failed);
     } catch (error) {
       this.fail(error);
     }
     this.#isRunning = false;
-    this.#rest();
+    this.#notifyWaiters();
   }
 
-  #rest(): void {
+  #notifyWaiters(): void {
     for (const waiter of this.#runWaiters.splice(0)) waiter();
   }
 
   async #commit(commits: readonly Commit[]): Promise<void> {
-    const { io, folder, catalog, changes, counters, room } = this.#parts;
-    const beganMs = io.nowMs();
+    const { io, folder, catalog, changes, counters, reserve } = this.#deps;
+    const startedMs = io.nowMs();
     const blocks = commits.flatMap((commit) => commit.blocks);
     if (blocks.length > 0) {
-      await writeBlocks(blocks, room?.repeat.bind(room));
+      await writeBlocks(blocks, reserve?.retryWrite.bind(reserve));
       if (blocks.some(({ offset }) => offset === 0)) await io.syncFolder(folder);
       changes.written(blocks);
     }
     const spillMs = io.nowMs();
-    for (const { marks } of commits) for (const mark of marks) catalog.writeMark(mark);
+    for (const { updates } of commits) for (const update of updates) catalog.writeUpdate(update);
     const spilledMs = io.nowMs();
     await catalog.commit(commits.map(({ records }) => records));
     counters.commitSpillSeconds.observe((spilledMs - spillMs) / 1000);
-    counters.commitWriteSeconds.observe((io.nowMs() - spilledMs + spillMs - beganMs) / 1000);
+    counters.commitWriteSeconds.observe((io.nowMs() - spilledMs + spillMs - startedMs) / 1000);
   }
 }

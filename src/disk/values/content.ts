@@ -7,7 +7,7 @@ import type { DiskReserve } from '../space/room.js';
 import { BlockCache } from './block-cache.js';
 import { Catalog } from './catalog.js';
 import { Changes } from './changes.js';
-import { Collector, type CollectorParts, type Compression } from './collector.js';
+import { Collector, type CollectorDeps, type Compression } from './collector.js';
 import { Committer } from './committer.js';
 import { ReadAhead } from './read-ahead.js';
 import { ValueFiles } from './value-files.js';
@@ -16,18 +16,18 @@ export interface ContentOptions {
   /** Called when a write or sync failed. Nothing more is committed. */
   readonly onFatal: (error: unknown) => void;
   /** Called when reclaiming space fails. The store keeps running and retries later. */
-  readonly onCollectFailed?: (why: string) => void;
+  readonly onCollectFailed?: (reason: string) => void;
   /** The compression mode. Default: `copies`. */
   readonly compression?: Compression;
   /** The memory that is left for the page cache. Without it, nothing is read ahead. */
   readonly pageCacheBytes?: (() => number) | undefined;
   /** The disk reserve. Without one, a full disk is fatal. */
-  readonly room?: DiskReserve;
+  readonly reserve?: DiskReserve;
 }
 
 /** What the store keeps when its content is replaced, and how its size is measured. */
-type StoreParts = Pick<CollectorParts, 'io' | 'folder' | 'fileBytes' | 'held' | 'counters'> &
-  Pick<CollectorParts, 'freeBytes' | 'appendedBytes' | 'holdableBytes' | 'isCrowded'>;
+type ContentDeps = Pick<CollectorDeps, 'io' | 'folder' | 'fileBytes' | 'held' | 'counters'> &
+  Pick<CollectorDeps, 'freeBytes' | 'appendedBytes' | 'holdableBytes' | 'isNearQuota'>;
 
 /** The store's open files and the components that use them. `StoredValues.replace` creates a new set. */
 export interface Content {
@@ -40,21 +40,21 @@ export interface Content {
   readonly cache: BlockCache;
 }
 
-export function openContent(options: ContentOptions, cacheBytes: number, store: StoreParts): Content {
-  const { io, folder, held, counters } = store;
-  const { room, onFatal, onCollectFailed: failed = () => {}, compression = 'copies' } = options;
+export function openContent(options: ContentOptions, cacheBytes: number, deps: ContentDeps): Content {
+  const { io, folder, held, counters } = deps;
+  const { reserve, onFatal, onCollectFailed: failed = () => {}, compression = 'copies' } = options;
   const catalog: Catalog = new Catalog(folder, {
     io,
-    room,
+    reserve,
     valueFile: (number) => valueFiles.all.find((file) => file.number === number),
-    committedDrops: (file) => (committer.isAsked ? undefined : file.droppedBits(changes.droppedIn(file))),
+    committedDrops: (file) => (committer.hasPending ? undefined : file.droppedBits(changes.droppedIn(file))),
     damaged: (cause) => committer.fail(cause),
     wake: () => committer.wake(),
     failed,
   });
   let valueFiles: ValueFiles;
   try {
-    valueFiles = new ValueFiles(io, folder, catalog, room);
+    valueFiles = new ValueFiles(io, folder, catalog, reserve);
   } catch (cause) {
     // A value file is damaged, and Windows cannot quarantine a folder with open files.
     catalog.close();
@@ -62,24 +62,24 @@ export function openContent(options: ContentOptions, cacheBytes: number, store: 
   }
   const changes = new Changes();
   const between = async () => {
-    await collector.place();
+    await collector.install();
     if (!collector.isStopped) await catalog.maintain();
-    held.review();
+    held.evictViews();
     // A commit requested meanwhile has sealed its changes without writing them. The collector would mistake them for
     // committed.
-    if (!committer.isAsked) collector.begin();
+    if (!committer.hasPending) collector.begin();
   };
-  const committer = new Committer({ io, folder, catalog, changes, counters, room, onFatal, between });
+  const committer = new Committer({ io, folder, catalog, changes, counters, reserve, onFatal, between });
   const collector = new Collector({
-    ...store,
+    ...deps,
     catalog,
     valueFiles,
     changes,
-    room,
+    reserve,
     compression,
     // The cache size scales with the memory limit, and reaches this value at 1 GiB.
     mayUseThread: cacheBytes >= fullCaches.valueBytes / 2,
-    copied: () => committer.wake(),
+    wake: () => committer.wake(),
     failed,
   });
   const readAhead = new ReadAhead(io, valueFiles, options.pageCacheBytes ?? (() => 0));

@@ -61,12 +61,12 @@ function writeAndKill(folder: string, lines: number): Promise<number> {
   const child = spawn(process.execPath, [fileURLToPath(import.meta.url), 'write', folder], {
     stdio: ['ignore', 'pipe', 'inherit'],
   });
-  let told = '';
+  let output = '';
   child.stdout.on('data', (chunk) => {
-    told += String(chunk);
-    if (told.split('\n').length > lines) child.kill('SIGKILL');
+    output += String(chunk);
+    if (output.split('\n').length > lines) child.kill('SIGKILL');
   });
-  return new Promise((resolve) => child.on('close', () => resolve(Number(told.split('\n').at(-2) ?? 0))));
+  return new Promise((resolve) => child.on('close', () => resolve(Number(output.split('\n').at(-2) ?? 0))));
 }
 
 async function killAndCompare(): Promise<void> {
@@ -75,10 +75,10 @@ async function killAndCompare(): Promise<void> {
   const expected = new MemoryValues();
   let expectedBatch = 0;
   for (let kill = 0; kill < kills; kill++) {
-    const told = await writeAndKill(folder, 1 + random.below(40));
+    const output = await writeAndKill(folder, 1 + random.below(40));
     const store = openSmall(folder);
     const batch = batchOf(store);
-    equal(batch >= told, true, `batch ${told} was told of, and ${batch} is the last there`);
+    equal(batch >= output, true, `batch ${output} was told of, and ${batch} is the last there`);
     while (expectedBatch < batch) writeBatch(expected, ++expectedBatch);
     deepEqual(contents(store), contents(expected));
     await store.close();

@@ -23,10 +23,10 @@ const freeShareMax = 1 / 8;
 
 /** The share of time, in (0, 1]. It also reaches 1 when there are as many dead bytes as live ones. */
 export function shareOf({ deadBytes, liveBytes, plainBytes }: Debt, { fileBytes, freeBytes }: DebtLimits): number {
-  const ofDisk = (deadBytes + plainBytes) / Math.max(1, Math.min(filesMax * fileBytes, freeShareMax * freeBytes));
-  const ofData = deadBytes / Math.max(liveBytes, 2 * fileBytes);
-  return Math.min(1, Math.max(shareMin, ofDisk, ofData));
+  const diskShare = (deadBytes + plainBytes) / Math.max(1, Math.min(filesMax * fileBytes, freeShareMax * freeBytes));
+  const dataShare = deadBytes / Math.max(liveBytes, 2 * fileBytes);
+  return Math.min(1, Math.max(shareMin, diskShare, dataShare));
 }
 
 /** How long to rest after a copy that took `tookMs`. */
-export const restMsOf = (tookMs: number, share: number): number => tookMs * (1 / share - 1);
+export const pauseMsOf = (tookMs: number, share: number): number => tookMs * (1 / share - 1);

@@ -15,10 +15,10 @@ import type { ValueFile } from './value-file.js';
 
 const unreadMsMax = 10 * 60_000;
 
-interface Held {
+interface HeldFile {
   readonly valueFile: ValueFile;
   /** Closes the file, and deletes it unless it is already unlinked. */
-  readonly end: () => void;
+  readonly release: () => void;
 }
 
 export class HeldFiles {
@@ -27,7 +27,7 @@ export class HeldFiles {
   readonly #counters: DiskCounters;
   /** Oldest first, each with the callback to call when the view is closed early. */
   readonly #views = new Map<StoredView, () => void>();
-  #held: readonly Held[] = [];
+  #held: readonly HeldFile[] = [];
   /** The uncompressed size of the held files. Kept up to date because every put checks the quota. */
   bytes = 0;
 
@@ -41,54 +41,57 @@ export class HeldFiles {
     return this.#held.length;
   }
 
-  get anyView(): boolean {
+  get hasViews(): boolean {
     return this.#views.size > 0;
   }
 
   /** Whether an open view shows the file. */
-  isShown(valueFile: ValueFile): boolean {
+  isInView(valueFile: ValueFile): boolean {
     return [...this.#views.keys()].some((view) => view.holds(valueFile));
   }
 
-  opened(view: StoredView, lost: () => void): void {
-    this.#views.set(view, lost);
+  opened(view: StoredView, onEvicted: () => void): void {
+    this.#views.set(view, onEvicted);
     this.#counters.openViews = this.#views.size;
   }
 
   closed(view: StoredView): void {
     this.#views.delete(view);
     this.#counters.openViews = this.#views.size;
-    this.#settle(this.#held);
+    this.#releaseUnused(this.#held);
   }
 
   /** Takes ownership of files that the store no longer reads. */
-  add(valueFiles: readonly ValueFile[], end: (valueFile: ValueFile) => void): void {
-    this.#settle([...this.#held, ...valueFiles.map((valueFile) => ({ valueFile, end: () => end(valueFile) }))]);
+  add(valueFiles: readonly ValueFile[], release: (valueFile: ValueFile) => void): void {
+    this.#releaseUnused([
+      ...this.#held,
+      ...valueFiles.map((valueFile) => ({ valueFile, release: () => release(valueFile) })),
+    ]);
   }
 
   /** Called before the folder is removed. The files are unlinked after that, so they only need to be closed. */
-  unnamed(): void {
-    this.#held = this.#held.map(({ valueFile }) => ({ valueFile, end: () => valueFile.close() }));
+  markUnlinked(): void {
+    this.#held = this.#held.map(({ valueFile }) => ({ valueFile, release: () => valueFile.close() }));
   }
 
   /** Closes views that are not worth the space they hold. */
-  review(): void {
+  evictViews(): void {
     if (this.bytes === 0) return;
     for (const view of [...this.#views.keys()])
-      if (this.#nowMs() - view.readMs >= unreadMsMax && this.#holdsAny(view)) this.#giveUp(view);
-    while (this.#counters.heldBytes > this.#freeBytes() && this.giveUpOldest());
+      if (this.#nowMs() - view.readMs >= unreadMsMax && this.#holdsAny(view)) this.#evict(view);
+    while (this.#counters.heldBytes > this.#freeBytes() && this.evictOldest());
   }
 
   /** Closes the oldest view that holds disk space. Returns false if there is none. */
-  giveUpOldest(): boolean {
+  evictOldest(): boolean {
     const oldest = [...this.#views.keys()].find((view) => this.#holdsAny(view));
-    if (oldest !== undefined) this.#giveUp(oldest);
+    if (oldest !== undefined) this.#evict(oldest);
     return oldest !== undefined;
   }
 
   /** Closes all views and notifies their readers. */
-  giveUpAll(): void {
-    for (const view of [...this.#views.keys()]) this.#giveUp(view);
+  evictAll(): void {
+    for (const view of [...this.#views.keys()]) this.#evict(view);
   }
 
   closeViews(): void {
@@ -99,17 +102,17 @@ export class HeldFiles {
     return this.#held.some(({ valueFile }) => view.holds(valueFile));
   }
 
-  #giveUp(view: StoredView): void {
-    const lost = this.#views.get(view);
+  #evict(view: StoredView): void {
+    const onEvicted = this.#views.get(view);
     view.close();
-    lost?.();
+    onEvicted?.();
   }
 
-  #settle(all: readonly Held[]): void {
-    this.#held = all.filter(({ valueFile }) => this.isShown(valueFile));
+  #releaseUnused(all: readonly HeldFile[]): void {
+    this.#held = all.filter(({ valueFile }) => this.isInView(valueFile));
     this.bytes = this.#held.reduce((bytes, { valueFile }) => bytes + valueFile.plainBytes, 0);
     this.#counters.heldBytes = this.#held.reduce((bytes, { valueFile }) => bytes + valueFile.length, 0);
-    for (const held of all) if (!this.#held.includes(held)) held.end();
+    for (const held of all) if (!this.#held.includes(held)) held.release();
   }
 }
 

@@ -1,7 +1,7 @@
 /** Reads the blocks of one value file of a stopped member, including damaged ones. */
 
 import type { Bytes } from '../../base/bytes.js';
-import { viewed } from '../../wire/lz.js';
+import { byteView } from '../../wire/lz.js';
 import { nodeIo } from '../node-io.js';
 import { Block, dictionaryIn, isIntact, readHead } from './block.js';
 import type { ListedFile } from './stopped-catalog.js';
@@ -36,7 +36,7 @@ export function* listedBlocks(
     let bytes: Bytes = readHead(file, index.dictionaryBytes);
     const dictionary = dictionaryIn(bytes);
     for (const { offset, end } of index.dictionaryCopies)
-      if (!isIntact(viewed(bytes), offset, end)) badCopy?.(offset, end);
+      if (!isIntact(byteView(bytes), offset, end)) badCopy?.(offset, end);
     let from = 0;
     let to = 0;
     for (let number = 0; number < index.count; number++) {
@@ -47,8 +47,8 @@ export function* listedBlocks(
         from = offset;
         to = offset + file.readNow(bytes, 0, bytes.length, offset);
       }
-      const isWhole = end <= to && block.openStored(viewed(bytes), offset - from, end - from, dictionary);
-      yield { offset, end, rowsBefore: index.rowsBefore(number), block: isWhole ? block : undefined };
+      const isValid = end <= to && block.openStored(byteView(bytes), offset - from, end - from, dictionary);
+      yield { offset, end, rowsBefore: index.rowsBefore(number), block: isValid ? block : undefined };
     }
   } finally {
     file.closeNow();

@@ -77,9 +77,9 @@ const leaseName = Buffer.from('lease\0lease-1');
 test('a changed record is refused at the start, and is not migrated', async (t) => {
   const folder = await written(t);
   overwrite(folder, 'granted', 'Granted');
-  const refusal = /book.lmdb: the entry lease of the catalog is damaged; keep its files/;
-  throws(() => checkCatalog(folder), refusal);
-  throws(() => openStoredValues(folder, { onFatal }), refusal);
+  const expected = /book.lmdb: the entry lease of the catalog is damaged; keep its files/;
+  throws(() => checkCatalog(folder), expected);
+  throws(() => openStoredValues(folder, { onFatal }), expected);
   equal(catalogIn(folder), lmdbCatalogIn(folder));
 });
 

@@ -21,10 +21,10 @@ export type EntryVisitor = (name: Bytes, value: Bytes) => void;
 export type TreeName = 'records' | 'segments';
 
 const sumBytes = 4;
-const summedKey = Buffer.from('checksums');
+const checksumsKey = Buffer.from('checksums');
 const summaryKey = Buffer.from('committed');
 /** LMDB keys are limited to 1978 bytes. A longer key is stored as a prefix plus a hash. */
-const wholeKeyBytesMax = 1024;
+const plainKeyBytesMax = 1024;
 
 const bufferOf = (bytes: Bytes): Buffer => Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
 const sumOf = (name: Uint8Array, value: Uint8Array): number =>
@@ -41,9 +41,9 @@ const withSum = (name: Uint8Array, value: Uint8Array): Buffer =>
 
 function storedName(name: Bytes): Buffer {
   const keyStart = name.indexOf(0) + 1;
-  if (name.length <= keyStart + wholeKeyBytesMax) return bufferOf(name);
+  if (name.length <= keyStart + plainKeyBytesMax) return bufferOf(name);
   const hash = createHash('sha256').update(name.subarray(keyStart)).digest();
-  return Buffer.concat([name.subarray(0, keyStart + wholeKeyBytesMax), hash]);
+  return Buffer.concat([name.subarray(0, keyStart + plainKeyBytesMax), hash]);
 }
 
 class Summary {
@@ -74,7 +74,7 @@ export function readLmdbCatalog(path: string, source: DatabaseSource, visit: Ent
   const file = new LmdbFile(source, currentBoot());
   const found: { hasSums?: true; summary?: Buffer } = {};
   file.scan('segments', (name, stored) => {
-    if (summedKey.equals(name)) found.hasSums = true;
+    if (checksumsKey.equals(name)) found.hasSums = true;
     if (summaryKey.equals(name)) found.summary = Buffer.from(stored);
   });
   const { hasSums, summary } = found;
@@ -90,13 +90,13 @@ export function readLmdbCatalog(path: string, source: DatabaseSource, visit: Ent
   file.scan('records', (name, stored) => {
     const value = checked(name, stored);
     const keyEnd = 4 + bufferOf(value).readUInt32LE(0);
-    const whole = concatBytes([name.subarray(0, name.indexOf(0) + 1), value.subarray(4, keyEnd)]);
+    const fullName = concatBytes([name.subarray(0, name.indexOf(0) + 1), value.subarray(4, keyEnd)]);
     // Without checksums, a damaged name can be detected only by comparing it with the key stored in the value.
-    if (name.indexOf(0) < 1 || !storedName(whole).equals(name)) throw damagedEntry(name);
-    visit(whole, value.slice(keyEnd));
+    if (name.indexOf(0) < 1 || !storedName(fullName).equals(name)) throw damagedEntry(name);
+    visit(fullName, value.slice(keyEnd));
   });
   file.scan('segments', (name, stored) => {
-    if (!summedKey.equals(name) && !summaryKey.equals(name))
+    if (!checksumsKey.equals(name) && !summaryKey.equals(name))
       visit(concatBytes([Uint8Array.of(0), name]), checked(name, stored));
   });
   if (isSalvage) return;
@@ -126,7 +126,7 @@ export function writeLmdbCatalog(
     if (name[0] === 0) add('segments', bufferOf(key), value);
     else add('records', storedName(name), Buffer.concat([uint32Bytes(key.length), key, value]));
   });
-  put('segments', summedKey, Buffer.alloc(0));
+  put('segments', checksumsKey, Buffer.alloc(0));
   put('segments', summaryKey, format === 3 ? summary.encode() : Buffer.alloc(0));
 }
 

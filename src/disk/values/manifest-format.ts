@@ -12,7 +12,7 @@
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { DatabaseSource } from '../../wire/database-source.js';
-import { viewed } from '../../wire/lz.js';
+import { byteView } from '../../wire/lz.js';
 import { checksum } from '../checksum.js';
 import { DamagedFile } from '../damage.js';
 import {
@@ -36,7 +36,7 @@ export interface Header {
 }
 
 export function encodeHeader({ salt, syncedBytes }: Header): Bytes {
-  const { bytes, view } = viewed(new Uint8Array(headerBytes));
+  const { bytes, view } = byteView(new Uint8Array(headerBytes));
   view.setUint32(4, magic, true);
   view.setUint32(8, salt, true);
   view.setFloat64(12, syncedBytes, true);
@@ -45,7 +45,7 @@ export function encodeHeader({ salt, syncedBytes }: Header): Bytes {
 }
 
 export function decodeHeader(bytes: Bytes): Header | undefined {
-  const { view } = viewed(bytes);
+  const { view } = byteView(bytes);
   if (bytes.length !== headerBytes || view.getUint32(4, true) !== magic) return undefined;
   if (view.getUint32(0, true) !== checksum(bytes, 4, headerBytes, 0)) return undefined;
   return { salt: view.getUint32(8, true), syncedBytes: view.getFloat64(12, true) };
@@ -57,11 +57,11 @@ export const frameBytesOf = (bytes: Bytes): number => frameHeaderBytes + (int32A
 const sumOf = (frame: Bytes, offset: number, salt: number): number =>
   checksum(frame, 4, frame.length, (salt + offset) >>> 0) | 0;
 
-export const isWholeFrame = (frame: Bytes, offset: number, salt: number): boolean =>
+export const isValidFrame = (frame: Bytes, offset: number, salt: number): boolean =>
   frame.length === frameBytesOf(frame) && int32At(frame, 0) === sumOf(frame, offset, salt);
 
 export function sealFrame(frame: Bytes, offset: number, salt: number, endsCommit: boolean): Bytes {
-  const { view } = viewed(frame);
+  const { view } = byteView(frame);
   view.setInt32(4, (frame.length - frameHeaderBytes) | (endsCommit ? endsCommitBit : 0), true);
   view.setInt32(0, sumOf(frame, offset, salt), true);
   return frame;
@@ -110,7 +110,7 @@ export function readManifest(path: string, source: DatabaseSource, skipped?: Ski
     const length =
       offset + frameHeaderBytes > sizeBytes ? Infinity : frameBytesOf(source.read(offset, frameHeaderBytes));
     const frame = offset + length > sizeBytes ? undefined : source.read(offset, length);
-    return frame && isWholeFrame(frame, offset, salt) ? frame : undefined;
+    return frame && isValidFrame(frame, offset, salt) ? frame : undefined;
   };
   if (header === undefined && !(skipped && frameAt(headerBytes))) throw new DamagedFile(path, damagedAt(0));
   if (sizeBytes < syncedBytes && !skipped)

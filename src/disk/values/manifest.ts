@@ -19,11 +19,11 @@ import { type RetryWrite, writeWithReserve } from './write-blocks.js';
 /** The target size of a frame. Its last entry may exceed it. */
 const frameBytes = 128 << 10;
 
-const unfinishedOf = (path: string): string => `${path}.tmp`;
+const tempPathOf = (path: string): string => `${path}.tmp`;
 
-function createUnfinished(io: Io, path: string, room: DiskReserve | undefined): OpenFile {
-  const create = () => io.openNow(unfinishedOf(path), 'replace');
-  return room ? room.creating(create) : create();
+function createTemp(io: Io, path: string, reserve: DiskReserve | undefined): OpenFile {
+  const create = () => io.openNow(tempPathOf(path), 'replace');
+  return reserve ? reserve.retryCreate(create) : create();
 }
 
 export type ReadLarge = (large: LargeValue, name: Bytes) => Bytes;
@@ -34,7 +34,7 @@ export class Manifest {
   syncedBytes: number;
   #file: OpenFile | undefined;
   /** Large values that were appended, with their offsets in this file. */
-  readonly #placed: [LargeValue, number][] = [];
+  readonly #appendedValues: [LargeValue, number][] = [];
 
   private constructor(
     private readonly io: Io,
@@ -48,14 +48,14 @@ export class Manifest {
   }
 
   /** Opens an existing manifest, and truncates any torn write. */
-  static open(io: Io, path: string, { salt, syncedBytes, length }: ManifestContent, room?: DiskReserve): Manifest {
-    io.removeNow(unfinishedOf(path));
+  static open(io: Io, path: string, { salt, syncedBytes, length }: ManifestContent, reserve?: DiskReserve): Manifest {
+    io.removeNow(tempPathOf(path));
     const file = io.openNow(path, 'update');
     const manifest = new Manifest(io, path, file, salt, length);
     try {
       if (file.sizeNow() === syncedBytes) return manifest;
       // Rewrite the unsynced tail, because after a failed sync the page cache holds bytes that it will never flush.
-      manifest.#writeNow(manifest.#read({ offset: syncedBytes, length: length - syncedBytes }), syncedBytes, room);
+      manifest.#writeNow(manifest.#read({ offset: syncedBytes, length: length - syncedBytes }), syncedBytes, reserve);
       file.truncateNow(length);
       file.syncNow();
       return manifest;
@@ -69,14 +69,14 @@ export class Manifest {
   static createNow(
     io: Io,
     path: string,
-    room: DiskReserve | undefined,
+    reserve: DiskReserve | undefined,
     fill: (add: (page: Page) => void) => void,
   ): void {
-    const manifest = new Manifest(io, path, createUnfinished(io, path, room));
+    const manifest = new Manifest(io, path, createTemp(io, path, reserve));
     const pages: Page[] = [];
     let bytes = 0;
     const flush = () => {
-      for (const frame of manifest.#framesOf(pages.splice(0))) manifest.#writeNow(frame, manifest.length, room);
+      for (const frame of manifest.#framesOf(pages.splice(0))) manifest.#writeNow(frame, manifest.length, reserve);
       bytes = 0;
     };
     try {
@@ -86,9 +86,9 @@ export class Manifest {
         if (bytes >= frameBytes) flush();
       });
       flush();
-      manifest.#writeNow(manifest.#header, 0, room);
+      manifest.#writeNow(manifest.#header, 0, reserve);
       manifest.#open.syncNow();
-      io.renameNow(unfinishedOf(path), path);
+      io.renameNow(tempPathOf(path), path);
       io.syncFolderNow(dirname(path));
     } finally {
       manifest.discard();
@@ -96,21 +96,21 @@ export class Manifest {
   }
 
   /** Creates the file that will `replace` this one. */
-  async beginNext(room: DiskReserve | undefined): Promise<Manifest> {
+  async beginNext(reserve: DiskReserve | undefined): Promise<Manifest> {
     const { io, path } = this;
-    const opening = io.open(unfinishedOf(path), 'replace');
-    return new Manifest(io, path, await opening.catch(() => createUnfinished(io, path, room)));
+    const opening = io.open(tempPathOf(path), 'replace');
+    return new Manifest(io, path, await opening.catch(() => createTemp(io, path, reserve)));
   }
 
   /** Renames this file over `old`. If this fails, `old` is still in use. Otherwise the caller must sync the folder. */
-  async replace(old: Manifest, repeat: RetryWrite | undefined, replaced: () => void): Promise<void> {
-    await writeWithReserve(this.#open, this.#header, 0, repeat);
+  async replace(old: Manifest, retry: RetryWrite | undefined, replaced: () => void): Promise<void> {
+    await writeWithReserve(this.#open, this.#header, 0, retry);
     await this.sync();
-    if (canMoveOpenFiles()) await this.io.rename(unfinishedOf(this.path), this.path);
+    if (canMoveOpenFiles()) await this.io.rename(tempPathOf(this.path), this.path);
     else {
       old.close();
       try {
-        this.io.renameNow(unfinishedOf(this.path), this.path);
+        this.io.renameNow(tempPathOf(this.path), this.path);
       } catch (cause) {
         old.#file = this.io.openNow(this.path, 'update');
         throw cause;
@@ -139,19 +139,19 @@ export class Manifest {
     return length === 0 ? bytes : bytes.subarray(0, this.#open.readNow(bytes, 0, length, offset));
   };
 
-  #writeNow(bytes: Bytes, offset: number, room: DiskReserve | undefined): void {
+  #writeNow(bytes: Bytes, offset: number, reserve: DiskReserve | undefined): void {
     const write = () => this.#open.writeNow(bytes, offset);
     try {
       write();
     } catch (cause) {
-      if (room === undefined) throw cause;
-      room.repeatOptional(cause, bytes.length, write);
+      if (reserve === undefined) throw cause;
+      reserve.retryOptional(cause, bytes.length, write);
     }
   }
 
   /** Resolves when the changes are durable. */
-  async commit(changes: readonly Page[], repeat: RetryWrite | undefined): Promise<void> {
-    await this.append(changes, repeat);
+  async commit(changes: readonly Page[], retry: RetryWrite | undefined): Promise<void> {
+    await this.append(changes, retry);
     await this.sync();
     this.#adoptValues();
     // The header may lag. The next commit syncs it.
@@ -161,8 +161,8 @@ export class Manifest {
   }
 
   /** `read` supplies the large values that are no longer in memory. */
-  async append(pages: readonly Page[], repeat: RetryWrite | undefined, read?: ReadLarge): Promise<void> {
-    for (const frame of this.#framesOf(pages, read)) await writeWithReserve(this.#open, frame, this.length, repeat);
+  async append(pages: readonly Page[], retry: RetryWrite | undefined, read?: ReadLarge): Promise<void> {
+    for (const frame of this.#framesOf(pages, read)) await writeWithReserve(this.#open, frame, this.length, retry);
   }
 
   async sync(): Promise<void> {
@@ -178,7 +178,7 @@ export class Manifest {
       parts.push(bytes.subarray(0, end));
       if (large !== undefined) {
         parts.push(large.bytes ?? read(large, bytes.subarray(entryHeaderBytes, end)));
-        this.#placed.push([large, this.length + size + end]);
+        this.#appendedValues.push([large, this.length + size + end]);
       }
       size += end + (large?.length ?? 0);
       const isLast = number === pages.length - 1;
@@ -195,7 +195,7 @@ export class Manifest {
   }
 
   #adoptValues(): void {
-    for (const [large, offset] of this.#placed.splice(0)) {
+    for (const [large, offset] of this.#appendedValues.splice(0)) {
       large.bytes = undefined;
       large.offset = offset;
     }
@@ -205,7 +205,7 @@ export class Manifest {
   discard(): void {
     this.close();
     try {
-      this.io.removeNow(unfinishedOf(this.path));
+      this.io.removeNow(tempPathOf(this.path));
     } catch {
       // The next start deletes the leftover file.
     }

@@ -14,7 +14,7 @@ const mib = 2 ** 20;
 /** Two files of 5 MiB on virtual time. The test completes each background read. */
 class Rig {
   nowMs = 0;
-  roomBytes = 15 * mib;
+  pageCacheBytes = 15 * mib;
   openFiles = 0;
   readonly pending: { readonly name: string; readonly length: number; resolve(): void; reject(cause: Error): void }[] =
     [];
@@ -28,7 +28,7 @@ class Rig {
       return this.#fileOf(path);
     },
   };
-  readonly readAhead = new ReadAhead(this.#io, this, () => this.roomBytes);
+  readonly readAhead = new ReadAhead(this.#io, this, () => this.pageCacheBytes);
 
   #fileOf(path: string): OpenFile {
     const file: Partial<OpenFile> = {
@@ -91,7 +91,7 @@ test('cached reads, large reads and occasional waits load nothing', async () => 
 
 test('nothing is loaded unless all files fit', async () => {
   const rig = new Rig();
-  rig.roomBytes = 12.5 * mib;
+  rig.pageCacheBytes = 12.5 * mib;
   rig.read(40, 0.2);
   deepEqual(await rig.drain(), []);
 });
@@ -99,7 +99,7 @@ test('nothing is loaded unless all files fit', async () => {
 for (const bytesPerMs of [5000, 12_000, 125_000])
   test(`at ${bytesPerMs / 1000} MB/s, reading ahead at most doubles the time of a list, in short stalls`, async () => {
     const rig = new Rig();
-    rig.roomBytes = 1e10;
+    rig.pageCacheBytes = 1e10;
     for (const file of rig.all) file.writtenBytes = 500 * mib;
     let loadedMs = 0;
     for (let turn = 0; turn < 100; turn++) {
@@ -119,7 +119,7 @@ for (const bytesPerMs of [5000, 12_000, 125_000])
   });
 
 const interruptions: [string, (rig: Rig) => unknown, string[]][] = [
-  ['the memory limit falls', (rig) => (rig.roomBytes = mib), ['a 0+2']],
+  ['the memory limit falls', (rig) => (rig.pageCacheBytes = mib), ['a 0+2']],
   ['the file is replaced', (rig) => rig.all.shift(), ['a 0+2', ...b]],
   ['the read fails', (rig) => rig.pending.pop()?.reject(new Error('EIO')), b],
   ['the waits end', (rig) => (rig.nowMs += 2000), ['a 0+2']],

@@ -49,23 +49,23 @@ export class ReadAhead {
 
   /** Like `OpenFile.readNow`, and notes whether it had to wait. */
   readNow(source: CachedFile, into: Bytes, at: number, length: number, offset: number): number {
-    const beganMs = this.io.nowMs();
+    const startedMs = this.io.nowMs();
     const bytes = source.file.readNow(into, at, length, offset);
-    this.#observe(source, bytes, beganMs);
+    this.#observe(source, bytes, startedMs);
     return bytes;
   }
 
-  #observe(file: CachedFile, bytes: number, beganMs: number): void {
+  #observe(file: CachedFile, bytes: number, startedMs: number): void {
     const nowMs = this.io.nowMs();
     if (++this.#reads > sample.readsMax || nowMs - this.#sampleMs > sample.msMax) {
       this.#sampleMs = nowMs;
       this.#reads = 1;
       this.#waits = 0;
     }
-    if (nowMs - beganMs <= cachedMsMax(bytes) || ++this.#waits < sample.waitsMin) return;
+    if (nowMs - startedMs <= cachedMsMax(bytes) || ++this.#waits < sample.waitsMin) return;
     this.#waitedMs = nowMs;
     if (this.#running === undefined) {
-      this.#creditMs = Math.min(this.#creditMs + Math.min(nowMs - beganMs, credit.msMaxPerWait), credit.msMax);
+      this.#creditMs = Math.min(this.#creditMs + Math.min(nowMs - startedMs, credit.msMaxPerWait), credit.msMax);
       if (this.#creditMs < credit.msMin) return;
     }
     if (nowMs - (this.#triedMs.get(file) ?? Number.NEGATIVE_INFINITY) < repeatMsMin) return;
@@ -85,7 +85,7 @@ export class ReadAhead {
         this.#offsets.delete(file);
         this.#triedMs.set(file, this.io.nowMs());
       }
-      if (!this.#mayGoOn()) break;
+      if (!this.#mayContinue()) break;
     }
     this.#queue.clear();
     this.#running = undefined;
@@ -99,18 +99,18 @@ export class ReadAhead {
     if (!this.#mayRead(file)) return true;
     return withFile(this.io, file.path, 'read', async (opened) => {
       for (let at = this.#offsets.get(file) ?? 0, end = file.writtenBytes; at < end && this.#mayRead(file); ) {
-        if (!this.#mayGoOn()) return false;
-        const [beganMs, length] = [this.io.nowMs(), Math.min(pieceBytes, end - at)];
+        if (!this.#mayContinue()) return false;
+        const [startedMs, length] = [this.io.nowMs(), Math.min(pieceBytes, end - at)];
         await opened.prefetch(at, length);
         at += length;
         this.#offsets.set(file, at);
-        this.#creditMs -= this.io.nowMs() - beganMs;
+        this.#creditMs -= this.io.nowMs() - startedMs;
       }
       return true;
     });
   }
 
-  #mayGoOn(): boolean {
+  #mayContinue(): boolean {
     return this.#creditMs > 0 && this.io.nowMs() - this.#waitedMs <= sample.msMax;
   }
 

@@ -20,7 +20,7 @@ export class ReadWindows {
   readonly #bytes: Bytes;
   readonly #valueFiles = new Float64Array(windows).fill(empty);
   /** The file position and length of each window. */
-  readonly #places = new Float64Array(windows);
+  readonly #positions = new Float64Array(windows);
   readonly #lengths = new Float64Array(windows);
 
   constructor(
@@ -34,17 +34,17 @@ export class ReadWindows {
   /** Copies [offset, end) of the file to `to`. Returns false when the bytes do not lie within one window. */
   copy(source: WindowSource, offset: number, end: number, to: Bytes, at: number): boolean {
     const windowBytes = this.#windowBytes;
-    const place = Math.floor(offset / windowBytes);
-    const from = place * windowBytes;
+    const position = Math.floor(offset / windowBytes);
+    const from = position * windowBytes;
     if (end > from + windowBytes) return false;
-    const window = (place + source.number) % windows;
+    const window = (position + source.number) % windows;
     const start = window * windowBytes;
-    const held = this.#valueFiles[window] === source.number && this.#places[window] === place;
-    if (!held || (this.#lengths[window] as number) < end - from) {
+    const isCached = this.#valueFiles[window] === source.number && this.#positions[window] === position;
+    if (!isCached || (this.#lengths[window] as number) < end - from) {
       this.#valueFiles[window] = empty;
       const length = Math.min(windowBytes, source.writtenBytes - from);
       this.#lengths[window] = this.reader.readNow(source, this.#bytes, start, length, from);
-      this.#places[window] = place;
+      this.#positions[window] = position;
       this.#valueFiles[window] = source.number;
     }
     if ((this.#lengths[window] as number) < end - from) return false;

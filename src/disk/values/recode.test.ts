@@ -26,7 +26,7 @@ function plainSource(path: string): RecodeSource {
   }
   writeFileSync(path, writer.slab.subarray(0, writer.start));
   const leftOut = new Uint32Array(1);
-  return { path, index: index.pack(0, index.count), length: writer.start, rows: values.length, leftOut };
+  return { path, index: index.pack(0, index.count), length: writer.start, rows: values.length, omitted: leftOut };
 }
 
 function copy(source: RecodeSource, compression: 'none' | 'required') {

@@ -4,7 +4,7 @@
  */
 import { type Bytes, concatBytes, noBytes } from '../../base/bytes.js';
 import type { Work } from '../../base/work.js';
-import { Compressor, type Viewed, viewed } from '../../wire/lz.js';
+import { type ByteView, byteView, Compressor } from '../../wire/lz.js';
 import { damagedBytes } from '../damage.js';
 import { type Io, type OpenFile, withFileNow } from '../io.js';
 import {
@@ -23,7 +23,7 @@ const dictionaryBytesMax = 64 << 10;
 const sampleBytesMax = 16 << 10;
 /** Data is left uncompressed if it is smaller than this, or if compression does not shrink it below this ratio. */
 const compressedBytesMin = 64 << 10;
-const keptShareMax = 0.75;
+const ratioMax = 0.75;
 const readBytes = 128 << 10;
 
 export interface RecodeSource {
@@ -32,7 +32,7 @@ export interface RecodeSource {
   readonly index: Bytes;
   readonly length: number;
   readonly rows: number;
-  readonly leftOut: Uint32Array;
+  readonly omitted: Uint32Array;
 }
 
 export interface RecodeTask {
@@ -62,8 +62,8 @@ export function* recode(io: Io, task: RecodeTask): Generator<Piece, undefined> {
 export function* recodeInSlices(io: Io, task: RecodeTask): Generator<Piece | undefined, undefined, undefined> {
   const { sources, liveBytes, compression, pieceBytes } = task;
   const readers = sources.map((source) => new SourceReader(io, source));
-  const isTried = compression !== 'none' && liveBytes >= io.scaled(compressedBytesMin);
-  const packing = isTried ? yield* packingFor(readers, task) : undefined;
+  const triesCompression = compression !== 'none' && liveBytes >= io.scaled(compressedBytesMin);
+  const packing = triesCompression ? yield* packingFor(readers, task) : undefined;
   if (packing === undefined && compression === 'required') return;
   const output = new Output(io, packing);
   if (packing !== undefined) yield;
@@ -100,11 +100,11 @@ function* packingFor(readers: readonly SourceReader[], task: RecodeTask): Work<P
   yield* sampler.take(size, (bytes) => parts.push(bytes));
   const dictionary = concatBytes(parts);
   const compressor = new Compressor(dictionary);
-  let keptBytes = 0;
+  let packedBytes = 0;
   yield* sampler.take(2 * size, (bytes) => {
-    keptBytes += compressor.compress(bytes).length;
+    packedBytes += compressor.compress(bytes).length;
   });
-  return dictionary.length > 0 && keptBytes <= keptShareMax * 2 * size ? { dictionary, compressor } : undefined;
+  return dictionary.length > 0 && packedBytes <= ratioMax * 2 * size ? { dictionary, compressor } : undefined;
 }
 
 class Sampler {
@@ -147,8 +147,8 @@ class SourceReader {
   readonly #source: RecodeSource;
   readonly #index = new BlockIndex();
   readonly #block = new Block();
-  #dictionary: Viewed | undefined;
-  #window = viewed(noBytes);
+  #dictionary: ByteView | undefined;
+  #window = byteView(noBytes);
   #from = 0;
   #to = 0;
   #rowsBefore = 0;
@@ -163,7 +163,7 @@ class SourceReader {
     for (let number = 0; number < index.count; number++) {
       const end = number + 1 < index.count ? index.rowsBefore(number + 1) : source.rows;
       let row = index.rowsBefore(number);
-      while (row < end && hasBit(source.leftOut, row)) row++;
+      while (row < end && hasBit(source.omitted, row)) row++;
       if (row < end) this.liveBlocks.push(number);
     }
   }
@@ -186,13 +186,13 @@ class SourceReader {
   /** Advances the open block past the rows that are left out. Returns false at its end. */
   findLiveRow(): boolean {
     const block = this.#block;
-    while (block.hasRow && hasBit(this.#source.leftOut, this.#rowsBefore + block.position)) block.next();
+    while (block.hasRow && hasBit(this.#source.omitted, this.#rowsBefore + block.position)) block.next();
     return block.hasRow;
   }
 
   /** The file is not kept open, because the thread may be ended at any time. */
   #read(offset: number, length: number): Bytes {
-    if (this.#window.bytes.length < length) this.#window = viewed(new Uint8Array(length));
+    if (this.#window.bytes.length < length) this.#window = byteView(new Uint8Array(length));
     this.#from = offset;
     const read = (file: OpenFile) => file.readNow(this.#window.bytes, 0, length, offset);
     this.#to = offset + withFileNow(this.io, this.#source.path, 'read', read);
@@ -206,7 +206,7 @@ class Output {
   readonly #compressor: Compressor | undefined;
   readonly #writer: BlockWriter;
   /** The dictionary, decoded as a reader of the file would decode it. */
-  readonly #dictionary: Viewed | undefined;
+  readonly #dictionary: ByteView | undefined;
   readonly #readBack = new Block();
   #index = new BlockIndex();
   /** The piece being built. */
@@ -281,7 +281,7 @@ class Output {
   }
 
   #openReadBack(stored: Bytes): void {
-    if (!this.#readBack.openStored(viewed(stored), 0, stored.length, this.#dictionary, mismatch)) throw mismatch();
+    if (!this.#readBack.openStored(byteView(stored), 0, stored.length, this.#dictionary, mismatch)) throw mismatch();
   }
 
   /** Checks that a block decompresses correctly, because the original is about to be deleted. */

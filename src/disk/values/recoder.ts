@@ -31,16 +31,16 @@ export class Recoder {
     if (this.#thread?.isUrgent !== isUrgent) await this.close();
     this.#thread ??= { worker: io.startWorker(isUrgent), isUrgent };
     const { worker } = this.#thread;
-    const ask = (message?: RecodeTask) => {
-      const answer = worker.next(message);
+    const requestPiece = (message?: RecodeTask) => {
+      const result = worker.next(message);
       // Avoid an unhandled rejection: this is awaited only after the previous piece is written.
-      answer.catch(() => {});
-      return answer;
+      result.catch(() => {});
+      return result;
     };
     let isDone = false;
     try {
-      for (let piece = await ask({ ...task, pieceBytes: io.scaled(2 << 20) }); piece !== undefined; ) {
-        const next = ask();
+      for (let piece = await requestPiece({ ...task, pieceBytes: io.scaled(2 << 20) }); piece !== undefined; ) {
+        const next = requestPiece();
         yield piece;
         piece = await next;
       }

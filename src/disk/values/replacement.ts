@@ -17,7 +17,7 @@ const nextOf = (folder: string) => `${folder}.next`;
 const oldOf = (folder: string) => `${folder}.old`;
 
 /** Completes or discards a replacement that was interrupted by a crash. Called at start, before the store is opened. */
-export function settleReplacement(folder: string, io = nodeIo): void {
+export function recoverReplacement(folder: string, io = nodeIo): void {
   const [next, old] = [nextOf(folder), oldOf(folder)];
   if (io.exists(old) && io.exists(next)) {
     // If the folder exists, it is an empty one left by an earlier start.
@@ -29,7 +29,7 @@ export function settleReplacement(folder: string, io = nodeIo): void {
   io.removeNow(old);
 }
 
-/** Returns the folder that `settleReplacement` would activate. Used by read-only tools. */
+/** Returns the folder that `recoverReplacement` would activate. Used by read-only tools. */
 export function folderInUse(folder: string, io = nodeIo): string {
   return io.exists(oldOf(folder)) && io.exists(nextOf(folder)) ? nextOf(folder) : folder;
 }

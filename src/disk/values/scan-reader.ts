@@ -4,7 +4,7 @@
  */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { ValueVisitor } from '../../mvcc/value-store.js';
-import { viewed } from '../../wire/lz.js';
+import { byteView } from '../../wire/lz.js';
 import { damagedBytes } from '../damage.js';
 import { Block, type BlockWriter, rowHeaderBytes } from './block.js';
 import { type ValueFile, valueFileOf } from './value-file.js';
@@ -15,7 +15,7 @@ const firstReadBytes = 32 << 10;
 const readBytesMax = 1 << 20;
 
 /** Passing a dropped block in memory costs as much as reading this many bytes. */
-const passedBlockBytes = 16;
+const skippedBlockBytes = 16;
 
 /** The rows of a file that count as dropped: those of now, or those of the moment when a view was opened. */
 export type DroppedRows = Pick<ValueFile, 'droppedRows' | 'droppedWord'>;
@@ -33,9 +33,9 @@ export class ScanReader {
   #valueFileAt = 0;
   #blockAt = 0;
   #readBytes = firstReadBytes;
-  #buffer = viewed(noBytes);
+  #buffer = byteView(noBytes);
   /** The part of a value file that is in `#buffer`. */
-  #held: ValueFile | undefined;
+  #bufferedFile: ValueFile | undefined;
   #from = 0;
   #to = 0;
   /** The end of the last block that was opened in `#buffer`. */
@@ -80,10 +80,10 @@ export class ScanReader {
       const { block, valueFile, rowsBefore } = this;
       const unread = block.hasPackedValues ? packed : undefined;
       for (; block.hasRow; block.next()) {
-        const here = block.main;
-        if (here >= endMain) return;
+        const main = block.main;
+        if (main >= endMain) return;
         if (valueFile.droppedRows > 0 && valueFile.isDropped(rowsBefore + block.position)) this.skipRow();
-        else if (!visit(here, block.sub, block.isTombstone, unread ?? block.value(), this.takeSkippedBytes())) return;
+        else if (!visit(main, block.sub, block.isTombstone, unread ?? block.value(), this.takeSkippedBytes())) return;
       }
     }
   }
@@ -94,7 +94,7 @@ export class ScanReader {
   }
 
   set buffer(bytes: Bytes) {
-    this.#buffer = viewed(bytes);
+    this.#buffer = byteView(bytes);
   }
 
   /** The position of `block` in the index of its file. */
@@ -125,7 +125,7 @@ export class ScanReader {
   }
 
   #open(): void {
-    this.#passDropped();
+    this.#skipDropped();
     const last = this.#valueFiles.length - 1;
     while (
       this.#valueFileAt < last &&
@@ -133,7 +133,7 @@ export class ScanReader {
     ) {
       this.#valueFileAt++;
       this.#blockAt = 0;
-      this.#passDropped();
+      this.#skipDropped();
     }
     const valueFile = this.#valueFiles[this.#valueFileAt] as ValueFile;
     this.valueFile = valueFile;
@@ -150,7 +150,7 @@ export class ScanReader {
     }
   }
 
-  #passDropped(): void {
+  #skipDropped(): void {
     const valueFile = this.#valueFiles[this.#valueFileAt] as ValueFile;
     const { count } = valueFile.index;
     const dropped = this.#droppedIn(valueFile);
@@ -160,7 +160,7 @@ export class ScanReader {
     if (!isLast && dropped.droppedRows === valueFile.rows) this.#blockAt = count;
     const from = this.#blockAt;
     while (this.#blockAt < count && valueFile.isBlockDropped(this.#blockAt, dropped)) this.#blockAt++;
-    this.#skippedBytes += (this.#blockAt - from) * passedBlockBytes;
+    this.#skippedBytes += (this.#blockAt - from) * skippedBlockBytes;
   }
 
   /** Opens the block that is still being filled. It comes last. */
@@ -173,7 +173,7 @@ export class ScanReader {
 
   #openStored(valueFile: ValueFile, offset: number): void {
     const end = valueFile.endOf(this.#blockAt);
-    if (this.#held !== valueFile || this.#to < end || this.#from > offset) this.#read(valueFile, offset, end);
+    if (this.#bufferedFile !== valueFile || this.#to < end || this.#from > offset) this.#read(valueFile, offset, end);
     else this.#skippedBytes += Math.max(0, offset - this.#usedTo);
     this.#usedTo = end;
     const damage = () => damagedBytes(valueFile.path, offset, end);
@@ -182,7 +182,7 @@ export class ScanReader {
   }
 
   #read(valueFile: ValueFile, offset: number, end: number): void {
-    const isAfterGap = this.#held !== undefined && (this.#held !== valueFile || offset > this.#usedTo);
+    const isAfterGap = this.#bufferedFile !== undefined && (this.#bufferedFile !== valueFile || offset > this.#usedTo);
     if (isAfterGap) {
       // The rest of the last read was wasted, so reading ahead starts small again.
       this.#skippedBytes += this.#to - this.#usedTo;
@@ -195,7 +195,7 @@ export class ScanReader {
     }
     const read = valueFile.file.readNow(this.buffer, 0, length, offset);
     if (read !== length) throw damagedBytes(valueFile.path, offset, offset + length);
-    this.#held = valueFile;
+    this.#bufferedFile = valueFile;
     this.#from = offset;
     this.#to = offset + length;
     this.#readBytes = Math.min(2 * this.#readBytes, readBytesMax);

@@ -1,7 +1,7 @@
 /** Reads a stopped member's catalog, in any format, without changing it. */
 import { join } from 'node:path';
 import { type Bytes, equalBytes, noBytes, text, uint64Of } from '../../base/bytes.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { appliedKey, buckets } from '../../mvcc/buckets.js';
 import { DamagedFile } from '../damage.js';
 import { DatabaseFile } from '../database-file.js';
@@ -48,7 +48,7 @@ export function checkCatalog(folder: string, io = nodeIo): number {
     return applied;
   } catch (cause) {
     if (cause instanceof DamagedFile || (cause instanceof Error && 'syscall' in cause)) throw cause;
-    throw new DamagedFile(path, `the catalog is damaged: ${faultText(cause)}`, { cause });
+    throw new DamagedFile(path, `the catalog is damaged: ${errorText(cause)}`, { cause });
   } finally {
     catalog?.close();
   }
@@ -100,12 +100,12 @@ export class StoppedCatalog {
   /** Visits the records, and returns the value files in the order of their revisions. */
   verify(visit: RecordVisitor, skipped?: SkipListener): ListedFile[] {
     const files: ListedFile[] = [];
-    const parts = new Map<number, { index: BlockIndex; dropped: number[]; dropListsFound: number }>();
+    const byNumber = new Map<number, { index: BlockIndex; dropped: number[]; dropListsFound: number }>();
     this.eachEntry((name, value) => {
       const [kind, bucketEnd] = [kindOf(this.#path, name), name.indexOf(0)];
       if (kind === 'record') return visit(text(name.slice(0, bucketEnd)), name.slice(bucketEnd + 1), value);
-      const file = parts.get(fileNumberIn(name)) ?? { index: new BlockIndex(), dropped: [], dropListsFound: 0 };
-      parts.set(fileNumberIn(name), file);
+      const file = byNumber.get(fileNumberIn(name)) ?? { index: new BlockIndex(), dropped: [], dropListsFound: 0 };
+      byNumber.set(fileNumberIn(name), file);
       // Entries are sorted, so this file's other entries have already been read.
       if (kind === 'S') files.push({ ...readStoredFile(name, value), ...file });
       else if (kind === 'I') file.index.unpack(value);

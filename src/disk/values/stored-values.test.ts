@@ -10,7 +10,7 @@ import { Random } from '../../base/random.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { DamagedFile } from '../damage.js';
 import { contents, defragmented, hex, newFolder, onFatal, openSmall, Pair, small } from '../fixtures/value-stores.js';
-import { settleReplacement } from './replacement.js';
+import { recoverReplacement } from './replacement.js';
 import { committed, openStoredValues } from './stored-values.js';
 
 test('values stay intact while the memory of written ones is used again', async () => {
@@ -187,7 +187,7 @@ test('a replacement interrupted by a crash leaves the old store or the new one',
   for (const [there, kept] of cases) {
     const parent = newFolder();
     for (const name of there) await make(join(parent, name), name);
-    settleReplacement(join(parent, 'values'));
+    recoverReplacement(join(parent, 'values'));
     const store = openSmall(join(parent, 'values'));
     deepEqual(contents(store), [`2/0 false ${hex(utf8(kept))}`]);
     await store.close();

@@ -13,7 +13,7 @@ import { type Bytes, noBytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import { DiskCounters } from '../../base/counters.js';
 import type { DiskSpace } from '../../base/disk-space.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { fullCaches } from '../../member/config/memory-plan.js';
 import type { PackedValue, RecordVisitor, ValueStore, ValueVisitor } from '../../mvcc/value-store.js';
 import { checksum } from '../checksum.js';
@@ -49,7 +49,7 @@ export interface StoredValuesOptions extends ContentOptions {
 }
 
 /** Above this share of its quota, the store reclaims space early. */
-const crowdedShare = 0.75;
+const nearQuotaShare = 0.75;
 const slabBytes = 1 << 20;
 export const defaultFileBytes = 64 << 20;
 const fileBytesMin = 256 << 10;
@@ -104,7 +104,7 @@ export class StoredValues implements ValueStore {
     this.#unwrittenBytesMax = options.unwrittenBytesMax ?? Number.POSITIVE_INFINITY;
     const { cacheBytes = fullCaches.valueBytes } = options;
     this.#checksums = new ValueChecksums(() => this.#content.valueFiles.all, cacheBytes / 4);
-    const freeBytes = () => options.room?.spareBytes() ?? freeBytesOf(folder, io);
+    const freeBytes = () => options.reserve?.spareBytes() ?? freeBytesOf(folder, io);
     this.#held = new HeldFiles(freeBytes, () => io.nowMs(), this.#counters);
     this.#open = () =>
       openContent(options, cacheBytes, {
@@ -115,8 +115,8 @@ export class StoredValues implements ValueStore {
         counters: this.#counters,
         freeBytes,
         appendedBytes: () => this.appendedBytes,
-        holdableBytes: () => crowdedShare * this.quotaBytes - this.sizeBytes(),
-        isCrowded: () => this.#isCrowded(),
+        holdableBytes: () => nearQuotaShare * this.quotaBytes - this.sizeBytes(),
+        isNearQuota: () => this.#isNearQuota(),
       });
     this.#content = this.#open();
     try {
@@ -137,9 +137,9 @@ export class StoredValues implements ValueStore {
    * Whether to reclaim space early, because monitoring for etcd compares the disk size with the quota. Reclaiming less
    * than a tenth is not worth the copying, and gains nothing while a view holds the old files.
    */
-  #isCrowded(): boolean {
+  #isNearQuota(): boolean {
     const size = this.sizeBytes();
-    if (size <= crowdedShare * this.quotaBytes || this.#held.anyView) return false;
+    if (size <= nearQuotaShare * this.quotaBytes || this.#held.hasViews) return false;
     return size - this.sizeInUseBytes() > Math.max(size, this.quotaBytes) / 10;
   }
 
@@ -208,7 +208,7 @@ export class StoredValues implements ValueStore {
     this.#content.catalog.scan(bucket, from, visit);
   }
 
-  view(lost: () => void): StoredView {
+  view(onEvicted: () => void): StoredView {
     this.#finishBlock();
     const { catalog, valueFiles, changes } = this.#content;
     const view: StoredView = new StoredView({
@@ -219,17 +219,17 @@ export class StoredValues implements ValueStore {
       nowMs: () => this.io.nowMs(),
       closed: () => {
         this.#held.closed(view);
-        if (!this.#held.anyView) for (const leave of this.#afterViews.splice(0)) leave();
+        if (!this.#held.hasViews) for (const close of this.#afterViews.splice(0)) close();
       },
     });
-    this.#held.opened(view, lost);
+    this.#held.opened(view, onEvicted);
     return view;
   }
 
   shrinkBelow(bytes: number): boolean {
     const inUse = this.sizeInUseBytes();
     if (inUse >= bytes) return false;
-    while (inUse + this.#held.bytes >= bytes) this.#held.giveUpOldest();
+    while (inUse + this.#held.bytes >= bytes) this.#held.evictOldest();
     return true;
   }
 
@@ -316,7 +316,7 @@ export class StoredValues implements ValueStore {
     try {
       if (valueFiles.last.index.count > 0) valueFiles.begin();
     } catch (cause) {
-      this.io.soon(() => done(faultText(cause)));
+      this.io.soon(() => done(errorText(cause)));
       return;
     }
     collector.collectAll(done);
@@ -339,11 +339,11 @@ export class StoredValues implements ValueStore {
   async replace(swap: () => void): Promise<void> {
     await stopContent(this.#content);
     const { catalog, valueFiles, collector } = this.#content;
-    if (!canMoveOpenFiles()) this.#held.giveUpAll();
-    this.#held.unnamed();
+    if (!canMoveOpenFiles()) this.#held.evictAll();
+    this.#held.markUnlinked();
     this.#held.add(valueFiles.all, (valueFile) => valueFile.close());
     this.#replaced = valueFiles;
-    if (this.#held.anyView) this.#afterViews.push(() => catalog.close());
+    if (this.#held.hasViews) this.#afterViews.push(() => catalog.close());
     else catalog.close();
     swap();
     this.#content = this.#open();

@@ -19,7 +19,7 @@ import {
   small,
   trackRemovals,
 } from '../fixtures/value-stores.js';
-import { replaceValues, settleReplacement } from './replacement.js';
+import { recoverReplacement, replaceValues } from './replacement.js';
 import { committed, openStoredValues } from './stored-values.js';
 
 const fail = () => {
@@ -93,7 +93,7 @@ test('a view keeps its contents through drops, commits, defragmentation and repl
     pair.stored.append(8, 0, false, utf8('d'));
     await committed(pair.stored);
     await pair.stored.close();
-    settleReplacement(folder);
+    recoverReplacement(folder);
     const again = openSmall(folder);
     deepEqual(contents(again), ['7/1 true 61', '8/0 false 64', 'meta 62 63']);
     await again.close();

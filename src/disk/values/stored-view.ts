@@ -12,7 +12,7 @@ import { type DroppedRows, ScanReader } from './scan-reader.js';
 import type { ValueFile } from './value-file.js';
 import type { UnwrittenBlock } from './write-blocks.js';
 
-export interface StoredViewParts {
+export interface StoredViewDeps {
   readonly valueFiles: readonly ValueFile[];
   readonly unwritten: readonly UnwrittenBlock[];
   readonly writer: BlockWriter;
@@ -22,7 +22,7 @@ export interface StoredViewParts {
 }
 
 export class StoredView implements ValuesView {
-  readonly #parts: StoredViewParts;
+  readonly #deps: StoredViewDeps;
   readonly #reader: ScanReader;
   /** Each value file's row count and dropped rows when the view was opened. */
   readonly #rows = new Map<ValueFile, number>();
@@ -32,16 +32,16 @@ export class StoredView implements ValuesView {
   /** Time of the last read. */
   readMs: number;
 
-  constructor(parts: StoredViewParts) {
-    this.#parts = parts;
-    this.readMs = parts.nowMs();
+  constructor(deps: StoredViewDeps) {
+    this.#deps = deps;
+    this.readMs = deps.nowMs();
     this.#reader = new ScanReader(
-      parts.valueFiles,
-      parts.unwritten,
-      parts.writer,
+      deps.valueFiles,
+      deps.unwritten,
+      deps.writer,
       (file) => this.#dropped.get(file) as DroppedRows,
     );
-    for (const valueFile of parts.valueFiles) {
+    for (const valueFile of deps.valueFiles) {
       this.#rows.set(valueFile, valueFile.rows);
       const bits = valueFile.droppedBits([]);
       this.#dropped.set(valueFile, {
@@ -63,13 +63,13 @@ export class StoredView implements ValuesView {
 
   /** Records activity for a caller that reads the files directly. Returns false if the view is closed. */
   markRead(): boolean {
-    this.readMs = this.#parts.nowMs();
+    this.readMs = this.#deps.nowMs();
     return !this.#closed;
   }
 
   scan(main: number, sub: number, endMain: number, visit: ValueVisitor, lengthsOnly = false): void {
     check(!this.#closed, 'a view is not read after it is closed');
-    this.readMs = this.#parts.nowMs();
+    this.readMs = this.#deps.nowMs();
     const reader = this.#reader;
     for (reader.begin(main, sub); reader.hasBlock; reader.nextBlock()) {
       const { block, valueFile, rowsBefore } = reader;
@@ -77,32 +77,32 @@ export class StoredView implements ValuesView {
       const dropped = this.droppedIn(valueFile);
       for (; block.hasRow; block.next()) {
         const row = rowsBefore + block.position;
-        const here = block.main;
-        if (row >= rows || here >= endMain) return;
+        const rowMain = block.main;
+        if (row >= rows || rowMain >= endMain) return;
         if (hasBit(dropped, row)) {
           reader.skipRow();
           continue;
         }
         const value = lengthsOnly ? block.placeholder() : block.value();
-        if (!visit(here, block.sub, block.isTombstone, value, reader.takeSkippedBytes())) return;
+        if (!visit(rowMain, block.sub, block.isTombstone, value, reader.takeSkippedBytes())) return;
       }
     }
   }
 
   scanRecords(bucket: string, visit: RecordVisitor, from = noBytes): void {
-    this.#parts.records.scan(bucket, from, visit);
+    this.#deps.records.scan(bucket, from, visit);
   }
 
   closeRecords(): void {
     if (this.#recordsClosed) return;
     this.#recordsClosed = true;
-    this.#parts.records.close();
+    this.#deps.records.close();
   }
 
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
     this.closeRecords();
-    this.#parts.closed();
+    this.#deps.closed();
   }
 }

@@ -11,7 +11,7 @@ import { MemoryValues } from '../../mvcc/memory-values.js';
 import { PlainIndex } from '../../mvcc/plain-index.js';
 import { Store } from '../../mvcc/store.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
-import { Decompressor, viewed } from '../../wire/lz.js';
+import { byteView, Decompressor } from '../../wire/lz.js';
 import { checksum } from '../checksum.js';
 import { DamagedFile } from '../damage.js';
 import { defragmented, newFolder, onFatal } from '../fixtures/value-stores.js';
@@ -152,7 +152,7 @@ test('a changed byte fails its block, or changes the hash if the block has a val
   ok(valueFile);
   const before = checksums();
   const offset = valueFile.index.offsetOf(3);
-  const { bytes, view } = viewed(new Uint8Array(valueFile.endOf(3) - offset));
+  const { bytes, view } = byteView(new Uint8Array(valueFile.endOf(3) - offset));
   valueFile.file.readNow(bytes, 0, bytes.length, offset);
   const at = bytes.length - uniqueBytes / 2;
   view.setUint8(at, view.getUint8(at) ^ 1);

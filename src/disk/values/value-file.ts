@@ -4,8 +4,8 @@
  */
 
 import { dirname, join } from 'node:path';
-import type { Viewed } from '../../wire/lz.js';
-import { DamagedFile, damagedBytes, missingFrom } from '../damage.js';
+import type { ByteView } from '../../wire/lz.js';
+import { DamagedFile, damagedBytes, missingFileIn } from '../damage.js';
 import type { Io, OpenFile } from '../io.js';
 import { codeOf } from '../platform.js';
 import { type BlockWriter, dictionaryIn, readHead } from './block.js';
@@ -32,7 +32,7 @@ export class ValueFile {
   dropLists = 0;
   /** One bit per row: 1 when dropped. */
   #dropped = new Uint32Array(0);
-  #dictionary: Viewed | undefined;
+  #dictionary: ByteView | undefined;
 
   constructor(
     private readonly io: Io,
@@ -49,7 +49,7 @@ export class ValueFile {
   }
 
   /** The compression dictionary, loaded on first use. */
-  get dictionary(): Viewed | undefined {
+  get dictionary(): ByteView | undefined {
     if (this.#dictionary !== undefined || !this.isCompressed) return this.#dictionary;
     const head = readHead(this.file, this.index.dictionaryBytes);
     this.#dictionary = dictionaryIn(head);
@@ -141,7 +141,7 @@ export class ValueFile {
   }
 
   /** Called at startup. Truncates uncommitted bytes, and throws if committed bytes are missing. */
-  settle(): void {
+  recover(): void {
     const size = this.file.sizeNow();
     if (size < this.length) throw new DamagedFile(this.path, `bytes ${size} to ${this.length} are missing`);
     if (size > this.length) this.file.truncateNow(this.length);
@@ -176,7 +176,7 @@ function openForUse(io: Io, path: string): OpenFile {
     return io.openNow(path, 'create');
   } catch (cause) {
     if (codeOf(cause) === 'EROFS') return io.openNow(path, 'read');
-    throw cause instanceof Error && codeOf(cause) === 'ENOENT' ? missingFrom(dirname(path), cause) : cause;
+    throw cause instanceof Error && codeOf(cause) === 'ENOENT' ? missingFileIn(dirname(path), cause) : cause;
   }
 }
 
@@ -190,8 +190,8 @@ export function valueFileOf(valueFiles: readonly ValueFile[], main: number, sub:
   let high = valueFiles.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    const here = valueFiles[middle] as ValueFile;
-    if (here.index.count === 0 || here.beginsAfter(main, sub)) high = middle;
+    const candidate = valueFiles[middle] as ValueFile;
+    if (candidate.index.count === 0 || candidate.beginsAfter(main, sub)) high = middle;
     else low = middle + 1;
   }
   return valueFiles[low - 1];

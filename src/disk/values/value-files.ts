@@ -12,7 +12,7 @@ import { ValueFile, valueFileName } from './value-file.js';
 
 export class ValueFiles {
   readonly #folder: string;
-  readonly #room: DiskReserve | undefined;
+  readonly #reserve: DiskReserve | undefined;
   readonly #all: ValueFile[] = [];
   #nextNumber = 1;
   /** Size of all files but the last, including those replaced since the last `measure`. */
@@ -22,16 +22,16 @@ export class ValueFiles {
     private readonly io: Io,
     folder: string,
     catalog: Catalog,
-    room?: DiskReserve,
+    reserve?: DiskReserve,
   ) {
-    this.#room = room;
+    this.#reserve = reserve;
     this.#folder = folder;
     try {
       catalog.loadValueFiles((stored) => {
         const valueFile = Object.assign(new ValueFile(io, folder, stored.number), stored);
         this.#all.push(valueFile);
         this.#nextNumber = Math.max(this.#nextNumber, stored.number + 1);
-        valueFile.settle();
+        valueFile.recover();
         return valueFile;
       });
     } catch (cause) {
@@ -83,7 +83,7 @@ export class ValueFiles {
   create(): ValueFile {
     const number = this.#nextNumber++;
     const create = () => new ValueFile(this.io, this.#folder, number);
-    return this.#room === undefined ? create() : this.#room.creating(create);
+    return this.#reserve === undefined ? create() : this.#reserve.retryCreate(create);
   }
 
   /**

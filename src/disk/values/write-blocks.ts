@@ -16,7 +16,7 @@ export interface UnwrittenBlock {
 }
 
 /** Retries a failed write. See `DiskReserve`. */
-export type RetryWrite = (...args: Parameters<DiskReserve['repeat']>) => Promise<void> | void;
+export type RetryWrite = (...args: Parameters<DiskReserve['retryWrite']>) => Promise<void> | void;
 
 /** Blocks that are adjacent in both the slab and the file are written together. */
 function* writesOf(blocks: readonly UnwrittenBlock[]): Generator<{ file: OpenFile; bytes: Bytes; offset: number }> {
@@ -37,10 +37,10 @@ export function writeBlocksNow(blocks: readonly UnwrittenBlock[]): void {
   for (const { file, bytes, offset } of writesOf(blocks)) file.writeNow(bytes, offset);
 }
 
-export async function writeBlocks(blocks: readonly UnwrittenBlock[], repeat?: RetryWrite): Promise<void> {
+export async function writeBlocks(blocks: readonly UnwrittenBlock[], retry?: RetryWrite): Promise<void> {
   const files = new Set<OpenFile>();
   for (const { file, bytes, offset } of writesOf(blocks)) {
-    await writeWithReserve(file, bytes, offset, repeat);
+    await writeWithReserve(file, bytes, offset, retry);
     files.add(file);
   }
   for (const file of files) await file.sync();
@@ -50,13 +50,13 @@ export async function writeWithReserve(
   file: OpenFile,
   bytes: Bytes,
   offset: number,
-  repeat: RetryWrite | undefined,
+  retry: RetryWrite | undefined,
 ): Promise<void> {
   try {
     await writeFully(file, bytes, offset);
   } catch (cause) {
-    if (repeat === undefined) throw cause;
-    await repeat(cause, bytes.length, () => file.writeNow(bytes, offset));
+    if (retry === undefined) throw cause;
+    await retry(cause, bytes.length, () => file.writeNow(bytes, offset));
   }
 }
 
@@ -66,9 +66,9 @@ export function unwrittenAt(blocks: readonly UnwrittenBlock[], valueFile: ValueF
   let high = blocks.length - 1;
   while (low < high) {
     const middle = (low + high) >>> 1;
-    const here = blocks[middle] as UnwrittenBlock;
-    const { firstMain, firstSub } = here.valueFile;
-    if (here.valueFile === valueFile ? here.offset < offset : valueFile.beginsAfter(firstMain, firstSub))
+    const candidate = blocks[middle] as UnwrittenBlock;
+    const { firstMain, firstSub } = candidate.valueFile;
+    if (candidate.valueFile === valueFile ? candidate.offset < offset : valueFile.beginsAfter(firstMain, firstSub))
       low = middle + 1;
     else high = middle;
   }

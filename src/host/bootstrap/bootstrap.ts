@@ -4,7 +4,7 @@
  */
 
 import { noQuotaPath } from '../../apply/quota.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import type { Parsed } from '../../base/go-text.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import { fieldOf, parseJson } from '../../base/json.js';
@@ -12,33 +12,33 @@ import type { Logger } from '../../base/logger.js';
 import { apiVersion } from '../../base/version.js';
 import { clusterIdFrom, hasOtherIds, hasRun } from '../../cluster/first-start.js';
 import {
+  type BootstrapFlags,
   bootstrapMembers,
   defaultClusterToken,
+  type InitialCluster,
   joiningMembers,
-  type Local,
-  type Named,
 } from '../../cluster/initial.js';
-import { type Incompatibility, incompatibility, memberAmong } from '../../cluster/joining.js';
+import { checkVersions, findSelf, type Incompatibility } from '../../cluster/joining.js';
 import type { Member } from '../../cluster/member.js';
-import { type Resolve, unresolved } from '../../cluster/same-urls.js';
-import { membershipTexts } from '../../cluster/texts.js';
+import { noResolve, type Resolve } from '../../cluster/same-urls.js';
+import { membershipErrors } from '../../cluster/texts.js';
 import { shortVersion } from '../../cluster/version.js';
 import type { Identity } from '../../disk/storage.js';
 import { get, type RequestOptions } from '../../net/http-client.js';
 import { resolverFor } from '../../net/resolve-urls.js';
-import { askForMembers, membersTimeoutMs } from '../../net/running-cluster.js';
+import { fetchMembers, membersTimeoutMs } from '../../net/running-cluster.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { type Discovery, discover } from './discovery/discovery.js';
 import { pollPeers } from './peer-poll.js';
-import { answerAsEmpty, type EarlyPorts, learnersMaxOf, stateOf } from './peer-states.js';
+import { type EarlyPorts, learnersMaxOf, serveAsEmpty, stateOf } from './peer-states.js';
 import type { JoinResult, Replacement } from './replacement/replacement.js';
 
-export interface BootstrapOptions extends Local {
+export interface BootstrapOptions extends BootstrapFlags {
   /** Used to dial members with `https` URLs. */
   readonly dialing: SecureDialing;
   readonly ports: EarlyPorts;
   /** The identity in the log, if an earlier start created a log that is still empty. */
-  readonly logged: Identity | undefined;
+  readonly walIdentity: Identity | undefined;
   /** Replaces a member that has lost its data. If unset, such a member is refused. */
   readonly replacement?: Replacement | undefined;
   /** Finds the initial cluster. `initialCluster` is then ignored. */
@@ -70,17 +70,17 @@ export interface Bootstrap {
 /** Rejects with etcd's error message if this member cannot start. */
 export async function bootstrapCluster(options: BootstrapOptions): Promise<Bootstrap> {
   const { discovery, readReplica = false } = options;
-  const mayOnlyFound = discovery !== undefined || (options.state === 'new' && options.replacement === undefined);
-  if (readReplica && mayOnlyFound)
+  const mustCreate = discovery !== undefined || (options.state === 'new' && options.replacement === undefined);
+  if (readReplica && mustCreate)
     throw new Error(
       '--replica cannot found a cluster: add this member with `quoratectl member add --replica`, and start it with --initial-cluster-state=existing',
     );
-  const named = discovery === undefined ? options : { ...options, ...(await discover(discovery, options)) };
-  const found = await (named.state === 'new' || named.replacement !== undefined
-    ? foundOrJoin(named)
-    : joinCluster(named));
-  if (found.founders.length > 0) return found;
-  return { ...found, hasNoQuota: await hasNoQuota(found, options) };
+  const config = discovery === undefined ? options : { ...options, ...(await discover(discovery, options)) };
+  const bootstrap = await (config.state === 'new' || config.replacement !== undefined
+    ? createOrJoin(config)
+    : joinCluster(config));
+  if (bootstrap.founders.length > 0) return bootstrap;
+  return { ...bootstrap, hasNoQuota: await hasNoQuota(bootstrap, options) };
 }
 
 /**
@@ -92,82 +92,87 @@ async function hasNoQuota(
   { requestTimeoutMs, dialing }: BootstrapOptions,
 ): Promise<boolean> {
   const urls = members.flatMap((member) => (member.id !== identity.memberId && hasRun(member) ? member.peerUrls : []));
-  let isAnswered = urls.length === 0;
-  const saysSo = async (url: string) => {
+  let hasResponded = urls.length === 0;
+  const queryPeer = async (url: string) => {
     const { status, body } = await get(url, noQuotaPath, { timeoutMs: requestTimeoutMs, dialing });
-    isAnswered ||= status === 200 || status === 404;
+    hasResponded ||= status === 200 || status === 404;
     if (body.trim() !== 'true') throw new Error('it has a quota');
     return true;
   };
-  if (await Promise.any(urls.map(saysSo)).catch(() => false)) return true;
-  if (!isAnswered)
+  if (await Promise.any(urls.map(queryPeer)).catch(() => false)) return true;
+  if (!hasResponded)
     throw new Error('cannot fetch cluster info from peer urls: no member reported whether the cluster has a quota');
   return false;
 }
 
 /** Waits for the peers to confirm whether this member is new. */
-async function foundOrJoin(options: BootstrapOptions): Promise<Bootstrap> {
-  const { advertisePeerUrls, log, dialing, ports, replacement, logged } = options;
-  const named = await withNames(
+async function createOrJoin(options: BootstrapOptions): Promise<Bootstrap> {
+  const { advertisePeerUrls, log, dialing, ports, replacement, walIdentity } = options;
+  const config = await withResolver(
     (resolve) => bootstrapMembers(options, resolve),
     () => [...advertisePeerUrls, ...ownUrls(options)],
     log,
   );
-  const { own, members } = named;
-  const clusterId = clusterIdFrom(named);
+  const { own, members } = config;
+  const clusterId = clusterIdFrom(config);
   const mayCreate = options.state === 'new' && options.readReplica !== true && options.isRejoining !== true;
   if (!mayCreate && members.length === 1) throw new Error('--initial-cluster names no other member to join');
   let isReplacing = false;
-  if (members.length > 1) answerAsEmpty(ports, mayCreate ? clusterId : undefined, () => isReplacing);
+  if (members.length > 1) serveAsEmpty(ports, mayCreate ? clusterId : undefined, () => isReplacing);
   const hasOwnToken = options.token !== defaultClusterToken;
-  const verdict = await pollPeers({ ...named, mayCreate, hasOwnToken, replaces: replacement !== undefined }, options);
-  if (verdict.kind === 'create') return { identity: { memberId: own.id, clusterId }, founders: members, members };
-  if (verdict.kind === 'join') return joinAs(verdict, options);
-  const { cluster } = verdict;
+  const decision = await pollPeers({ ...config, mayCreate, hasOwnToken, replaces: replacement !== undefined }, options);
+  if (decision.kind === 'create') return { identity: { memberId: own.id, clusterId }, founders: members, members };
+  if (decision.kind === 'join') return joinAs(decision, options);
+  const { cluster } = decision;
   if (replacement === undefined)
-    throw bootstrappedBefore(verdict.kind === 'lost' ? verdict.own : own, log, hasOtherIds(named, cluster));
+    throw alreadyBootstrapped(decision.kind === 'lost' ? decision.own : own, log, hasOtherIds(config, cluster));
   isReplacing = true;
-  if (verdict.kind === 'lost')
-    log.warn('this member has lost its data and is replacing itself', { 'lost-member-id': idToHex(verdict.own.id) });
+  if (decision.kind === 'lost')
+    log.warn('this member has lost its data and is replacing itself', { 'lost-member-id': idToHex(decision.own.id) });
   else log.info('this member has no data and is joining its running cluster', { 'cluster-id': idToHex(cluster.id) });
-  const ask = { timeoutMs: options.requestTimeoutMs, dialing };
+  const http = { timeoutMs: options.requestTimeoutMs, dialing };
   // Check compatibility first, so that the old member is not removed for a replacement that cannot join.
-  const others = cluster.members.filter((member) => verdict.kind !== 'lost' || member !== verdict.own);
-  const why = await incompatibilityWith(others, ask, log);
-  if (why !== undefined && why.bound !== 'unknown') throw new Error(incompatible);
-  const request = { own, cluster, loggedId: logged?.memberId, stateOf: (member: Member) => stateOf(member, ask) };
+  const others = cluster.members.filter((member) => decision.kind !== 'lost' || member !== decision.own);
+  const error = await incompatibilityWith(others, http, log);
+  if (error !== undefined && error.bound !== 'unknown') throw new Error(incompatible);
+  const request = {
+    own,
+    cluster,
+    walMemberId: walIdentity?.memberId,
+    stateOf: (member: Member) => stateOf(member, http),
+  };
   return bootstrapOf(
     await replacement.join({
       ...request,
       learnersMax: options.learnersMax,
       readReplica: options.readReplica,
-      learnersMaxOf: (member) => learnersMaxOf(member, ask),
+      learnersMaxOf: (member) => learnersMaxOf(member, http),
     }),
   );
 }
 
 /** `mayRebuild`: the flags may be those of a new cluster. */
-function bootstrappedBefore({ id }: Member, log: Logger, mayRebuild = false): Error {
+function alreadyBootstrapped({ id }: Member, log: Logger, mayRebuild = false): Error {
   log.info('this member has run before, but its data is gone', {
     'what-to-do': 'check --data-dir; if the data is lost, start with --replace-lost-member',
   });
-  const rebuilding = mayRebuild ? '; to found a new cluster at its URLs, stop all members of the old one first' : '';
-  return new Error(`member ${idToHex(id)} has already been bootstrapped${rebuilding}`);
+  const hint = mayRebuild ? '; to found a new cluster at its URLs, stop all members of the old one first' : '';
+  return new Error(`member ${idToHex(id)} has already been bootstrapped${hint}`);
 }
 
 async function joinCluster(options: BootstrapOptions): Promise<Bootstrap> {
-  const { log, dialing, logged } = options;
-  const named = valueIn(joiningMembers(options));
-  const asked = await askForMembers(urlsOfOthers(named), { timeoutMs: membersTimeoutMs, dialing }, log);
-  if (!asked.ok) throw new Error(`cannot fetch cluster info from peer urls: ${asked.why}`);
-  const cluster = asked.value;
-  const own = await withNames(
-    (resolve) => memberAmong(named, cluster, resolve),
-    () => [...cluster.members, ...named.members].flatMap(({ peerUrls }) => peerUrls),
+  const { log, dialing, walIdentity } = options;
+  const config = unwrap(joiningMembers(options));
+  const fetched = await fetchMembers(urlsOfOthers(config), { timeoutMs: membersTimeoutMs, dialing }, log);
+  if (!fetched.ok) throw new Error(`cannot fetch cluster info from peer urls: ${fetched.why}`);
+  const cluster = fetched.value;
+  const own = await withResolver(
+    (resolve) => findSelf(config, cluster, resolve),
+    () => [...cluster.members, ...config.members].flatMap(({ peerUrls }) => peerUrls),
     log,
   );
   // etcd does not check this. An existing but empty log is safe: the member stopped before it acknowledged anything.
-  if (hasRun(own) && logged?.memberId !== own.id) throw bootstrappedBefore(own, log);
+  if (hasRun(own) && walIdentity?.memberId !== own.id) throw alreadyBootstrapped(own, log);
   return joinAs({ cluster, own }, options);
 }
 
@@ -180,11 +185,11 @@ async function joinAs({ cluster, own }: JoinResult, options: BootstrapOptions): 
       `member ${idToHex(own.id)} was added as a voter: start it without --replica, or remove it and add it again with --replica`,
     );
   const others = cluster.members.filter(({ id }) => id !== own.id);
-  const why = await incompatibilityWith(others, { timeoutMs: requestTimeoutMs, dialing }, log);
+  const error = await incompatibilityWith(others, { timeoutMs: requestTimeoutMs, dialing }, log);
   // A cluster that is still waiting for this member has no version yet.
-  if (why !== undefined && (why.bound !== 'unknown' || replacement === undefined)) throw new Error(incompatible);
+  if (error !== undefined && (error.bound !== 'unknown' || replacement === undefined)) throw new Error(incompatible);
   if (cluster.members.filter(({ isLearner }) => isLearner).length > learnersMax) {
-    throw new Error(membershipTexts.tooManyLearners);
+    throw new Error(membershipErrors.tooManyLearners);
   }
   return bootstrapOf({ cluster, own });
 }
@@ -194,73 +199,73 @@ function bootstrapOf({ cluster, own }: JoinResult): Bootstrap {
 }
 
 /** Tries first without resolving host names, because most clusters use the same names everywhere. */
-async function withNames<T>(
+async function withResolver<T>(
   read: (resolve: Resolve) => Parsed<T>,
   urls: () => readonly string[],
   log: Logger,
 ): Promise<T> {
-  const plain = read(unresolved);
+  const plain = read(noResolve);
   return plain.ok
     ? plain.value
-    : valueIn(read(await resolverFor(urls(), { log, isEnough: (resolve) => read(resolve).ok })));
+    : unwrap(read(await resolverFor(urls(), { log, canStop: (resolve) => read(resolve).ok })));
 }
 
-function valueIn<T>(read: Parsed<T>): T {
+function unwrap<T>(read: Parsed<T>): T {
   if (!read.ok) throw new Error(read.why);
   return read.value;
 }
 
 function ownUrls(options: BootstrapOptions): readonly string[] {
-  const named = joiningMembers(options);
-  return named.ok ? named.value.own.peerUrls : [];
+  const config = joiningMembers(options);
+  return config.ok ? config.value.own.peerUrls : [];
 }
 
-function urlsOfOthers({ own, members }: Named): readonly string[] {
+function urlsOfOthers({ own, members }: InitialCluster): readonly string[] {
   return members
     .filter((member) => member !== own)
     .flatMap(({ peerUrls }) => peerUrls)
     .sort();
 }
 
-async function incompatibilityWith(others: readonly Member[], ask: RequestOptions, log: Logger) {
-  const seen = await Promise.all(
+async function incompatibilityWith(others: readonly Member[], http: RequestOptions, log: Logger) {
+  const versions = await Promise.all(
     others.map(async (member) => {
-      const answer = parseJson((await askMember(member, '/version', ask, log)) ?? '');
+      const body = parseJson((await fetchFromMember(member, '/version', http, log)) ?? '');
       const [clusterVersion, serverVersion] = ['etcdcluster', 'etcdserver']
-        .map((name) => fieldOf(answer, name))
+        .map((name) => fieldOf(body, name))
         .map((version) => (typeof version === 'string' ? version : undefined));
       return { id: member.id, clusterVersion, serverVersion };
     }),
   );
   let downgrading: string | undefined;
-  for (const member of others) downgrading ??= await askMember(member, '/downgrade/enabled', ask, log);
-  const why = incompatibility(seen, downgrading?.trim() === 'true');
-  if (why !== undefined) logIncompatible(why, log);
-  return why;
+  for (const member of others) downgrading ??= await fetchFromMember(member, '/downgrade/enabled', http, log);
+  const error = checkVersions(versions, downgrading?.trim() === 'true');
+  if (error !== undefined) logIncompatible(error, log);
+  return error;
 }
 
-function logIncompatible(why: Incompatibility, log: Logger): void {
-  if (why.bound === 'unknown') return;
-  log.warn(`cluster version of remote member is not compatible; too ${why.bound}`, {
-    'remote-member-id': idToHex(why.id),
-    'remote-member-cluster-version': why.clusterVersion,
+function logIncompatible(error: Incompatibility, log: Logger): void {
+  if (error.bound === 'unknown') return;
+  log.warn(`cluster version of remote member is not compatible; too ${error.bound}`, {
+    'remote-member-id': idToHex(error.id),
+    'remote-member-cluster-version': error.clusterVersion,
     'local-server-version': shortVersion(apiVersion),
   });
 }
 
 /** Tries the member's URLs in turn, and returns the body of the first 200 response. */
-async function askMember(
+async function fetchFromMember(
   { id, peerUrls }: { readonly id: MemberId; readonly peerUrls: readonly string[] },
   path: string,
-  ask: RequestOptions,
+  http: RequestOptions,
   log: Logger,
 ): Promise<string | undefined> {
   for (const url of peerUrls) {
     try {
-      const { status, body } = await get(url, path, ask);
+      const { status, body } = await get(url, path, http);
       if (status === 200) return body;
     } catch (cause) {
-      const fields = { address: url + path, 'remote-member-id': idToHex(id), error: faultText(cause) };
+      const fields = { address: url + path, 'remote-member-id': idToHex(id), error: errorText(cause) };
       log.warn('failed to reach the peer URL', fields);
     }
   }

@@ -4,13 +4,13 @@ import { exponentialMs } from '../../base/backoff.js';
 import type { Logger } from '../../base/logger.js';
 import {
   checkFirstStart,
-  entryOf,
+  type Decision,
   type FirstStart,
+  findOwn,
+  hasOtherToken,
   hasRun,
-  isOfOtherToken,
   type PeerState,
   sharesUrl,
-  type Verdict,
 } from '../../cluster/first-start.js';
 import type { Member } from '../../cluster/member.js';
 import type { RequestOptions } from '../../net/http-client.js';
@@ -34,18 +34,18 @@ export interface PollOptions {
   readonly log: Logger;
 }
 
-export async function pollPeers(start: FirstStart, options: PollOptions): Promise<Exclude<Verdict, { kind: 'wait' }>> {
+export async function pollPeers(start: FirstStart, options: PollOptions): Promise<Exclude<Decision, { kind: 'wait' }>> {
   const poll = new PeerPoll(start);
-  const beganMs = performance.now();
+  const startedMs = performance.now();
   let reportAtMs = firstReportMs;
   for (let round = 0; ; round++) {
-    const timeoutMs = Math.round(Math.min(roundMs + 2 * (performance.now() - beganMs), timeoutMsMax));
-    const verdict = await poll.round({ timeoutMs, dialing: options.dialing });
-    if (verdict.kind !== 'wait') return verdict;
-    if (performance.now() - beganMs >= reportAtMs) {
-      reportAtMs = performance.now() - beganMs + reportMs;
+    const timeoutMs = Math.round(Math.min(roundMs + 2 * (performance.now() - startedMs), timeoutMsMax));
+    const decision = await poll.round({ timeoutMs, dialing: options.dialing });
+    if (decision.kind !== 'wait') return decision;
+    if (performance.now() - startedMs >= reportAtMs) {
+      reportAtMs = performance.now() - startedMs + reportMs;
       options.log.warn('this member has no data; waiting for peers to confirm whether it has run before', {
-        'waiting-for': verdict.silent.map((member) => poll.reasonFor(member)),
+        'waiting-for': decision.pending.map((member) => poll.reasonFor(member)),
         'what-to-do': 'start the other members; if most of them are lost for good, see docs/how-to/recovery.md',
       });
     }
@@ -54,7 +54,7 @@ export async function pollPeers(start: FirstStart, options: PollOptions): Promis
 }
 
 /** A peer's state, or a string that explains why it did not respond. */
-type Answer = PeerState | string | undefined;
+type PollResult = PeerState | string | undefined;
 
 class PeerPoll {
   readonly #start: FirstStart;
@@ -63,8 +63,8 @@ class PeerPoll {
    * Each peer's answer. It stays valid if the peer stops responding, because any earlier run of this member predates
    * it.
    */
-  readonly #answers = new Map<Member, PeerState>();
-  readonly #faults = new Map<Member, string>();
+  readonly #states = new Map<Member, PeerState>();
+  readonly #errors = new Map<Member, string>();
 
   constructor(start: FirstStart) {
     this.#start = start;
@@ -75,38 +75,38 @@ class PeerPoll {
    * Polls all peers once. It waits for every response or timeout, because a slow peer may be the only one that knows
    * that this member has run before.
    */
-  async round(ask: RequestOptions): Promise<Verdict> {
-    await this.#askEach(this.#others, (member) => stateOf(member, ask));
-    const verdict = checkFirstStart(this.#start, this.#answers);
-    if (verdict.kind !== 'wait') return verdict;
-    const running = this.#others.filter((member) => this.#answers.get(member)?.kind === 'running');
-    await this.#askEach(running, (member) => currentStateOf(member, ask));
-    return checkFirstStart(this.#start, this.#answers);
+  async round(http: RequestOptions): Promise<Decision> {
+    await this.#pollEach(this.#others, (member) => stateOf(member, http));
+    const decision = checkFirstStart(this.#start, this.#states);
+    if (decision.kind !== 'wait') return decision;
+    const running = this.#others.filter((member) => this.#states.get(member)?.kind === 'running');
+    await this.#pollEach(running, (member) => currentStateOf(member, http));
+    return checkFirstStart(this.#start, this.#states);
   }
 
   reasonFor(member: Member): string {
-    const hasOtherList = this.#answers.get(member)?.kind === 'empty';
-    const asked = this.#others.find((other) => sharesUrl(other, member));
-    const fault = asked === undefined ? 'it is not in --initial-cluster' : (this.#faults.get(asked) ?? 'no answer');
-    const why = hasOtherList ? 'it has a different initial cluster, token or state' : fault;
+    const hasOtherList = this.#states.get(member)?.kind === 'empty';
+    const polled = this.#others.find((other) => sharesUrl(other, member));
+    const error = polled === undefined ? 'it is not in --initial-cluster' : (this.#errors.get(polled) ?? 'no answer');
+    const why = hasOtherList ? 'it has a different initial cluster, token or state' : error;
     return `${member.name} (${member.peerUrls.join(', ')}): ${why}`;
   }
 
-  async #askEach(members: readonly Member[], ask: (member: Member) => Promise<Answer>): Promise<void> {
-    const answered = Promise.all(members.map(async (member) => this.#note(member, await ask(member))));
-    await Promise.race([answered, sleep(roundMs, undefined, { ref: false })]);
+  async #pollEach(members: readonly Member[], poll: (member: Member) => Promise<PollResult>): Promise<void> {
+    const settled = Promise.all(members.map(async (member) => this.#record(member, await poll(member))));
+    await Promise.race([settled, sleep(roundMs, undefined, { ref: false })]);
   }
 
-  #note(member: Member, answer: Answer): void {
-    if (typeof answer === 'string') this.#faults.set(member, answer);
+  #record(member: Member, result: PollResult): void {
+    if (typeof result === 'string') this.#errors.set(member, result);
     // Answers may arrive out of order, so keep the most informative one.
-    else if (answer !== undefined && this.#weightOf(answer) >= this.#weightOf(this.#answers.get(member)))
-      this.#answers.set(member, answer);
+    else if (result !== undefined && this.#rankOf(result) >= this.#rankOf(this.#states.get(member)))
+      this.#states.set(member, result);
   }
 
-  #weightOf(state: PeerState | undefined): number {
-    if (state?.kind !== 'running' || isOfOtherToken(this.#start, state.cluster)) return 0;
-    const own = entryOf(this.#start.own, state.cluster.members, this.#start.replaces);
+  #rankOf(state: PeerState | undefined): number {
+    if (state?.kind !== 'running' || hasOtherToken(this.#start, state.cluster)) return 0;
+    const own = findOwn(this.#start.own, state.cluster.members, this.#start.replaces);
     return own !== undefined && hasRun(own) ? 3 : state.isCurrent ? 2 : 1;
   }
 }

@@ -4,18 +4,18 @@
  * The question is etcd's `GET /members`, so Go members answer it too. A member that has no data yet answers 503 with a
  * header. To etcd, that is the same as no answer.
  */
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { type ClusterId, idFromHex, idToHex } from '../../base/ids.js';
 import { parseJson } from '../../base/json.js';
 import type { PeerState } from '../../cluster/first-start.js';
 import type { Member } from '../../cluster/member.js';
 import { bodiless, type Serve } from '../../http/exchange.js';
 import { errorResponse, type HttpResponse, notFound, textType } from '../../http/message.js';
-import { countOf } from '../../member/damage/status.js';
+import { countField } from '../../member/damage/status.js';
 import { hashKvPath } from '../../member/peers/peer-hashes.js';
 import { repairPath } from '../../member/repair/survey.js';
 import { get, type RequestOptions } from '../../net/http-client.js';
-import { clusterIn } from '../../net/running-cluster.js';
+import { parseCluster } from '../../net/running-cluster.js';
 
 /**
  * The header that marks a member without data. Its value is the ID of the cluster that the member would found, or
@@ -25,29 +25,29 @@ const emptyHeader = 'x-quorate-empty-member';
 const waitingText = 'this member has no data yet and is waiting for its peers';
 
 /** Fetches a member's state from any of its peer URLs. Resolves to an error message if none responds. */
-export async function stateOf({ peerUrls }: Member, ask: RequestOptions): Promise<PeerState | string> {
-  return Promise.any(peerUrls.map((url) => stateAt(url, ask))).catch(faultText);
+export async function stateOf({ peerUrls }: Member, http: RequestOptions): Promise<PeerState | string> {
+  return Promise.any(peerUrls.map((url) => stateAt(url, http))).catch(errorText);
 }
 
 /**
  * Like `stateOf`, but accepts only a member list confirmed by a quorum. `/downgrade/enabled` is the one request on
  * etcd's peer port that waits for a linearizable read, so a list that is read after it is current.
  */
-export async function currentStateOf({ peerUrls }: Member, ask: RequestOptions): Promise<PeerState | undefined> {
+export async function currentStateOf({ peerUrls }: Member, http: RequestOptions): Promise<PeerState | undefined> {
   const confirmed = peerUrls.map(async (url) => {
-    const { status } = await get(url, '/downgrade/enabled', ask);
+    const { status } = await get(url, '/downgrade/enabled', http);
     if (status !== 200) throw new Error('no quorum');
-    const state = await stateAt(url, ask);
+    const state = await stateAt(url, http);
     return state.kind === 'running' ? { ...state, isCurrent: true } : state;
   });
   return Promise.any(confirmed).catch(() => undefined);
 }
 
-async function stateAt(url: string, ask: RequestOptions): Promise<PeerState> {
-  const answer = await get(url, '/members', ask);
-  const empty = answer.headers[emptyHeader];
-  if (typeof empty === 'string') return { kind: 'empty', founds: idFromHex(empty) as ClusterId | undefined };
-  const cluster = clusterIn(answer);
+async function stateAt(url: string, http: RequestOptions): Promise<PeerState> {
+  const response = await get(url, '/members', http);
+  const empty = response.headers[emptyHeader];
+  if (typeof empty === 'string') return { kind: 'empty', plannedId: idFromHex(empty) as ClusterId | undefined };
+  const cluster = parseCluster(response);
   if (!cluster.ok) throw new Error(cluster.why);
   // The peer has only just joined and does not know the membership yet, so its answer is inconclusive.
   if (cluster.value.members.length === 0) throw new Error('it has not received the log yet');
@@ -60,24 +60,24 @@ export interface EarlyPorts {
 }
 
 /** Answers peers and probes until the server takes the ports over. */
-export function answerAsEmpty(ports: EarlyPorts, founds: ClusterId | undefined, isReplacing: () => boolean): void {
+export function serveAsEmpty(ports: EarlyPorts, founds: ClusterId | undefined, isReplacing: () => boolean): void {
   const headers = { [emptyHeader]: founds === undefined ? 'none' : idToHex(founds), Connection: 'close' };
   ports.servePeers(bodiless((_, respond) => respond(errorResponse(503, waitingText, headers))));
-  ports.serveMetrics(bodiless(({ path }, respond) => respond(probeAnswer(path, isReplacing()))));
+  ports.serveMetrics(bodiless(({ path }, respond) => respond(probeResponse(path, isReplacing()))));
 }
 
 /**
  * Answers what other members ask while they start, before raft runs here. Members that start together would otherwise
  * wait for each other's hash until their timeouts.
  */
-export function answerWhileComparing(ports: Pick<EarlyPorts, 'servePeers'>, serve: Serve): void {
+export function serveWhileComparing(ports: Pick<EarlyPorts, 'servePeers'>, serve: Serve): void {
   const busy = errorResponse(503, 'this member is comparing its data with its peers', { Connection: 'close' });
-  const refuse = bodiless((_, respond) => respond(busy));
-  ports.servePeers((exchange) => (['/members', hashKvPath].includes(exchange.head.path) ? serve : refuse)(exchange));
+  const reject = bodiless((_, respond) => respond(busy));
+  ports.servePeers((exchange) => (['/members', hashKvPath].includes(exchange.head.path) ? serve : reject)(exchange));
 }
 
 /** Answers a health probe. Liveness passes, because a restart would not help. */
-function probeAnswer(path: string, isReplacing: boolean): HttpResponse {
+function probeResponse(path: string, isReplacing: boolean): HttpResponse {
   const page = (body: string, type = textType) => ({ status: 200, headers: { 'Content-Type': type }, body });
   if (path.startsWith('/livez')) return page('ok\n');
   if (path.startsWith('/readyz')) return errorResponse(503, waitingText);
@@ -88,7 +88,7 @@ function probeAnswer(path: string, isReplacing: boolean): HttpResponse {
   return page(gauges, 'text/plain; version=0.0.4; charset=utf-8');
 }
 
-export async function learnersMaxOf({ peerUrls }: Member, ask: RequestOptions): Promise<number | undefined> {
-  const answer = await Promise.any(peerUrls.map((url) => get(url, repairPath, ask))).catch(() => undefined);
-  return (answer?.status === 200 && countOf(parseJson(answer.body), 'learnersMax')) || undefined;
+export async function learnersMaxOf({ peerUrls }: Member, http: RequestOptions): Promise<number | undefined> {
+  const response = await Promise.any(peerUrls.map((url) => get(url, repairPath, http))).catch(() => undefined);
+  return (response?.status === 200 && countField(parseJson(response.body), 'learnersMax')) || undefined;
 }

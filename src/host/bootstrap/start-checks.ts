@@ -11,7 +11,7 @@ import { quorumOf } from '../../cluster/readiness.js';
 import { MembershipStore } from '../../cluster/store.js';
 import type { Storage } from '../../disk/storage.js';
 import { loadMembers } from '../../member/records/recorded-members.js';
-import { clusterAt } from '../../net/running-cluster.js';
+import { fetchCluster } from '../../net/running-cluster.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 
 /** Lost members never respond, but one on another continent needs about two seconds over TLS. */
@@ -25,8 +25,8 @@ function otherMembersOf({ identity, values }: Pick<Storage, 'identity' | 'values
 
 /** Fetches a member's view of its cluster. Resolves to undefined if it does not respond. */
 async function clusterSeenBy({ peerUrls }: Member, dialing: SecureDialing): Promise<RunningCluster | undefined> {
-  const asked = peerUrls.map((url) => clusterAt(url, { timeoutMs, dialing }).catch(() => undefined));
-  for (const found of await Promise.all(asked)) if (found?.ok) return found.value;
+  const requests = peerUrls.map((url) => fetchCluster(url, { timeoutMs, dialing }).catch(() => undefined));
+  for (const found of await Promise.all(requests)) if (found?.ok) return found.value;
   return undefined;
 }
 
@@ -34,10 +34,10 @@ async function clusterSeenBy({ peerUrls }: Member, dialing: SecureDialing): Prom
  * Refuses `--force-new-cluster` while other members of the cluster run. The forced member tells them that they have
  * been removed, which would stop a cluster that may be healthy. etcd does not check this.
  */
-export async function refuseIfOthersRun(storage: Storage, dialing: SecureDialing): Promise<void> {
+export async function requireOthersStopped(storage: Storage, dialing: SecureDialing): Promise<void> {
   const others = otherMembersOf(storage);
-  const seen = await Promise.all(others.map((member) => clusterSeenBy(member, dialing)));
-  const running = others.filter((_, i) => seen[i]?.id === storage.identity.clusterId);
+  const views = await Promise.all(others.map((member) => clusterSeenBy(member, dialing)));
+  const running = others.filter((_, i) => views[i]?.id === storage.identity.clusterId);
   const names = running.map(({ name, peerUrls }) => `${name} (${peerUrls.join(', ')})`);
   if (names.length === 0) return;
   throw new Unservable(
@@ -57,7 +57,7 @@ const pauseMs = 200;
  * Refuses the first start of a restored member whose cluster is still running without it. `configured` are the members
  * that its flags name, which the restore may have left out.
  */
-export async function refuseLoneRestore(
+export async function rejectLoneRestore(
   storage: Storage,
   dialing: SecureDialing,
   configured: { readonly members: readonly Member[]; readonly ownUrls: readonly string[] },
@@ -66,37 +66,37 @@ export async function refuseLoneRestore(
   const isOwn = ({ peerUrls }: Member) => peerUrls.some((url) => configured.ownUrls.includes(url));
   const restored = otherMembersOf(storage);
   const omitted = configured.members.filter((each) => !isOwn(each) && !restored.some((one) => sharesUrl(one, each)));
-  const untilMs = performance.now() + waitMs;
-  const askPatiently = async (other: Member) => {
+  const deadlineMs = performance.now() + waitMs;
+  const pollUntilDeadline = async (other: Member) => {
     for (; ; await sleep(pauseMs)) {
       const cluster = await clusterSeenBy(other, dialing);
-      if (cluster !== undefined || performance.now() > untilMs) return cluster;
+      if (cluster !== undefined || performance.now() > deadlineMs) return cluster;
     }
   };
-  const seen = await Promise.all([
-    ...restored.map(askPatiently),
+  const views = await Promise.all([
+    ...restored.map(pollUntilDeadline),
     ...omitted.map((each) => clusterSeenBy(each, dialing)),
   ]);
-  for (const { id, members } of seen.filter((cluster) => cluster !== undefined)) {
+  for (const { id, members } of views.filter((cluster) => cluster !== undefined)) {
     const own = members.find((member) => (id === clusterId ? member.id === memberId : isOwn(member)));
     if (own === undefined && !members.some((member) => restored.some((one) => sharesUrl(one, member)))) continue;
     const others = members.filter((member) => member !== own).flatMap(({ clientUrls }) => clientUrls);
     const ctl = shellCommand('quoratectl', { endpoints: others.join() || 'URL' });
-    const removing = own === undefined ? '' : `${shellCommand(`${ctl} member remove`, idToHex(own.id))}, then `;
-    const replacing = `on another member: ${removing}${ctl} member add; start this one on an empty directory with --initial-cluster-state=existing`;
+    const removeStep = own === undefined ? '' : `${shellCommand(`${ctl} member remove`, idToHex(own.id))}, then `;
+    const advice = `on another member: ${removeStep}${ctl} member add; start this one on an empty directory with --initial-cluster-state=existing`;
     // The peers were restored from the same backup. This member could help elect a leader that lacks entries it has
     // acknowledged.
     if (id === clusterId && own !== undefined && hasRun(own))
       throw new Unservable(
         `member ${idToHex(own.id)} has run in this cluster since the backup was restored, so starting it from the backup again would lose writes that it acknowledged`,
-        replacing,
+        advice,
       );
     // A minority that was left running must not keep the restored members from starting.
-    const running = seen.filter((cluster) => cluster?.id === id).length;
+    const running = views.filter((cluster) => cluster?.id === id).length;
     if (id !== clusterId && running >= quorumOf(members.filter(({ isLearner }) => !isLearner).length))
       throw new Unservable(
         `this member was restored from a backup, but the other members still run as cluster ${idToHex(id)} with their own data`,
-        `to go back to the backup, stop and restore all members. To keep their data, ${replacing}`,
+        `to go back to the backup, stop and restore all members. To keep their data, ${advice}`,
       );
   }
 }

@@ -16,21 +16,21 @@ import type { RepairDirectory } from '../../member/damage/directory.js';
 import { forceSingleMember } from '../../member/log/force-new.js';
 import { isFromBackup, type RecoveredLog } from '../../member/log/recovered-log.js';
 import { loadMembers } from '../../member/records/recorded-members.js';
-import { LogOfAnother } from '../../member/supervisor.js';
+import { ForeignLogError } from '../../member/supervisor.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import type { Bootstrap } from './bootstrap.js';
-import { refuseIfOthersRun, refuseLoneRestore } from './start-checks.js';
+import { rejectLoneRestore, requireOthersStopped } from './start-checks.js';
 
 export interface StartState {
   readonly recovered: RecoveredLog;
   /** The first members of a new cluster. Empty if the log names the members, or if a leader will send the log. */
   readonly founders: () => readonly ClusterMember[];
   /** The members to contact until the log provides the membership. */
-  readonly known: readonly ClusterMember[];
+  readonly seedMembers: readonly ClusterMember[];
 }
 
-export interface StartStateParts {
+export interface StartStateDeps {
   readonly log: Logger;
   readonly dataDir: string;
   readonly forceNewCluster: boolean;
@@ -45,25 +45,25 @@ export interface StartStateParts {
   bootstrap(): Promise<Bootstrap>;
 }
 
-export async function startStateOf(storage: Storage, parts: StartStateParts): Promise<StartState> {
-  const logged = storage.takeRecovered();
-  const recovered = parts.directory?.opened(storage.identity, logged) ?? logged;
+export async function startStateOf(storage: Storage, deps: StartStateDeps): Promise<StartState> {
+  const stored = storage.takeRecovered();
+  const recovered = deps.directory?.opened(storage.identity, stored) ?? stored;
   if (isEmpty(recovered)) {
-    if (parts.forceNewCluster)
-      parts.log.warn('--force-new-cluster found no data, so the cluster starts empty', { 'data-dir': parts.dataDir });
-    const found = await parts.bootstrap();
-    refuseAnothersLog(storage.identity, found, parts);
-    return { recovered, founders: () => found.founders, known: found.members };
+    if (deps.forceNewCluster)
+      deps.log.warn('--force-new-cluster found no data, so the cluster starts empty', { 'data-dir': deps.dataDir });
+    const bootstrap = await deps.bootstrap();
+    rejectForeignLog(storage.identity, bootstrap, deps);
+    return { recovered, founders: () => bootstrap.founders, seedMembers: bootstrap.members };
   }
   if (isFromBackup(recovered)) {
-    const named = initialMembers(parts.initialCluster(), '');
-    await refuseLoneRestore(storage, parts.dialing, { members: named.ok ? named.value : [], ownUrls: parts.peerUrls });
+    const named = initialMembers(deps.initialCluster(), '');
+    await rejectLoneRestore(storage, deps.dialing, { members: named.ok ? named.value : [], ownUrls: deps.peerUrls });
   }
-  const alone = { founders: () => [], known: [] };
-  if (!parts.forceNewCluster) return { recovered, ...alone };
-  await refuseIfOthersRun(storage, parts.dialing);
-  parts.directory?.forceAlone();
-  return { recovered: await forceAlone(storage, recovered, parts.log), ...alone };
+  const noBootstrap = { founders: () => [], seedMembers: [] };
+  if (!deps.forceNewCluster) return { recovered, ...noBootstrap };
+  await requireOthersStopped(storage, deps.dialing);
+  deps.directory?.forceNewCluster();
+  return { recovered: await forceAlone(storage, recovered, deps.log), ...noBootstrap };
 }
 
 /** Whether the member has never persisted anything. */
@@ -72,12 +72,12 @@ export function isEmpty({ hardState, snapshot }: RecoveredLog): boolean {
 }
 
 /** Rejects an empty log from an earlier start that was created for a member other than the configured one. */
-function refuseAnothersLog(logged: Identity, { identity, members }: Bootstrap, parts: StartStateParts): void {
-  const { memberId, clusterId } = logged;
-  const { dataDir, isReplacing } = parts;
+function rejectForeignLog(stored: Identity, { identity, members }: Bootstrap, deps: StartStateDeps): void {
+  const { memberId, clusterId } = stored;
+  const { dataDir, isReplacing } = deps;
   const isSame = memberId === identity.memberId && clusterId === identity.clusterId;
   if (isReplacing ? isSame : members.some(({ id }) => id === memberId)) return;
-  throw new LogOfAnother(
+  throw new ForeignLogError(
     `the log in ${dataDir} is empty and was created for member ${idToHex(memberId)}, which is not among the ` +
       'configured initial members: start it as before, or remove the data directory',
   );

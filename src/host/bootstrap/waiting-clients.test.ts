@@ -11,14 +11,14 @@ import { memberJson } from '../../cluster/member.js';
 import type { StoredIdentity } from '../../member/damage/identity-file.js';
 import { a, b, cluster, urlOf } from '../../net/fixtures/peers.js';
 import { SecureDialing } from '../../net/tls/secure-dialing.js';
-import { doesAnotherVoterServe, holdOrSendAway } from './waiting-clients.js';
+import { holdOrDisconnect, isAnyVoterServing } from './waiting-clients.js';
 
 test('clients are held until a peer has served twice in a row, and again once none does', async () => {
-  const answers = [false, false, true, false, true, true, true, false];
+  const results = [false, false, true, false, true, true, true, false];
   const held: boolean[] = [];
-  await holdOrSendAway({
-    isStarting: () => answers.length > 0,
-    isServedElsewhere: async () => answers.shift() === true,
+  await holdOrDisconnect({
+    isStarting: () => results.length > 0,
+    isServedElsewhere: async () => results.shift() === true,
     pause: async () => {},
     hold: (holds) => held.push(holds),
   });
@@ -37,7 +37,7 @@ test('only another voter of the same cluster that has a quorum counts as serving
   await once(server, 'listening');
   const peer = { id: b, name: 'b', peerUrls: [urlOf(server)], clientUrls: [], isLearner: false };
   const serves = (more: Partial<StoredIdentity>) =>
-    doesAnotherVoterServe({ memberId: a, clusterId: cluster, members: [peer], ...more } as StoredIdentity, { dialing });
+    isAnyVoterServing({ memberId: a, clusterId: cluster, members: [peer], ...more } as StoredIdentity, { dialing });
   equal(await serves({}), true);
   equal(await serves({ memberId: b }), false);
   equal(await serves({ clusterId: 1n as ClusterId }), false);

@@ -15,7 +15,7 @@ export interface WaitingClients {
   hold(holds: boolean): void;
 }
 
-export async function holdOrSendAway({ isStarting, isServedElsewhere, pause, hold }: WaitingClients): Promise<void> {
+export async function holdOrDisconnect({ isStarting, isServedElsewhere, pause, hold }: WaitingClients): Promise<void> {
   for (let wasServed = false; isStarting(); await pause()) {
     const isServed = await isServedElsewhere();
     // One answer is not enough, because a quorum that has just formed is about to let this member serve too.
@@ -25,12 +25,12 @@ export async function holdOrSendAway({ isStarting, isServedElsewhere, pause, hol
 }
 
 /** Whether another voter of this cluster completes a linearizable read. */
-export function doesAnotherVoterServe(own: StoredIdentity, ask: RequestOptions): Promise<boolean> {
+export function isAnyVoterServing(own: StoredIdentity, http: RequestOptions): Promise<boolean> {
   const voters = own.members.filter(({ id, isLearner }) => id !== own.memberId && !isLearner);
-  const answers = voters.map(async (voter) => {
-    const state = await currentStateOf(voter, ask);
+  const probes = voters.map(async (voter) => {
+    const state = await currentStateOf(voter, http);
     if (state?.kind !== 'running' || state.cluster.id !== own.clusterId) throw new Error('it does not serve');
     return true;
   });
-  return Promise.any(answers).catch(() => false);
+  return Promise.any(probes).catch(() => false);
 }

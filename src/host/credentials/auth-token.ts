@@ -9,7 +9,7 @@ import type { Logger } from '../../base/logger.js';
 import { JsonWebTokens, jwtAlgorithms } from './json-web-tokens.js';
 
 const invalidOptions = 'auth: invalid auth options';
-const known = ['sign-method', 'pub-key', 'priv-key', 'ttl'];
+const jwtOptionNames = ['sign-method', 'pub-key', 'priv-key', 'ttl'];
 const jwtLifetime = '5m';
 
 /** Returns undefined for simple tokens, which the member provides itself. Throws if the option is invalid. */
@@ -59,7 +59,7 @@ function jsonWebTokens(options: ReadonlyMap<string, string>, log: Logger): Token
     log.error('problem loading JWT options', { error: cause instanceof Error ? cause.message : String(cause) });
     throw new Error(invalidOptions);
   }
-  const unknown = [...options.keys()].filter((name) => !known.includes(name));
+  const unknown = [...options.keys()].filter((name) => !jwtOptionNames.includes(name));
   if (unknown.length > 0) log.warn('unknown JWT options', { keys: unknown });
   return new JsonWebTokens({ ...keys, algorithm, lifetimeMs, log });
 }

@@ -3,7 +3,7 @@ import type { Logger } from '../../base/logger.js';
 import { thresholds } from '../../diagnosis/thresholds.js';
 import { type CertificateUse, certificateFlags, type Expirations } from '../../diagnosis/vitals.js';
 import { isSecure } from '../../net/address.js';
-import { followExpiry } from '../../net/tls/certificate-expiry.js';
+import { trackExpiry } from '../../net/tls/certificate-expiry.js';
 import type { MemberUrls } from '../logging/lifecycle-log.js';
 import type { MemberTls } from '../ports.js';
 
@@ -14,17 +14,17 @@ import type { MemberTls } from '../ports.js';
 export function watchCertificates(tls: MemberTls, urls: MemberUrls, log: Logger): () => Expirations {
   const { listenClientUrls, listenClientHttpUrls, listenMetricsUrls, listenPeerUrls } = urls;
   // Certificates are unused on plaintext URLs, so their expiry does not matter.
-  const ofClients = [...listenClientUrls, ...listenClientHttpUrls, ...listenMetricsUrls].some(isSecure) && tls.client;
-  const ofPeers = listenPeerUrls.some(isSecure) && tls.peer;
-  const client = ofClients ? followExpiry(ofClients) : undefined;
-  const peer = ofPeers ? followExpiry(ofPeers) : undefined;
-  const dialing = ofPeers ? followExpiry({ cert: ofPeers.clientCert, key: ofPeers.clientKey }) : undefined;
+  const clientTls = [...listenClientUrls, ...listenClientHttpUrls, ...listenMetricsUrls].some(isSecure) && tls.client;
+  const peerTls = listenPeerUrls.some(isSecure) && tls.peer;
+  const client = clientTls ? trackExpiry(clientTls) : undefined;
+  const peer = peerTls ? trackExpiry(peerTls) : undefined;
+  const peerClient = peerTls ? trackExpiry({ cert: peerTls.clientCert, key: peerTls.clientKey }) : undefined;
   const current = () => {
     const all: readonly (readonly [CertificateUse, number | undefined])[] = [
       ['client', client?.value.cert],
       ['client-ca', client?.value.ca],
       ['peer', peer?.value.cert],
-      ['peer-client', dialing?.value.cert],
+      ['peer-client', peerClient?.value.cert],
       ['peer-ca', peer?.value.ca],
     ];
     return all.flatMap(([use, expiresAt]) => (expiresAt === undefined ? [] : [[use, expiresAt] as const]));

@@ -51,7 +51,7 @@ function issuedBy(tokens: JsonWebTokens): string {
 }
 
 /** Returns the reason in the log. */
-function refusalOf(tokens: JsonWebTokens, token: string): unknown {
+function errorOf(tokens: JsonWebTokens, token: string): unknown {
   log.lines.length = 0;
   equal(tokens.identify(token), undefined);
   return log.find('failed to parse a JWT token')?.error;
@@ -84,8 +84,8 @@ for (const algorithm of jwtAlgorithms.keys()) {
     const changed = Buffer.from(signature, 'base64url');
     changed[9] = (changed[9] ?? 0) ^ 1;
     for (const forged of [changed.toString('base64url'), signature.slice(0, -8), ''])
-      equal(refusalOf(tokens, `${header}.${claims}.${forged}`), 'token signature is invalid');
-    equal(refusalOf(tokens, `${header}.${theirs.split('.')[1]}.${signature}`), 'token signature is invalid');
+      equal(errorOf(tokens, `${header}.${claims}.${forged}`), 'token signature is invalid');
+    equal(errorOf(tokens, `${header}.${theirs.split('.')[1]}.${signature}`), 'token signature is invalid');
   });
 }
 
@@ -99,7 +99,7 @@ test('an RSA-PSS signature may have a salt of any length', () => {
       deepEqual(tokens.identify(`${text}.${signature}`), { username: 'ada', authRevision: 7 });
     }
     const withoutPss = sign(`sha${bits}`, Buffer.from(text), rsa.privateKey).toString('base64url');
-    equal(refusalOf(tokens, `${text}.${withoutPss}`), 'token signature is invalid');
+    equal(errorOf(tokens, `${text}.${withoutPss}`), 'token signature is invalid');
   }
 });
 
@@ -114,12 +114,12 @@ const ada = { username: 'ada', revision: 7 };
 test('the token does not choose its algorithm', () => {
   const wrong = 'token is unverifiable: error while executing keyfunc: invalid signing method';
   const unsigned = signed({ alg: 'none' }, ada).replace(/[^.]*$/, '');
-  for (const algorithm of jwtAlgorithms.keys()) equal(refusalOf(tokensWith(algorithm), unsigned), wrong);
+  for (const algorithm of jwtAlgorithms.keys()) equal(errorOf(tokensWith(algorithm), unsigned), wrong);
   for (const alg of ['None', 'hs256', 'HS384', '', 256, undefined])
-    equal(refusalOf(tokensWith('HS256'), signed({ alg }, ada)), wrong);
+    equal(errorOf(tokensWith('HS256'), signed({ alg }, ada)), wrong);
   // Everybody may know the public key, so it must not become a secret.
   const publicKey = inFile(rsa.publicKey);
-  equal(refusalOf(tokensWith('RS256', { publicKey }), signed(hs256, ada, publicKey)), wrong);
+  equal(errorOf(tokensWith('RS256', { publicKey }), signed(hs256, ada, publicKey)), wrong);
 });
 
 test('a signed token must also make sense', () => {
@@ -146,10 +146,10 @@ test('a signed token must also make sense', () => {
     ),
     ...[null, 'ada', 7, []].map((claims) => [claims, 'failed to obtain user claims from jwt token'] as const),
   ];
-  for (const [claims, refusal] of cases) {
+  for (const [claims, error] of cases) {
     const token = signed(hs256, claims);
-    if (refusal === undefined) deepEqual(tokens.identify(token), { username: 'ada', authRevision: 7 });
-    else equal(refusalOf(tokens, token), refusal, JSON.stringify(claims));
+    if (error === undefined) deepEqual(tokens.identify(token), { username: 'ada', authRevision: 7 });
+    else equal(errorOf(tokens, token), error, JSON.stringify(claims));
   }
 });
 
@@ -176,7 +176,7 @@ test('what is no token is refused, and not logged', () => {
     [`${password}.b.c`, 'could not JSON decode header'],
     [signed(hs256, ada).replace(/\.[^.]*$/, '.hunter2+'), 'could not base64 decode signature'],
   ] as const)
-    equal(refusalOf(tokens, token), `${malformed}: ${reason}`);
+    equal(errorOf(tokens, token), `${malformed}: ${reason}`);
 });
 
 test('a key may be saved in UTF-16, and an encrypted one is named as such', () => {
@@ -188,31 +188,35 @@ test('a key may be saved in UTF-16, and an encrypted one is named as such', () =
 });
 
 test('keys that cannot do their work are refused at once', () => {
-  const refused = (algorithm: string, options: Partial<JsonWebTokenOptions>, message: string | RegExp) =>
+  const expectRejected = (algorithm: string, options: Partial<JsonWebTokenOptions>, message: string | RegExp) =>
     throws(() => tokensWith(algorithm, options), typeof message === 'string' ? { message } : message);
   const missing = 'auth: missing key data';
   const notPem = 'invalid key: Key must be a PEM encoded PKCS1 or PKCS8 key';
   const none = { privateKey: undefined };
   const empty = Buffer.alloc(0);
   const other = generateKeyPairSync('rsa', { modulusLength: 2048 });
-  refused('HS256', none, missing);
-  refused('HS256', { privateKey: empty }, missing);
-  refused('HS256', { ...none, publicKey: bytes }, missing);
+  expectRejected('HS256', none, missing);
+  expectRejected('HS256', { privateKey: empty }, missing);
+  expectRejected('HS256', { ...none, publicKey: bytes }, missing);
   for (const algorithm of ['RS256', 'PS384', 'ES512', 'EdDSA']) {
-    refused(algorithm, none, missing);
-    refused(algorithm, { privateKey: empty, publicKey: empty }, missing);
-    refused(algorithm, { privateKey: bytes }, notPem);
-    refused(algorithm, { publicKey: bytes }, notPem);
+    expectRejected(algorithm, none, missing);
+    expectRejected(algorithm, { privateKey: empty, publicKey: empty }, missing);
+    expectRejected(algorithm, { privateKey: bytes }, notPem);
+    expectRejected(algorithm, { publicKey: bytes }, notPem);
   }
-  refused('RS256', { publicKey: inFile(other.publicKey) }, "auth: public and private keys don't match");
-  refused('RS256', { privateKey: inFile(ed25519.privateKey) }, 'key is not a valid RSA private key');
-  refused('ES256', { publicKey: inFile(rsa.publicKey) }, 'key is not a valid ECDSA public key');
-  refused('EdDSA', { privateKey: inFile(rsa.privateKey) }, 'key is not a valid Ed25519 private key');
-  refused(
+  expectRejected('RS256', { publicKey: inFile(other.publicKey) }, "auth: public and private keys don't match");
+  expectRejected('RS256', { privateKey: inFile(ed25519.privateKey) }, 'key is not a valid RSA private key');
+  expectRejected('ES256', { publicKey: inFile(rsa.publicKey) }, 'key is not a valid ECDSA public key');
+  expectRejected('EdDSA', { privateKey: inFile(rsa.privateKey) }, 'key is not a valid Ed25519 private key');
+  expectRejected(
     'ES256',
     { privateKey: inFile(onCurve('P-384').privateKey) },
     /^Error: key is invalid: its curve is secp384r1/,
   );
   const short = generateKeyPairSync('rsa', { modulusLength: 1024 });
-  refused('PS512', { privateKey: inFile(short.privateKey) }, /^Error: key is invalid: it cannot sign with PS512/);
+  expectRejected(
+    'PS512',
+    { privateKey: inFile(short.privateKey) },
+    /^Error: key is invalid: it cannot sign with PS512/,
+  );
 });

@@ -17,7 +17,7 @@ import {
   verify,
 } from 'node:crypto';
 import type { Identity } from '../../auth/caller.js';
-import type { Issued, Login, Tokens } from '../../auth/tokens.js';
+import type { IssueResult, Login, Tokens } from '../../auth/tokens.js';
 import type { Logger } from '../../base/logger.js';
 import { encryptedKeyText } from '../../net/tls/certificate-files.js';
 import { readPem, writePem } from '../../net/tls/x509/pem.js';
@@ -54,7 +54,7 @@ export const jwtAlgorithms: ReadonlyMap<string, Algorithm> = new Map<string, Alg
 ]);
 
 /** The size of the cache of verified tokens. Verifying a signature costs more than serving a read. */
-const rememberedMax = 10_000;
+const cacheSizeMax = 10_000;
 
 export interface JsonWebTokenOptions {
   readonly algorithm: string;
@@ -77,7 +77,7 @@ export class JsonWebTokens implements Tokens {
   readonly #signingKey: KeyObject | undefined;
   readonly #verifyingKey: KeyObject;
   readonly #header: string;
-  readonly #remembered = new Map<string, Claims>();
+  readonly #cache = new Map<string, Claims>();
 
   /** Throws if the keys are missing, do not match, or have the wrong type. */
   constructor(options: JsonWebTokenOptions) {
@@ -86,20 +86,20 @@ export class JsonWebTokens implements Tokens {
     this.#options = options;
     this.#algorithm = algorithm;
     [this.#signingKey, this.#verifyingKey] = keysOf(options, algorithm);
-    this.#header = encoded({ alg: options.algorithm, typ: 'JWT' });
-    if (this.#signingKey !== undefined) this.#tryToSign(this.#signingKey);
+    this.#header = encodePart({ alg: options.algorithm, typ: 'JWT' });
+    if (this.#signingKey !== undefined) this.#checkSigningKey(this.#signingKey);
   }
 
   /**
    * Tests the key at startup. A key that is too short for the algorithm would otherwise crash the process when a login
    * is applied.
    */
-  #tryToSign(key: KeyObject): void {
+  #checkSigningKey(key: KeyObject): void {
     try {
       this.#sign(this.#header, key);
     } catch (cause) {
-      const why = cause instanceof Error ? cause.message : String(cause);
-      throw new Error(`key is invalid: it cannot sign with ${this.#options.algorithm}: ${why}`);
+      const reason = cause instanceof Error ? cause.message : String(cause);
+      throw new Error(`key is invalid: it cannot sign with ${this.#options.algorithm}: ${reason}`);
     }
   }
 
@@ -107,19 +107,19 @@ export class JsonWebTokens implements Tokens {
     return '';
   }
 
-  issue({ username, authRevision }: Login): Issued {
+  issue({ username, authRevision }: Login): IssueResult {
     if (this.#signingKey === undefined) return { ok: false, error: 'verifyOnlyKey' };
     const exp = Math.floor((Date.now() + this.#options.lifetimeMs) / 1000);
-    const signed = `${this.#header}.${encoded({ username, revision: authRevision, exp })}`;
+    const signed = `${this.#header}.${encodePart({ username, revision: authRevision, exp })}`;
     return { ok: true, token: `${signed}.${this.#sign(signed, this.#signingKey).toString('base64url')}` };
   }
 
   identify(token: string): Identity | undefined {
-    const claims = this.#remembered.get(token) ?? this.#verified(token);
+    const claims = this.#cache.get(token) ?? this.#verifyAndCache(token);
     return claims !== undefined && Date.now() < claims.expiresMs ? claims.identity : undefined;
   }
 
-  entryOf(): number {
+  loginIndexOf(): number {
     return 0;
   }
 
@@ -128,11 +128,11 @@ export class JsonWebTokens implements Tokens {
   revokeAll(): void {}
   tick(): void {}
 
-  #verified(token: string): Claims | undefined {
+  #verifyAndCache(token: string): Claims | undefined {
     try {
       const claims = this.#claimsOf(token);
-      if (this.#remembered.size >= rememberedMax) this.#remembered.delete(this.#remembered.keys().next().value ?? '');
-      this.#remembered.set(token, claims);
+      if (this.#cache.size >= cacheSizeMax) this.#cache.delete(this.#cache.keys().next().value ?? '');
+      this.#cache.set(token, claims);
       return claims;
     } catch (cause) {
       this.#options.log.warn('failed to parse a JWT token', { error: cause instanceof Error ? cause.message : '' });
@@ -145,11 +145,11 @@ export class JsonWebTokens implements Tokens {
     const [header = '', payload = '', signature, more] = token.split('.', 4);
     if (signature === undefined || more !== undefined)
       throw new Error('token is malformed: token contains an invalid number of segments');
-    if (decoded(header, 'header').alg !== this.#options.algorithm)
+    if (decodePart(header, 'header').alg !== this.#options.algorithm)
       throw new Error('token is unverifiable: error while executing keyfunc: invalid signing method');
-    if (!this.#isSigned(`${header}.${payload}`, bytesOf(signature, 'signature')))
+    if (!this.#verifySignature(`${header}.${payload}`, bytesOf(signature, 'signature')))
       throw new Error('token signature is invalid');
-    const { username, revision, exp, nbf } = decoded(payload, 'claim');
+    const { username, revision, exp, nbf } = decodePart(payload, 'claim');
     if (Date.now() < claimTimeMs(nbf, 0)) throw new Error('token has invalid claims: token is not valid yet');
     const expiresMs = claimTimeMs(exp, Number.POSITIVE_INFINITY);
     if (Date.now() >= expiresMs) throw new Error('token has invalid claims: token is expired');
@@ -163,14 +163,14 @@ export class JsonWebTokens implements Tokens {
     return sign(digest, Buffer.from(text), { key, ...paddings[family] });
   }
 
-  #isSigned(text: string, signature: Buffer): boolean {
+  #verifySignature(text: string, signature: Buffer): boolean {
     const { family, digest } = this.#algorithm;
     const key = this.#verifyingKey;
     // As in etcd, any length of salt is accepted, because several libraries sign with the longest one.
     const salt = family === 'PS' && { saltLength: constants.RSA_PSS_SALTLEN_AUTO };
     if (family !== 'HS') return verify(digest, Buffer.from(text), { key, ...paddings[family], ...salt }, signature);
-    const right = this.#sign(text, key);
-    return right.length === signature.length && timingSafeEqual(right, signature);
+    const expected = this.#sign(text, key);
+    return expected.length === signature.length && timingSafeEqual(expected, signature);
   }
 }
 
@@ -191,12 +191,12 @@ function keysOf(
     const secret = createSecretKey(privateKey);
     return [secret, secret];
   }
-  const signing = privateKey?.length ? keyIn(privateKey, 'private', algorithm) : undefined;
-  const verifying = publicKey?.length ? keyIn(publicKey, 'public', algorithm) : undefined;
-  const own = signing && createPublicKey(signing);
-  const key = own ?? verifying;
+  const signing = privateKey?.length ? parseKey(privateKey, 'private', algorithm) : undefined;
+  const verifying = publicKey?.length ? parseKey(publicKey, 'public', algorithm) : undefined;
+  const derived = signing && createPublicKey(signing);
+  const key = derived ?? verifying;
   if (key === undefined) throw new Error('auth: missing key data');
-  if (own !== undefined && verifying?.equals(own) === false)
+  if (derived !== undefined && verifying?.equals(derived) === false)
     throw new Error("auth: public and private keys don't match");
   return [signing, key];
 }
@@ -208,7 +208,7 @@ const keyTypes = {
   EdDSA: { type: 'ed25519', name: 'Ed25519' },
 } as const;
 
-function keyIn(file: Buffer, kind: 'private' | 'public', { family, curve }: KeyAlgorithm): KeyObject {
+function parseKey(file: Buffer, kind: 'private' | 'public', { family, curve }: KeyAlgorithm): KeyObject {
   const { blocks } = readPem(file);
   if (blocks.some(({ isEncrypted }) => isEncrypted))
     throw new Error(`invalid key: the ${kind} key ${encryptedKeyText}`);
@@ -226,14 +226,14 @@ function keyIn(file: Buffer, kind: 'private' | 'public', { family, curve }: KeyA
   return key;
 }
 
-const encoded = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
+const encodePart = (value: object): string => Buffer.from(JSON.stringify(value)).toString('base64url');
 
 function bytesOf(part: string, name: string): Buffer {
   if (!/^[\w-]*$/.test(part)) throw new Error(`token is malformed: could not base64 decode ${name}`);
   return Buffer.from(part, 'base64url');
 }
 
-function decoded(part: string, name: string): Readonly<Record<string, unknown>> {
+function decodePart(part: string, name: string): Readonly<Record<string, unknown>> {
   const bytes = bytesOf(part, name);
   try {
     // A JSON value that is not an object is treated as having no fields.

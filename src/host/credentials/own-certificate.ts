@@ -12,7 +12,7 @@ import { selfSigned } from '../../net/tls/certificate.js';
 
 const yearMs = 365 * 24 * 60 * 60 * 1000;
 
-export interface OwnCertificateOptions {
+export interface SelfSignedOptions {
   readonly dataDir: string;
   readonly traffic: 'client' | 'peer' | 'proxy';
   /** The host names and addresses that the member listens on. */
@@ -26,7 +26,7 @@ export interface CertificateFiles {
 }
 
 /** Returns the paths of the certificate and its key. */
-export function ownCertificate(options: OwnCertificateOptions, log: Logger): CertificateFiles {
+export function ensureSelfSigned(options: SelfSignedOptions, log: Logger): CertificateFiles {
   const { dataDir, traffic, hosts, validityYears } = options;
   const dir = resolve(dataDir, 'fixtures', traffic);
   const files = { cert: join(dir, 'cert.pem'), key: join(dir, 'key.pem') };
@@ -39,12 +39,12 @@ export function ownCertificate(options: OwnCertificateOptions, log: Logger): Cer
   const notBefore = new Date();
   const notAfter = new Date(notBefore.getTime() + validityYears * yearMs);
   log.warn('automatically generate certificates', { 'certificate-validity-bound-not-after': notAfter.toISOString() });
-  const made = selfSigned({ organization: 'etcd', hosts, isCa: true, notBefore, notAfter });
+  const pair = selfSigned({ organization: 'etcd', hosts, isCa: true, notBefore, notAfter });
   mkdirSync(dir, { recursive: true, mode: 0o700 });
   chmodSync(dir, 0o700);
-  writeFileSync(files.cert, made.cert);
+  writeFileSync(files.cert, pair.cert);
   log.info('created cert file', { path: files.cert });
-  writeFileSync(files.key, made.key, { mode: 0o600 });
+  writeFileSync(files.key, pair.key, { mode: 0o600 });
   log.info('created key file', { path: files.key });
   return files;
 }

@@ -1,10 +1,10 @@
 /** Reads a password from a file, such as a mounted Kubernetes Secret. */
 import { readFileSync } from 'node:fs';
-import { savedText } from '../../base/saved-text.js';
+import { decodeTextFile } from '../../base/saved-text.js';
 
 /** Strips the byte order mark and trailing blank lines. Throws if the file is unreadable, empty or not text. */
 export function readPassword(path: string): string {
-  const text = savedText(readFileSync(path));
+  const text = decodeTextFile(readFileSync(path));
   if (!text.ok) throw new Error(`${path}: ${text.why}`);
   // Spaces on the password's own line may be part of it.
   const end = text.value.trimEnd().length;

@@ -48,9 +48,9 @@ function isLocal(url: string): boolean {
 
 /** Whether a CA of the peers is one of the clients' CAs, or has signed one. No file stands for the system's CAs. */
 function sharesCa(files: readonly (Uint8Array | undefined)[]): boolean {
-  const [ofClients, ofPeers] = files.map((content) => content && readCas({ name: 'the CA file', content }));
-  if (ofClients === undefined || ofPeers === undefined) return ofClients === ofPeers;
-  return ofPeers.some(({ key }) =>
-    ofClients.some((ca) => key.encoded.equals(ca.key.encoded) || key.signatureFault(ca.signature) === undefined),
+  const [clientCas, peerCas] = files.map((content) => content && readCas({ name: 'the CA file', content }));
+  if (clientCas === undefined || peerCas === undefined) return clientCas === peerCas;
+  return peerCas.some(({ key }) =>
+    clientCas.some((ca) => key.encoded.equals(ca.key.encoded) || key.checkSignature(ca.signature) === undefined),
   );
 }

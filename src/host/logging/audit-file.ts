@@ -8,19 +8,19 @@ import { OldLogFiles, type Rotation } from './old-log-files.js';
 import { openStandard } from './open-logger.js';
 
 /** Lines are batched for this long, because one write costs more than formatting many lines. */
-const gatherMs = 20;
+const batchMs = 20;
 
 /** Throws if the file cannot be opened. */
 export function openAuditFile(path: string, rotation: Rotation, log: Logger): { write: AuditSink; flush(): void } {
-  const losses = new DroppedLines(({ lines, error }) => {
+  const dropped = new DroppedLines(({ lines, error }) => {
     log.warn('lost audit log lines', { path, lines, error });
     write(`"dropped":${lines}`);
   });
-  const failed = (error: string) => log.warn('failed to rotate the log file', { output: path, error });
+  const onError = (error: string) => log.warn('failed to rotate the log file', { output: path, error });
   const sink =
     path === 'stdout'
-      ? openStandard(path, losses)
-      : new LogWriter(new LogFile(path, new OldLogFiles(path, rotation), failed), losses, gatherMs);
+      ? openStandard(path, dropped)
+      : new LogWriter(new LogFile(path, new OldLogFiles(path, rotation), onError), dropped, batchMs);
   let last = { ms: 0, start: '' };
   const write: AuditSink = (members) => {
     const ms = Date.now();
@@ -29,7 +29,7 @@ export function openAuditFile(path: string, rotation: Rotation, log: Logger): { 
   };
   const flush = () => {
     sink.flush?.();
-    losses.ended();
+    dropped.flush();
     sink.flush?.();
   };
   process.on('exit', flush);

@@ -16,58 +16,58 @@ import { connect, type Socket } from 'node:net';
 import { basename } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import type { Level } from '../../base/logger.js';
-import { type DroppedLines, type Sink, waitingBytesMax } from './log-sink.js';
+import { bufferBytesMax, type DroppedLines, type Sink } from './log-sink.js';
 
 export const journalSocket = '/run/systemd/journal/stdout';
 
 /** Syslog priorities. */
 const priorities: Readonly<Record<Level, number>> = { debug: 7, info: 6, warn: 4, error: 3, panic: 2, fatal: 2 };
-const dialAgainMs = 1000;
+const redialMs = 1000;
 
 export class Journal implements Sink {
   readonly #path: string;
   /** Receives the lines while the journal is unavailable. */
   readonly #fallback: Sink;
-  readonly #losses: DroppedLines;
+  readonly #dropped: DroppedLines;
   #socket: Socket | undefined;
   #dialAtMs = 0;
   /** Lines buffered while the socket is connecting. */
-  #early: { readonly line: string; readonly level: Level }[] = [];
+  #pending: { readonly line: string; readonly level: Level }[] = [];
 
   /** Throws etcd's error if the journal is not available. */
-  constructor(fallback: Sink, losses: DroppedLines, path = journalSocket) {
+  constructor(fallback: Sink, dropped: DroppedLines, path = journalSocket) {
     if (!existsSync(path))
       throw new Error(`can't find journal (dial unix ${path}: connect: no such file or directory)`);
     this.#path = path;
     this.#fallback = fallback;
-    this.#losses = losses;
+    this.#dropped = dropped;
   }
 
   write(line: string, level: Level): void {
     this.#socket ??= this.#dial();
     if (this.#socket === undefined) return this.#fallback.write(line, level);
-    if (this.#socket.writableLength > waitingBytesMax) return this.#losses.add(1);
-    if (this.#socket.connecting) this.#early.push({ line, level });
+    if (this.#socket.writableLength > bufferBytesMax) return this.#dropped.add(1);
+    if (this.#socket.connecting) this.#pending.push({ line, level });
     else this.#send(this.#socket, line, level);
   }
 
   /** Flushes the lines that have not been handed to a connected socket. */
   flush(): void {
-    for (const { line, level } of this.#early.splice(0)) this.#fallback.write(line, level);
+    for (const { line, level } of this.#pending.splice(0)) this.#fallback.write(line, level);
     this.#fallback.flush?.();
   }
 
   #dial(): Socket | undefined {
     const nowMs = performance.now();
     if (nowMs < this.#dialAtMs) return undefined;
-    this.#dialAtMs = nowMs + dialAgainMs;
+    this.#dialAtMs = nowMs + redialMs;
     // The journal only reads, so it half-closes the connection immediately.
     const socket = connect({ path: this.#path, allowHalfOpen: true });
     socket.on('connect', () => {
       socket.write(`${basename(process.argv[1] ?? 'quorate', '.js')}\n\n${priorities.info}\n1\n0\n0\n0\n`);
-      for (const { line, level } of this.#early.splice(0)) this.#send(socket, line, level);
+      for (const { line, level } of this.#pending.splice(0)) this.#send(socket, line, level);
     });
-    socket.on('drain', () => this.#losses.ended());
+    socket.on('drain', () => this.#dropped.flush());
     socket.on('error', () => {});
     socket.on('close', () => {
       this.#socket = undefined;

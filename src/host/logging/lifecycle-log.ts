@@ -79,14 +79,14 @@ export class LifecycleLog {
   }
 
   closing(): void {
-    this.log.info('closing etcd server', this.#ends());
+    this.log.info('closing etcd server', this.#closeFields());
   }
 
   closed(): void {
-    this.log.info('closed etcd server', this.#ends());
+    this.log.info('closed etcd server', this.#closeFields());
   }
 
-  #ends(): Fields {
+  #closeFields(): Fields {
     const { dataDir, advertisePeerUrls, advertiseClientUrls } = this.urls;
     return {
       name: this.name,

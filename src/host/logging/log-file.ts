@@ -7,7 +7,7 @@ import { chown, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { promisify } from 'node:util';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { rename } from '../../disk/platform.js';
 import type { OpenFile } from './log-writer.js';
 import type { OldLogFiles } from './old-log-files.js';
@@ -15,9 +15,9 @@ import type { OldLogFiles } from './old-log-files.js';
 const openFile = promisify<string, string, number, number>(open);
 const closeFile = promisify(close);
 
-const lookEveryMs = 1000;
+const checkIntervalMs = 1000;
 /** After a failure, rotation is not tried again for this long. */
-const rotateAgainMs = 60_000;
+const rotateRetryMs = 60_000;
 /** Modes of new files. Sources: zap, and lumberjack for files that are rotated. */
 const plainMode = 0o666;
 const rotatedMode = 0o600;
@@ -27,32 +27,32 @@ export class LogFile implements OpenFile {
   size: number;
   readonly #path: string;
   readonly #old: OldLogFiles | undefined;
-  readonly #failed: (error: string) => void;
+  readonly #onError: (error: string) => void;
   #inode: number;
-  #lookAtMs = 0;
+  #checkAtMs = 0;
   #rotateAtMs = 0;
 
-  /** Throws if the file cannot be opened. `failed` gets the reason if the file cannot be rotated. */
-  constructor(path: string, old: OldLogFiles | undefined, failed: (error: string) => void) {
+  /** Throws if the file cannot be opened. `onError` gets the reason if the file cannot be rotated. */
+  constructor(path: string, old: OldLogFiles | undefined, onError: (error: string) => void) {
     this.#path = path;
     this.#old = old;
-    this.#failed = failed;
+    this.#onError = onError;
     if (old !== undefined) mkdirSync(dirname(path), { recursive: true });
     this.fd = openSync(path, 'a', old === undefined ? plainMode : rotatedMode);
     const { size, ino } = fstatSync(this.fd);
     this.size = size;
     this.#inode = ino;
-    void old?.tidy();
+    void old?.prune();
   }
 
   prepare(bytes: number): Promise<void> | undefined {
     const nowMs = performance.now();
     const mustRotate = this.#isFull(bytes) && nowMs >= this.#rotateAtMs;
-    return nowMs >= this.#lookAtMs || mustRotate ? this.#look(nowMs, bytes) : undefined;
+    return nowMs >= this.#checkAtMs || mustRotate ? this.#check(nowMs, bytes) : undefined;
   }
 
   reopen(): void {
-    this.#lookAtMs = 0;
+    this.#checkAtMs = 0;
   }
 
   #isFull(bytes: number): boolean {
@@ -60,23 +60,23 @@ export class LogFile implements OpenFile {
   }
 
   /** Reopens the file if it was moved, and rotates it if it is full. */
-  async #look(nowMs: number, bytes: number): Promise<void> {
-    this.#lookAtMs = nowMs + lookEveryMs;
-    const there = await stat(this.#path).catch(() => undefined);
-    if (there?.ino === this.#inode) this.size = there.size;
+  async #check(nowMs: number, bytes: number): Promise<void> {
+    this.#checkAtMs = nowMs + checkIntervalMs;
+    const stats = await stat(this.#path).catch(() => undefined);
+    if (stats?.ino === this.#inode) this.size = stats.size;
     // If no new file can be opened, lines still go to the old one.
-    else await this.#open(there).catch(() => {});
-    if (this.#old !== undefined && there !== undefined && this.#isFull(bytes)) await this.#rotate(this.#old, there);
+    else await this.#open(stats).catch(() => {});
+    if (this.#old !== undefined && stats !== undefined && this.#isFull(bytes)) await this.#rotate(this.#old, stats);
   }
 
   async #rotate(old: OldLogFiles, before: Stats): Promise<void> {
     try {
       await rename(this.#path, old.nameAt(new Date()));
       await this.#open(before);
-      void old.tidy();
+      void old.prune();
     } catch (cause) {
-      this.#rotateAtMs = performance.now() + rotateAgainMs;
-      this.#failed(faultText(cause));
+      this.#rotateAtMs = performance.now() + rotateRetryMs;
+      this.#onError(errorText(cause));
     }
   }
 
@@ -90,10 +90,10 @@ export class LogFile implements OpenFile {
     const { size, ino, uid, gid } = fstatSync(fd);
     if (before !== undefined && (uid !== before.uid || gid !== before.gid))
       await chown(this.#path, before.uid, before.gid).catch(() => {});
-    const left = this.fd;
+    const oldFd = this.fd;
     this.fd = fd;
     this.size = size;
     this.#inode = ino;
-    await closeFile(left);
+    await closeFile(oldFd);
   }
 }

@@ -19,7 +19,7 @@ export type Entry = {
 export function jsonLine(entry: Entry): string {
   const logger = entry.logger === '' ? '' : `"logger":${JSON.stringify(entry.logger)},`;
   const head = `{"level":"${entry.level}","ts":"${entry.ts}",${logger}"caller":${JSON.stringify(entry.caller)}`;
-  const members = membersText(entry.fields, tight);
+  const members = membersText(entry.fields, compact);
   const tail = entry.stacktrace === '' ? '' : `,"stacktrace":${JSON.stringify(entry.stacktrace)}`;
   return `${head},"msg":${stringText(entry.msg)}${members === '' ? '' : `,${members}`}${tail}}\n`;
 }
@@ -36,28 +36,28 @@ interface Punctuation {
   readonly colon: string;
   readonly comma: string;
 }
-const tight: Punctuation = { colon: ':', comma: ',' };
+const compact: Punctuation = { colon: ':', comma: ',' };
 const spaced: Punctuation = { colon: ': ', comma: ', ' };
 
 /** The members of a JSON object, without its braces. */
-function membersText(fields: Fields | undefined, marks: Punctuation): string {
+function membersText(fields: Fields | undefined, punctuation: Punctuation): string {
   let text = '';
   for (const key in fields) {
     const value = fields[key];
     if (value === undefined) continue;
-    if (text !== '') text += marks.comma;
-    text += `${JSON.stringify(key)}${marks.colon}${valueText(value, marks)}`;
+    if (text !== '') text += punctuation.comma;
+    text += `${JSON.stringify(key)}${punctuation.colon}${valueText(value, punctuation)}`;
   }
   return text;
 }
 
 /** Formats a value as JSON. 64-bit integers are plain numbers, as in zap. */
-function valueText(value: FieldValue, marks: Punctuation): string {
+function valueText(value: FieldValue, punctuation: Punctuation): string {
   if (typeof value === 'string') return stringText(value);
   if (typeof value === 'bigint') return value.toString();
   if (value === null || typeof value !== 'object') return JSON.stringify(value) ?? 'null';
-  if (isList(value)) return `[${value.map((item) => valueText(item, marks)).join(marks.comma)}]`;
-  return `{${membersText(value, marks)}}`;
+  if (isList(value)) return `[${value.map((item) => valueText(item, punctuation)).join(punctuation.comma)}]`;
+  return `{${membersText(value, punctuation)}}`;
 }
 
 /** Printable ASCII without quotes, backslashes and the `@` of a URL's user. It needs no escaping, and most texts are such. */
@@ -75,9 +75,9 @@ function isList(value: readonly FieldValue[] | Fields): value is readonly FieldV
  * `...Z0700`.
  */
 export function timestamp(unixMs: number, offsetMinutes = -new Date(unixMs).getTimezoneOffset()): string {
-  const wholeMs = Math.floor(unixMs);
-  const micros = Math.floor((unixMs - wholeMs) * 1000);
-  const local = new Date(wholeMs + offsetMinutes * 60_000).toISOString();
+  const flooredMs = Math.floor(unixMs);
+  const micros = Math.floor((unixMs - flooredMs) * 1000);
+  const local = new Date(flooredMs + offsetMinutes * 60_000).toISOString();
   const zone = offsetMinutes === 0 ? 'Z' : offsetText(offsetMinutes);
   return `${local.slice(0, -1)}${String(micros).padStart(3, '0')}${zone}`;
 }

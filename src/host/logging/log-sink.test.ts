@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { Writable } from 'node:stream';
 import { test } from 'node:test';
 import { until } from '../../net/fixtures/peers.js';
-import { DroppedLines, LogStream, waitingBytesMax } from './log-sink.js';
+import { bufferBytesMax, DroppedLines, LogStream } from './log-sink.js';
 import { LogWriter } from './log-writer.js';
 
 const line = `${'x'.repeat((1 << 18) - 1)}\n`;
@@ -16,7 +16,7 @@ test('a reader that does not read', async () => {
   const stream = new Writable({ write: (_chunk, _encoding, done) => void stuck.push(done) });
   const reports: unknown[] = [];
   const sink = new LogStream(stream, new DroppedLines((loss) => reports.push(loss)));
-  const fitting = waitingBytesMax / line.length + 1;
+  const fitting = bufferBytesMax / line.length + 1;
   for (let i = 0; i < fitting + 7; i++) sink.write(line);
   equal(stream.writableLength, fitting * line.length);
   await until(() => {

@@ -14,7 +14,7 @@ export interface Sink {
 }
 
 /** The buffer limit for a slow output. */
-export const waitingBytesMax = 4 << 20;
+export const bufferBytesMax = 4 << 20;
 
 /** Counts dropped lines, and reports them once lines are written again. */
 export class DroppedLines {
@@ -31,7 +31,7 @@ export class DroppedLines {
   }
 
   /** Called after a successful write. */
-  ended(): void {
+  flush(): void {
     if (this.#lines === 0) return;
     const loss = { lines: this.#lines, error: this.#error };
     this.#lines = 0;
@@ -43,18 +43,18 @@ export class DroppedLines {
 /** Logs to a pipe, a terminal or a socket. Node buffers whatever the stream cannot accept immediately. */
 export class LogStream implements Sink {
   readonly #stream: Writable;
-  readonly #losses: DroppedLines;
+  readonly #dropped: DroppedLines;
 
-  constructor(stream: Writable, losses: DroppedLines) {
+  constructor(stream: Writable, dropped: DroppedLines) {
     this.#stream = stream;
-    this.#losses = losses;
+    this.#dropped = dropped;
     // Do not crash if the process that reads our log exits.
     if (stream.listenerCount('error') === 0) stream.on('error', () => {});
-    stream.on('drain', () => losses.ended());
+    stream.on('drain', () => dropped.flush());
   }
 
   write(line: string): void {
-    if (this.#stream.writableLength > waitingBytesMax) this.#losses.add(1);
+    if (this.#stream.writableLength > bufferBytesMax) this.#dropped.add(1);
     else this.#stream.write(line);
   }
 }

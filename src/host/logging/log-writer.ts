@@ -8,8 +8,8 @@
 import { fstatSync, write, writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
-import { faultText } from '../../base/fault.js';
-import { type DroppedLines, type Sink, waitingBytesMax } from './log-sink.js';
+import { errorText } from '../../base/fault.js';
+import { bufferBytesMax, type DroppedLines, type Sink } from './log-sink.js';
 
 const writeBytes = promisify(write);
 /** How long to wait at exit for the last background write. */
@@ -27,34 +27,34 @@ export interface OpenFile {
 export class LogWriter implements Sink {
   readonly reopen: (() => void) | undefined;
   readonly #file: OpenFile;
-  readonly #losses: DroppedLines;
-  readonly #gatherMs: number;
-  #waiting: string[] = [];
-  #waitingBytes = 0;
+  readonly #dropped: DroppedLines;
+  readonly #batchMs: number;
+  #pending: string[] = [];
+  #pendingBytes = 0;
   #busy = false;
   /** Bytes of the write in progress. */
   #inFlight = 0;
   /** True if a full disk left a partial line at the end of the file. */
   #torn = false;
 
-  /** Each write first waits `gatherMs` for more lines. */
-  constructor(file: OpenFile, losses: DroppedLines, gatherMs = 0) {
-    this.#gatherMs = gatherMs;
+  /** Each write first waits `batchMs` for more lines. */
+  constructor(file: OpenFile, dropped: DroppedLines, batchMs = 0) {
+    this.#batchMs = batchMs;
     this.#file = file;
-    this.#losses = losses;
+    this.#dropped = dropped;
     this.reopen = file.reopen?.bind(file);
   }
 
   write(line: string): void {
-    if (this.#waitingBytes > waitingBytesMax) return this.#losses.add(1);
-    this.#waiting.push(line);
-    this.#waitingBytes += line.length;
+    if (this.#pendingBytes > bufferBytesMax) return this.#dropped.add(1);
+    this.#pending.push(line);
+    this.#pendingBytes += line.length;
     if (!this.#busy) void this.#writeAll();
   }
 
   flush(): void {
     this.#awaitWrite();
-    if (this.#waiting.length === 0) return;
+    if (this.#pending.length === 0) return;
     const { bytes } = this.#take();
     try {
       writeSync(this.#file.fd, bytes);
@@ -65,16 +65,16 @@ export class LogWriter implements Sink {
 
   async #writeAll(): Promise<void> {
     this.#busy = true;
-    while (this.#waiting.length > 0) {
-      if (this.#gatherMs > 0) await sleep(this.#gatherMs);
-      const preparation = this.#file.prepare?.(this.#waitingBytes);
+    while (this.#pending.length > 0) {
+      if (this.#batchMs > 0) await sleep(this.#batchMs);
+      const preparation = this.#file.prepare?.(this.#pendingBytes);
       if (preparation !== undefined) await preparation;
       const { lines, bytes } = this.#take();
       try {
         await this.#append(bytes);
-        this.#losses.ended();
+        this.#dropped.flush();
       } catch (cause) {
-        this.#losses.add(lines, faultText(cause));
+        this.#dropped.add(lines, errorText(cause));
       }
       this.#inFlight = 0;
     }
@@ -82,9 +82,9 @@ export class LogWriter implements Sink {
   }
 
   #take(): { readonly lines: number; readonly bytes: Buffer } {
-    const lines = this.#waiting;
-    this.#waiting = [];
-    this.#waitingBytes = 0;
+    const lines = this.#pending;
+    this.#pending = [];
+    this.#pendingBytes = 0;
     return { lines: lines.length, bytes: Buffer.from((this.#torn ? '\n' : '') + lines.join('')) };
   }
 

@@ -13,8 +13,8 @@ import { consoleLine, jsonLine, timestamp } from './log-line.js';
 import type { Sink } from './log-sink.js';
 
 const rank: Readonly<Record<Level, number>> = { debug: 0, info: 1, warn: 2, error: 3, panic: 4, fatal: 5 };
-const sampledAlways = 100;
-const sampledThen = 100;
+const sampleFirst = 100;
+const sampleThereafter = 100;
 const samplePeriodMs = 1000;
 const samplesMax = 4096;
 const stackFramesMax = 10;
@@ -25,7 +25,7 @@ type Sample = { periodStartMs: number; count: number; caller: string };
 type Caller = (...values: never[]) => void;
 
 /** State shared between a logger and its `named` children. */
-class Shared {
+class LoggerCore {
   readonly samples = new Map<string, Sample>();
 
   constructor(
@@ -36,30 +36,30 @@ class Shared {
 }
 
 export class LineLogger implements Logger {
-  readonly #shared: Shared;
+  readonly #core: LoggerCore;
   readonly #name: string;
 
   /** Without sinks, all lines are discarded. */
   static to(sinks: readonly Sink[], level: Level, format: LogFormat): LineLogger {
-    return new LineLogger(new Shared(level, format, sinks), '');
+    return new LineLogger(new LoggerCore(level, format, sinks), '');
   }
 
-  private constructor(shared: Shared, name: string) {
-    this.#shared = shared;
+  private constructor(core: LoggerCore, name: string) {
+    this.#core = core;
     this.#name = name;
   }
 
   get level(): Level {
-    return this.#shared.level;
+    return this.#core.level;
   }
 
   /** Also changes the level of all loggers made by `named`. */
   set level(level: Level) {
-    this.#shared.level = level;
+    this.#core.level = level;
   }
 
   get debugEnabled(): boolean {
-    return this.#shared.level === 'debug';
+    return this.#core.level === 'debug';
   }
 
   debug(msg: string, fields?: Fields): void {
@@ -84,33 +84,33 @@ export class LineLogger implements Logger {
   }
 
   named(name: string): LineLogger {
-    return new LineLogger(this.#shared, this.#name === '' ? name : `${this.#name}.${name}`);
+    return new LineLogger(this.#core, this.#name === '' ? name : `${this.#name}.${name}`);
   }
 
   /** Writes buffered lines. Call this before a signal ends the process. */
   flush(): void {
-    for (const sink of this.#shared.sinks) sink.flush?.();
+    for (const sink of this.#core.sinks) sink.flush?.();
   }
 
   get writesFile(): boolean {
-    return this.#shared.sinks.some(({ reopen }) => reopen !== undefined);
+    return this.#core.sinks.some(({ reopen }) => reopen !== undefined);
   }
 
   /** Reopens log files that were moved. */
   reopen(): void {
-    for (const sink of this.#shared.sinks) sink.reopen?.();
+    for (const sink of this.#core.sinks) sink.reopen?.();
   }
 
   #line(level: Level, msg: string, fields: Fields | undefined, from: Caller): void {
-    const { sinks, format } = this.#shared;
-    if (rank[level] < rank[this.#shared.level]) return;
+    const { sinks, format } = this.#core;
+    if (rank[level] < rank[this.#core.level]) return;
     const nowMs = performance.timeOrigin + performance.now();
     const sample = this.#count(level + msg, nowMs);
-    if (sample.count > sampledAlways && (sample.count - sampledAlways) % sampledThen !== 0) return;
-    const grave = rank[level] >= rank.error;
+    if (sample.count > sampleFirst && (sample.count - sampleFirst) % sampleThereafter !== 0) return;
+    const isSevere = rank[level] >= rank.error;
     // Avoid capturing the stack for repeats: it is the most expensive part of a line, and an overloaded member repeats
     // a few lines often.
-    const stack = grave || sample.count === 1 ? stackOf(from, grave ? stackFramesMax : 1) : [];
+    const stack = isSevere || sample.count === 1 ? stackOf(from, isSevere ? stackFramesMax : 1) : [];
     if (stack.length > 0) sample.caller = callerOf(stack);
     const entry = {
       level,
@@ -119,14 +119,14 @@ export class LineLogger implements Logger {
       caller: sample.caller,
       msg,
       fields,
-      stacktrace: grave ? goStack(stack) : '',
+      stacktrace: isSevere ? goStack(stack) : '',
     };
     const line = format === 'json' ? jsonLine(entry) : consoleLine(entry);
     for (const sink of sinks) sink.write(line, level);
   }
 
   #count(key: string, nowMs: number): Sample {
-    const { samples } = this.#shared;
+    const { samples } = this.#core;
     let sample = samples.get(key);
     if (sample === undefined) {
       if (samples.size >= samplesMax) samples.clear();
@@ -154,16 +154,16 @@ function stackOf(from: Caller, frames: number): readonly string[] {
 
 /** `    at run (file:///x/dist/cli/server/quorate.js:12:3)` -> `cli/quorate.js:12`. */
 function callerOf(stack: readonly string[]): string {
-  const place = /([^/\\(]+[/\\][^/\\]+:\d+):\d+\)?$/.exec(stack[0] ?? '');
-  return place?.[1] ?? 'undefined';
+  const location = /([^/\\(]+[/\\][^/\\]+:\d+):\d+\)?$/.exec(stack[0] ?? '');
+  return location?.[1] ?? 'undefined';
 }
 
 /** Formats a stack trace as Go does: one line for the function, one for its position. */
 function goStack(stack: readonly string[]): string {
   return stack
     .map((frame) => {
-      const [, name = '', place = ''] = /^\s*at (?:(.*?) \()?(.*?):\d+\)?$/.exec(frame) ?? [];
-      return `${name || '<anonymous>'}\n\t${place.replace('file://', '')}`;
+      const [, name = '', location = ''] = /^\s*at (?:(.*?) \()?(.*?):\d+\)?$/.exec(frame) ?? [];
+      return `${name || '<anonymous>'}\n\t${location.replace('file://', '')}`;
     })
     .join('\n');
 }

@@ -24,7 +24,7 @@ async function tidied(options: Partial<Rotation>): Promise<{ readonly dir: strin
   for (const day of [18, 19, 20, 21]) writeFileSync(join(dir, `q-2026-12-${day}T12-00-00.000.log`), `day ${day}`);
   // An unfinished copy.
   writeFileSync(join(dir, 'q-2026-12-20T12-00-00.000.log.gz'), 'unfinished');
-  await new OldLogFiles(join(dir, 'q.log'), { ...keepAll, ...options }).tidy(nowMs);
+  await new OldLogFiles(join(dir, 'q.log'), { ...keepAll, ...options }).prune(nowMs);
   const left = readdirSync(dir).filter((name) => !strangers.includes(name));
   equal(readdirSync(dir).length, left.length + strangers.length);
   return { dir, left: left.map((name) => name.replace('q-2026-12-', '').replace('T12-00-00.000', '')).sort() };

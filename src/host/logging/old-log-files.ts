@@ -39,7 +39,7 @@ export class OldLogFiles {
   readonly #dir: string;
   readonly #prefix: string;
   readonly #extension: string;
-  #tidying: Promise<void> = Promise.resolve();
+  #pruning: Promise<void> = Promise.resolve();
 
   constructor(path: string, rotation: Rotation) {
     this.rotation = rotation;
@@ -56,14 +56,14 @@ export class OldLogFiles {
   }
 
   /** Deletes and compresses old files as configured. Failures are retried after the next rotation. */
-  tidy(nowMs = Date.now()): Promise<void> {
+  prune(nowMs = Date.now()): Promise<void> {
     const { filesMax, daysMax, compress } = this.rotation;
     if (filesMax > 0 || daysMax > 0 || compress)
-      this.#tidying = this.#tidying.then(() => this.#tidy(nowMs)).catch(() => {});
-    return this.#tidying;
+      this.#pruning = this.#pruning.then(() => this.#prune(nowMs)).catch(() => {});
+    return this.#pruning;
   }
 
-  async #tidy(nowMs: number): Promise<void> {
+  async #prune(nowMs: number): Promise<void> {
     const { filesMax, daysMax, compress } = this.rotation;
     const files = await this.#list();
     // A file and its compressed copy count as one.

@@ -22,12 +22,12 @@ export interface LogSettings {
 /** Throws if an output cannot be opened. */
 export function openLogger({ level, format, outputs, rotation }: LogSettings): LineLogger {
   const sinks = outputs.map((output) => {
-    const losses = new DroppedLines((loss) => log.warn('lost log lines', { output, ...loss }));
-    if (output === 'stderr' || output === 'stdout') return standardSink(output, losses);
-    if (output === journalOutput) return new Journal(standardSink('stderr', losses), losses);
+    const dropped = new DroppedLines((loss) => log.warn('lost log lines', { output, ...loss }));
+    if (output === 'stderr' || output === 'stdout') return standardSink(output, dropped);
+    if (output === journalOutput) return new Journal(standardSink('stderr', dropped), dropped);
     const old = rotation && new OldLogFiles(output, rotation);
-    const failed = (error: string) => log.warn('failed to rotate the log file', { output, error });
-    return new LogWriter(new LogFile(output, old, failed), losses);
+    const onError = (error: string) => log.warn('failed to rotate the log file', { output, error });
+    return new LogWriter(new LogFile(output, old, onError), dropped);
   });
   const log = LineLogger.to(sinks, level, format);
   if (sinks.some(({ flush }) => flush !== undefined)) process.on('exit', () => log.flush());
@@ -37,16 +37,16 @@ export function openLogger({ level, format, outputs, rotation }: LogSettings): L
 /** All loggers of a process share these, so that their lines keep their order. */
 const standardSinks = new Map<string, Sink>();
 
-function standardSink(name: 'stderr' | 'stdout', losses: DroppedLines): Sink {
-  const sink = standardSinks.get(name) ?? openStandard(name, losses);
+function standardSink(name: 'stderr' | 'stdout', dropped: DroppedLines): Sink {
+  const sink = standardSinks.get(name) ?? openStandard(name, dropped);
   standardSinks.set(name, sink);
   return sink;
 }
 
-export function openStandard(name: 'stderr' | 'stdout', losses: DroppedLines): Sink {
+export function openStandard(name: 'stderr' | 'stdout', dropped: DroppedLines): Sink {
   const fd = name === 'stdout' ? 1 : 2;
   const stats = fstatSync(fd);
   // Node would write to a file synchronously.
-  if (stats.isFile()) return new LogWriter({ fd, size: stats.size }, losses);
-  return new LogStream(process[name], losses);
+  if (stats.isFile()) return new LogWriter({ fd, size: stats.size }, dropped);
+  return new LogStream(process[name], dropped);
 }

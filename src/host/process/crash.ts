@@ -13,7 +13,7 @@ import { reportFailure } from './failure.js';
 /** Exit code of a Go program that panics. */
 const panicExitCode = 2;
 
-function adviceOn(cause: unknown): string {
+function adviceFor(cause: unknown): string {
   if (cause instanceof DiskFailure) return 'check the disk, and start again; see docs/how-to/recovery.md';
   if (isBug(cause)) return 'if the next start also crashes, start with --plain-index; see docs/how-to/recovery.md';
   return 'start again, and report this error with its stack if it returns';
@@ -32,7 +32,7 @@ export function exitWithPanic(log: LineLogger, cause: unknown, origin: string): 
       level: 'fatal',
       msg: 'panic: the server cannot continue',
       fields: { error, origin, ...(stack !== undefined && { stack }) },
-      whatToDo: adviceOn(cause),
+      whatToDo: adviceFor(cause),
     });
   } finally {
     process.exit(cause instanceof DiskFailure ? diskFailedExitCode : panicExitCode);

@@ -1,6 +1,6 @@
 /** Records how long the garbage collector stops the process. */
 import { constants, type PerformanceEntry, PerformanceObserver, performance } from 'node:perf_hooks';
-import { doubling, HistogramsBy } from '../../base/histogram.js';
+import { exponentialBuckets, HistogramVec } from '../../base/histogram.js';
 
 /** `minor` collects young objects, `major` all, and `incremental` is a step of a major collection. */
 export type CollectionKind = 'minor' | 'major' | 'incremental' | 'weak';
@@ -29,7 +29,7 @@ export interface Pause {
 const recentMax = 256;
 
 export class GarbageCollections {
-  readonly seconds = new HistogramsBy<CollectionKind>(doubling(0.0001, 14));
+  readonly seconds = new HistogramVec<CollectionKind>(exponentialBuckets(0.0001, 14));
   count = 0;
   totalMs = 0;
   /** A ring buffer of recent pauses. Pause `i` is at `i % recentMax`. */

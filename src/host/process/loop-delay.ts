@@ -6,7 +6,7 @@
  * 99th percentile of this histogram is what one in a hundred requests had to wait.
  */
 import { performance } from 'node:perf_hooks';
-import { doubling, Histogram } from '../../base/histogram.js';
+import { exponentialBuckets, Histogram } from '../../base/histogram.js';
 import { IdleTicker } from '../../net/idle-ticker.js';
 
 const busyMs = 20;
@@ -15,7 +15,7 @@ const idleMs = 200;
 const busyShare = 0.1;
 
 export class LoopDelay {
-  readonly seconds = new Histogram(doubling(0.001, 14));
+  readonly seconds = new Histogram(exponentialBuckets(0.001, 14));
   readonly #ticker = new IdleTicker({ busyMs, idleMs }, () => this.#fired(performance.now()));
   #firedMs = performance.now();
   #waitedMs = performance.nodeTiming.idleTime;

@@ -16,14 +16,14 @@ type Read = (path: string) => string;
 
 export function memoryLimitBytes(read: Read = readOrEmpty, machineBytes = totalmem()): number {
   // An unlimited group reports "max" in cgroup v2, and a huge number in v1.
-  const limits = limitFiles(read('/proc/self/cgroup')).map((path) => limitIn(read(path)));
+  const limits = limitFiles(read('/proc/self/cgroup')).map((path) => parseLimit(read(path)));
   return Math.min(machineBytes, ...limits.filter((bytes) => bytes > 0));
 }
 
 /** The memory that all processes leave for the page cache, on the machine and under each limit of this one. */
 export function pageCacheBytes(read: Read = readOrEmpty, availableBytes = freemem()): number {
   const unused = limitFiles(read('/proc/self/cgroup')).map((path) => {
-    const limitBytes = limitIn(read(path));
+    const limitBytes = parseLimit(read(path));
     // The statistics of a large group are slow to read, so those without a limit are skipped.
     if (!(limitBytes > 0 && Number.isSafeInteger(limitBytes))) return availableBytes;
     const [, usedBytes = 0] = /^(?:anon|total_rss) (\d+)$/m.exec(read(`${posix.dirname(path)}/memory.stat`)) ?? [];
@@ -33,11 +33,11 @@ export function pageCacheBytes(read: Read = readOrEmpty, availableBytes = freeme
 }
 
 /** Returns a function for the present limit, which Kubernetes and systemd can change in place. It is cheap to call. */
-export const followedMemoryLimit = (): (() => number) => followed(memoryLimitBytes);
+export const trackMemoryLimit = (): (() => number) => cached(memoryLimitBytes);
 
 /** The same for the page cache, within what this process leaves of a limit of its own. */
-export function followedPageCache(limitBytes: () => number): () => number {
-  return followed(() => {
+export function trackPageCache(limitBytes: () => number): () => number {
+  return cached(() => {
     try {
       return Math.min(pageCacheBytes(), limitBytes() - process.memoryUsage.rss());
     } catch {
@@ -48,11 +48,11 @@ export function followedPageCache(limitBytes: () => number): () => number {
 }
 
 /** Returns a function for the memory that a proxy's connections may take: as much as those of a member without data. */
-export function followedConnectionBytes(): () => number {
-  return followed(() => connectionBytesOf(memoryPlanOf({ memoryLimitBytes: memoryLimitBytes() })));
+export function trackConnectionBytes(): () => number {
+  return cached(() => connectionBytesOf(memoryPlanOf({ memoryLimitBytes: memoryLimitBytes() })));
 }
 
-function followed(measure: () => number): () => number {
+function cached(measure: () => number): () => number {
   let [bytes, readMs] = [0, Number.NEGATIVE_INFINITY];
   return () => {
     if (performance.now() - readMs >= rereadMs) [bytes, readMs] = [measure(), performance.now()];
@@ -61,23 +61,23 @@ function followed(measure: () => number): () => number {
 }
 
 /** In version 1, only `memory.stat` shows the limit of a parent that the container does not see. */
-const limitIn = (text: string): number => Number(/^hierarchical_memory_limit (\d+)$/m.exec(text)?.[1] ?? text);
+const parseLimit = (text: string): number => Number(/^hierarchical_memory_limit (\d+)$/m.exec(text)?.[1] ?? text);
 
 /** `groups` has lines such as `4:memory:/docker/1f2e` in version 1, and `0::/system.slice/quorate.service` in version 2. */
 function limitFiles(groups: string): string[] {
   const [, v1] = /^\d+:(?:[^:\n]*,)?memory(?:,[^:\n]*)?:(.*)$/m.exec(groups) ?? [];
   if (v1 !== undefined) {
-    const visible = lineage('/sys/fs/cgroup/memory', v1);
+    const visible = cgroupDirs('/sys/fs/cgroup/memory', v1);
     return [...visible.map((group) => `${group}/memory.limit_in_bytes`), `${visible[0]}/memory.stat`];
   }
   const [, v2] = /^0::(.*)$/m.exec(groups) ?? [];
   if (v2 === undefined) return [];
   // Treat `memory.high` as a limit, because above it the kernel throttles the process until it is unusable.
-  return lineage('/sys/fs/cgroup', v2).flatMap((group) => [`${group}/memory.max`, `${group}/memory.high`]);
+  return cgroupDirs('/sys/fs/cgroup', v2).flatMap((group) => [`${group}/memory.max`, `${group}/memory.high`]);
 }
 
 /** The directories of a cgroup and its ancestors. A container often sees only its own group, at the mount point. */
-function lineage(mountPoint: string, group: string): string[] {
+function cgroupDirs(mountPoint: string, group: string): string[] {
   const names = group.split('/').filter((name) => name !== '');
   return [mountPoint, ...names.map((_, i) => [mountPoint, ...names.slice(0, i + 1)].join('/'))];
 }

@@ -6,7 +6,7 @@
  */
 import { channel } from 'node:diagnostics_channel';
 import { getSystemErrorName } from 'node:util';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
 import { loadKoffi } from '../../disk/native-packages.js';
 import { progressChannel } from '../../disk/progress-channel.js';
@@ -55,7 +55,7 @@ function send(address: string, message: string): string | undefined {
     sendTo ??= openDatagramSocket();
     return sendTo(address, message);
   } catch (cause) {
-    return faultText(cause);
+    return errorText(cause);
   }
 }
 

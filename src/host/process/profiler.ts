@@ -49,7 +49,7 @@ export class V8Profiler implements Profiler {
       session.post('Profiler.stop', (error, { profile }) => {
         check(error === null, 'the profiler has been started');
         const { samples = [], timeDeltas = [] } = profile;
-        done({ ...profile, samples, timeDeltas, nodes: profile.nodes.map((node) => this.#named(node)) });
+        done({ ...profile, samples, timeDeltas, nodes: profile.nodes.map((node) => this.#withSource(node)) });
       });
       session.disconnect();
     };
@@ -64,8 +64,8 @@ export class V8Profiler implements Profiler {
       head = profile.head;
     });
     check(head !== undefined, 'heap sampling has been running since startup');
-    const named = (node: HeapNode): HeapNode => ({ ...this.#named(node), children: node.children.map(named) });
-    return { head: named(head) };
+    const resolve = (node: HeapNode): HeapNode => ({ ...this.#withSource(node), children: node.children.map(resolve) });
+    return { head: resolve(head) };
   }
 
   sendHeapSnapshot(exchange: Exchange): Receiver {
@@ -75,10 +75,10 @@ export class V8Profiler implements Profiler {
       if (!exchange.writable) snapshot.pause();
     });
     snapshot.on('end', () => exchange.end());
-    return { drained: () => snapshot.resume(), gone: () => snapshot.destroy() };
+    return { drained: () => snapshot.resume(), canceled: () => snapshot.destroy() };
   }
 
-  #named<Node extends { readonly callFrame: CallFrame }>(node: Node): Node {
+  #withSource<Node extends { readonly callFrame: CallFrame }>(node: Node): Node {
     return { ...node, callFrame: { ...node.callFrame, ...this.#sourceOf(node.callFrame) } };
   }
 }

@@ -14,7 +14,7 @@ import type { Logger } from '../../base/logger.js';
 const goNames = { SIGINT: 'interrupt', SIGTERM: 'terminated', SIGBREAK: 'interrupt', SIGHUP: 'terminated' } as const;
 
 type Signal = keyof typeof goNames;
-const exitAnywayMs = 1000;
+const forceExitMs = 1000;
 
 const isWindows = (): boolean => process.platform === 'win32';
 /** The exit code that a shell reports for a process killed by `signal`. */
@@ -28,7 +28,7 @@ export function stopOnSignals(log: Logger, stop: () => Promise<void>): void {
     for (const each of signals) process.off(each, handle);
     log.info('received signal; shutting down', { signal: goNames[signal] });
     stop().then(
-      () => endBy(signal),
+      () => exitWith(signal),
       (cause: unknown) => {
         log.error('failed to shut down gracefully', { error: cause instanceof Error ? cause.message : String(cause) });
         process.exit(1);
@@ -70,10 +70,10 @@ export function raise(signal: Signal): void {
   else if (!process.emit(signal, signal)) process.exit(exitCodeOf(signal));
 }
 
-function endBy(signal: Signal): void {
+function exitWith(signal: Signal): void {
   // PID 1 in a container ignores signals that it has no handler for, so exit explicitly.
   if (process.pid === 1) process.exit(0);
   process.removeAllListeners(signal);
   raise(signal);
-  setTimeout(() => process.exit(exitCodeOf(signal)), exitAnywayMs);
+  setTimeout(() => process.exit(exitCodeOf(signal)), forceExitMs);
 }

@@ -6,7 +6,7 @@ import { Unservable } from '../../base/unservable.js';
 import { DamagedFile } from '../../disk/damage.js';
 import { DiskFull } from '../../disk/space/room.js';
 import type { RepairDirectory } from '../../member/damage/directory.js';
-import type { Ending } from '../../member/lifecycle/lifecycle.js';
+import type { StopReason } from '../../member/lifecycle/lifecycle.js';
 import { conflictAdvice } from '../../member/repair/conflict-alarm.js';
 import { damageAdvice } from '../../wire/wal/open.js';
 
@@ -27,16 +27,16 @@ function adviceWithoutRepair({ options: { memberFolder, walDir } }: RepairDirect
   return `${damageAdvice}, or save what can still be read with \`${rescue}\`; see docs/how-to/recovery.md`;
 }
 
-interface Circumstances {
+interface ExitContext {
   readonly directory: RepairDirectory | undefined;
   readonly autoRepair: boolean;
   readonly hasServer: boolean;
 }
 
 /** Returns the error that a member exits with, or undefined for a clean exit. */
-export function failureOf(ending: Ending, { directory, autoRepair, hasServer }: Circumstances): unknown {
-  switch (ending.why) {
-    case 'asked':
+export function failureOf(ending: StopReason, { directory, autoRepair, hasServer }: ExitContext): unknown {
+  switch (ending.kind) {
+    case 'requested':
       return undefined;
     case 'removed': {
       const why = 'the member has been permanently removed from the cluster while it was halted';

@@ -1,15 +1,15 @@
 /** Records in the repair status why a peer's database could not be stored. */
 
 import type { DiskCounters } from '../../base/counters.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
 import type { Io } from '../../disk/io.js';
 import { makeDurableFolders } from '../../disk/make-folders.js';
 import { nodeIo } from '../../disk/node-io.js';
 import { ReceivedDatabase } from '../../disk/received-database.js';
-import { saysDiskFull } from '../../disk/space/room.js';
-import type { DatabaseIntake } from '../../disk/storage.js';
-import { type FileIntake, IncomingFiles } from '../../disk/transfer/incoming-files.js';
+import { isDiskFullText } from '../../disk/space/room.js';
+import type { DatabaseReceiver } from '../../disk/storage.js';
+import { type FileReceiver, IncomingFiles } from '../../disk/transfer/incoming-files.js';
 import { freeBytesOf } from '../../disk/values/held-files.js';
 import type { RepairDirectory } from '../../member/damage/directory.js';
 import { snapFolderIn } from '../../member/damage/replacement.js';
@@ -17,48 +17,48 @@ import { noSpaceFailure } from '../../member/damage/status.js';
 import type { SnapshotStore } from '../../net/peers/peer-setup.js';
 
 /** Smaller changes in free space are ignored, because other programs can cause them. */
-const notableBytes = 1 << 20;
+const freedBytesMin = 1 << 20;
 
-/** Returns `intake` itself unless a repair is under way. */
-export function reportingIntake(
-  intake: DatabaseIntake,
+/** Returns `receiver` itself unless a repair is under way. */
+export function reportingReceiver(
+  receiver: DatabaseReceiver,
   directory: RepairDirectory | undefined,
   io = nodeIo,
-): DatabaseIntake {
-  if (directory?.progress.isActive !== true) return intake;
+): DatabaseReceiver {
+  if (directory?.progress.isActive !== true) return receiver;
   const { progress, options } = directory;
   const freeBytes = freeBytesOf(snapFolderIn(options), io);
   // Keep reporting the failure until noticeably more space is free.
-  if (freeBytes > (progress.status?.freeBytes ?? 0) + notableBytes) progress.unblocked();
-  const note = (failed: string) =>
-    progress.blocked(saysDiskFull(failed) ? noSpaceFailure : 'the received database was refused', freeBytes);
+  if (freeBytes > (progress.status?.freeBytes ?? 0) + freedBytesMin) progress.unblocked();
+  const report = (error: string) =>
+    progress.blocked(isDiskFullText(error) ? noSpaceFailure : 'the received database was refused', freeBytes);
   return {
-    write: (piece, written) =>
-      intake.write(piece, (failed) => {
-        if (failed !== undefined) note(failed);
-        written(failed);
+    write: (piece, done) =>
+      receiver.write(piece, (error) => {
+        if (error !== undefined) report(error);
+        done(error);
       }),
-    finish: (kept) =>
-      intake.finish((failed) => {
-        if (failed === undefined) progress.unblocked();
-        else note(failed);
-        kept(failed);
+    finish: (done) =>
+      receiver.finish((error) => {
+        if (error === undefined) progress.unblocked();
+        else report(error);
+        done(error);
       }),
-    abort: () => intake.abort(),
+    abort: () => receiver.abort(),
   };
 }
 
-export interface RebuildParts {
+export interface RebuildDeps {
   readonly io: Io;
   readonly directory: RepairDirectory;
   readonly counters: DiskCounters;
 }
 
-export function haltedSnapshotStore(parts: RebuildParts): SnapshotStore {
-  const { io, directory } = parts;
+export function haltedSnapshotStore(deps: RebuildDeps): SnapshotStore {
+  const { io, directory } = deps;
   return {
-    receiveDatabase: (index, transfer) => rebuildIntake(parts, index, transfer),
-    receiveFiles: () => rebuildFileIntake(parts),
+    receiveDatabase: (index, transfer) => rebuildReceiver(deps, index, transfer),
+    receiveFiles: () => rebuildFileReceiver(deps),
     removeFiles() {
       if (directory.progress.status?.phase === 'receiving')
         IncomingFiles.in(io, snapFolderIn(directory.options)).remove();
@@ -67,78 +67,78 @@ export function haltedSnapshotStore(parts: RebuildParts): SnapshotStore {
 }
 
 /** Receives a database while the server is halted. It accepts only a database that the member has requested. */
-function rebuildIntake(parts: RebuildParts, index: number, transfer?: string): DatabaseIntake {
-  const { io, directory } = parts;
+function rebuildReceiver(deps: RebuildDeps, index: number, transfer?: string): DatabaseReceiver {
+  const { io, directory } = deps;
   if (directory.progress.status?.phase === 'receiving')
-    return reportingIntake(countedIntake(parts, index, transfer), directory, io);
-  const refusal = 'this member has halted';
+    return reportingReceiver(countingReceiver(deps, index, transfer), directory, io);
+  const error = 'this member has halted';
   return {
-    write: (_piece, written) => void io.nextTurn().then(() => written(refusal)),
-    finish: (kept) => void io.nextTurn().then(() => kept(refusal)),
+    write: (_piece, done) => void io.nextTurn().then(() => done(error)),
+    finish: (done) => void io.nextTurn().then(() => done(error)),
     abort() {},
   };
 }
 
-function countedIntake(
-  { io, counters, directory: { options, progress } }: RebuildParts,
+function countingReceiver(
+  { io, counters, directory: { options, progress } }: RebuildDeps,
   index: number,
   transfer?: string,
-): DatabaseIntake {
+): DatabaseReceiver {
   makeDurableFolders(snapFolderIn(options), io);
-  const intake = new ReceivedDatabase(snapFolderIn(options), index, { io, counters }, transfer);
+  const receiver = new ReceivedDatabase(snapFolderIn(options), index, { io, counters }, transfer);
   // An earlier snapshot of this index may be the damaged one.
-  intake.displacesEarlier = true;
+  receiver.replacesExisting = true;
   let receivedBytes = 0;
   return {
-    write(piece, written) {
+    write(piece, done) {
       receivedBytes += piece.length;
       if (transfer === undefined) progress.update({ receivedBytes });
-      intake.write(piece, written);
+      receiver.write(piece, done);
     },
-    finish(kept) {
+    finish(done) {
       // The damaged files are replaced only if there is enough space for the new values beside them.
       const free = freeBytesOf(snapFolderIn(options), io);
-      if (free >= receivedBytes) return intake.finish(kept);
-      intake.abort();
-      kept(
+      if (free >= receivedBytes) return receiver.finish(done);
+      receiver.abort();
+      done(
         `no space left on device: the new values need ${printBytes(receivedBytes)}, but ${printBytes(free)} is free`,
       );
     },
-    abort: () => intake.abort(),
+    abort: () => receiver.abort(),
   };
 }
 
-/** Like `rebuildIntake`, but for the files that are transferred before the database. */
-function rebuildFileIntake({ io, directory }: RebuildParts): FileIntake | undefined {
+/** Like `rebuildReceiver`, but for the files that are transferred before the database. */
+function rebuildFileReceiver({ io, directory }: RebuildDeps): FileReceiver | undefined {
   if (directory.progress.status?.phase !== 'receiving') return undefined;
   makeDurableFolders(snapFolderIn(directory.options), io);
-  return reportingFileIntake(IncomingFiles.in(io, snapFolderIn(directory.options)), directory, io);
+  return reportingFileReceiver(IncomingFiles.in(io, snapFolderIn(directory.options)), directory, io);
 }
 
-export function reportingFileIntake(
-  intake: FileIntake | undefined,
+export function reportingFileReceiver(
+  receiver: FileReceiver | undefined,
   directory: RepairDirectory | undefined,
   io = nodeIo,
-): FileIntake | undefined {
-  if (intake === undefined || directory?.progress.isActive !== true) return intake;
+): FileReceiver | undefined {
+  if (receiver === undefined || directory?.progress.isActive !== true) return receiver;
   const { progress, options } = directory;
-  const note = (cause: unknown) => {
-    if (saysDiskFull(faultText(cause))) progress.blocked(noSpaceFailure, freeBytesOf(snapFolderIn(options), io));
+  const report = (cause: unknown) => {
+    if (isDiskFullText(errorText(cause))) progress.blocked(noSpaceFailure, freeBytesOf(snapFolderIn(options), io));
     throw cause;
   };
   const count = (bytes: number) => progress.update({ receivedBytes: (progress.status?.receivedBytes ?? 0) + bytes });
   return {
     async begin(lengths) {
-      const begun = await intake.begin(lengths).catch(note);
+      const result = await receiver.begin(lengths).catch(report);
       progress.unblocked();
       progress.update({ receivedBytes: 0 });
-      return begun;
+      return result;
     },
-    write: (place, bytes) => intake.write(place, bytes).then(() => count(bytes.length), note),
+    write: (place, bytes) => receiver.write(place, bytes).then(() => count(bytes.length), report),
     async has(place, length, hash) {
-      const isThere = await intake.has(place, length, hash);
-      if (isThere) count(length);
-      return isThere;
+      const exists = await receiver.has(place, length, hash);
+      if (exists) count(length);
+      return exists;
     },
   };
 }

@@ -50,7 +50,7 @@ test('CVE-2020-15112', async () => {
   const { index, term } = entries.at(-1) ?? { index: 0, term: 0 };
   const damaged = readFileSync(segment);
   const writer = new Writer();
-  new WalEncoder(checksum, tail.sum).entry(writer, { type: 0, term, index: index + 2, data: noBytes });
+  new WalEncoder(checksum, tail.crc).entry(writer, { type: 0, term, index: index + 2, data: noBytes });
   damaged.set(writer.bytes.subarray(0, writer.at), tail.offset);
   writeFileSync(segment, damaged);
   await rejects(

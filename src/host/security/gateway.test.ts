@@ -30,7 +30,7 @@ async function gatewayOn(host: string, descriptorsMax = 0): Promise<TcpGateway> 
   return gateway;
 }
 
-const at = (host: string, port: number): Endpoint => ({ host, port, priority: 0, weight: 0, needsProof: false });
+const at = (host: string, port: number): Endpoint => ({ host, port, priority: 0, weight: 0, mustVerify: false });
 
 /** Says hello to a port, and returns the answer. */
 async function greet(port: number): Promise<string> {
@@ -46,7 +46,7 @@ async function greet(port: number): Promise<string> {
 const sockets = () => process.getActiveResourcesInfo().filter((name) => name === 'TCPSocketWrap').length;
 
 /** Starts the program with these flags, and returns its exit code and what it prints. */
-async function refusal(...flags: readonly string[]): Promise<readonly [number, string]> {
+async function startError(...flags: readonly string[]): Promise<readonly [number, string]> {
   let printed = '';
   const out = (text: string) => {
     printed += text;
@@ -66,9 +66,9 @@ test('CVE-2020-15114: at the start', async () => {
   ];
   for (const listen of ['127.0.0.1', '0.0.0.0'])
     for (const endpoint of endpoints) {
-      const [code, why] = await refusal(`--listen-addr=${listen}:${port}`, `--endpoints=127.0.0.1:1,${endpoint}`);
+      const [code, reason] = await startError(`--listen-addr=${listen}:${port}`, `--endpoints=127.0.0.1:1,${endpoint}`);
       equal(code, 1);
-      match(why, /^SRV or endpoint \(.*\) should not resolve to the gateway listen addr \(.*\)\n$/);
+      match(reason, /^SRV or endpoint \(.*\) should not resolve to the gateway listen addr \(.*\)\n$/);
     }
 });
 
@@ -82,7 +82,7 @@ test('CVE-2020-15114: while it runs', async () => {
     const dns = new Resolver();
     dns.setServers([nameServer.address]);
     const srv = new SrvEndpoints({ domain: 'loop.test', srvName: '', isInsecure: true, log, dns });
-    const bySrv = (await srv.look()) ?? [];
+    const bySrv = (await srv.lookUp()) ?? [];
     for (const loop of [at('127.0.0.1', port), at('localhost', port), at('::ffff:127.0.0.1', port), ...bySrv]) {
       log.lines.length = 0;
       await gateway.use([{ ...loop, priority: 0 }]);
@@ -115,7 +115,7 @@ test('CVE-2020-15136: endpoints of flags need certificates too', () => {
       ]),
     );
   const safe = read('https://a:1,b:2');
-  deepEqual(safe.ok && safe.value.endpoints.map(({ needsProof }) => needsProof), [true, true]);
-  const why = '"http://a:1" is insecure, and --trusted-ca-file requires a certificate';
-  deepEqual(read('http://a:1'), { ok: false, why });
+  deepEqual(safe.ok && safe.value.endpoints.map(({ mustVerify: needsProof }) => needsProof), [true, true]);
+  const reason = '"http://a:1" is insecure, and --trusted-ca-file requires a certificate';
+  deepEqual(read('http://a:1'), { ok: false, why: reason });
 });

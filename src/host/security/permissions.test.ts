@@ -40,15 +40,15 @@ async function done<Method extends DescMethod>(
   fields: MessageInitShape<Method['input']>,
 ) {
   const call = client.call(method, fields);
-  equal(await call.refusal, '', method.name);
-  return call.answer(1);
+  equal(await call.rejection, '', method.name);
+  return call.response(1);
 }
 
-const refused = <Method extends DescMethod>(
+const expectDenied = <Method extends DescMethod>(
   client: UserClient,
   method: Method,
   fields: MessageInitShape<Method['input']>,
-) => client.call(method, fields).refusal;
+) => client.call(method, fields).rejection;
 
 before(async () => {
   member = await startMember();
@@ -97,8 +97,8 @@ test('CVE-2026-33413', async () => {
     [Lease.method.leaseLeases, {}, denied],
     [KV.method.compact, { revision: 3n }, denied],
   ] as const) {
-    equal(await refused<DescMethod>(stranger, method, fields), nobody, method.name);
-    equal(await refused<DescMethod>(ada, method, fields), ofAda, method.name);
+    equal(await expectDenied<DescMethod>(stranger, method, fields), nobody, method.name);
+    equal(await expectDenied<DescMethod>(ada, method, fields), ofAda, method.name);
   }
   equal((await done(root, Maintenance.method.alarm, {})).alarms.length, 0);
   await done(root, KV.method.range, { key: secret, revision: 2n });
@@ -122,10 +122,10 @@ test('CVE-2026-33343', async () => {
     { request: { case: 'requestDeleteRange', value: { key: secret } } },
   ];
   for (const operation of operations)
-    for (const depth of [0, 1, 2, 5]) equal(await refused(ada, KV.method.txn, nested(operation, depth)), denied);
+    for (const depth of [0, 1, 2, 5]) equal(await expectDenied(ada, KV.method.txn, nested(operation, depth)), denied);
   const compare = [{ key: secret }];
   const inner = { request: { case: 'requestTxn' as const, value: { compare } } };
-  equal(await refused(ada, KV.method.txn, { success: [inner] }), denied, 'a comparison also reads');
+  equal(await expectDenied(ada, KV.method.txn, { success: [inner] }), denied, 'a comparison also reads');
   await checkTreasure();
 });
 
@@ -136,12 +136,15 @@ test('CVE-2026-44283', async () => {
     { key: inbox, prevKv: true },
     { key: inbox, lease: ofRoot },
   ]) {
-    equal(await refused(ada, KV.method.put, put), denied);
+    equal(await expectDenied(ada, KV.method.put, put), denied);
     for (const depth of [0, 1, 2])
-      equal(await refused(ada, KV.method.txn, nested({ request: { case: 'requestPut', value: put } }, depth)), denied);
+      equal(
+        await expectDenied(ada, KV.method.txn, nested({ request: { case: 'requestPut', value: put } }, depth)),
+        denied,
+      );
   }
-  equal(await refused(ada, KV.method.deleteRange, { key: inbox, prevKv: true }), denied);
-  equal(await refused(ada, KV.method.put, { key: inbox, value: utf8('a letter of ada') }), '');
+  equal(await expectDenied(ada, KV.method.deleteRange, { key: inbox, prevKv: true }), denied);
+  equal(await expectDenied(ada, KV.method.put, { key: inbox, value: utf8('a letter of ada') }), '');
 });
 
 // A watch without an end was checked like a watch of its first key, so it received all keys after that one.
@@ -150,21 +153,21 @@ test('GHSA-xg4h-6gfc-h4m8', async () => {
   const watch = (range: { key: Uint8Array; rangeEnd?: Uint8Array }) =>
     ada.call(Watch.method.watch, { requestUnion: { case: 'createRequest', value: { ...range, startRevision: 1n } } });
   for (const range of [endless, { key: open, rangeEnd: utf8('opeo') }, { key: open, rangeEnd: utf8('z') }]) {
-    const { created, canceled, cancelReason } = await watch(range).answer(1);
+    const { created, canceled, cancelReason } = await watch(range).response(1);
     deepEqual([created, canceled], [true, true]);
     match(cancelReason, /permission denied$/);
   }
-  equal((await watch({ key: open }).answer(1)).canceled, false);
-  equal(await refused(ada, KV.method.range, endless), denied);
-  equal(await refused(ada, KV.method.rangeStream, endless), denied);
-  equal(await refused(ada, KV.method.deleteRange, { ...endless, key: inbox }), denied);
+  equal((await watch({ key: open }).response(1)).canceled, false);
+  equal(await expectDenied(ada, KV.method.range, endless), denied);
+  equal(await expectDenied(ada, KV.method.rangeStream, endless), denied);
+  equal(await expectDenied(ada, KV.method.deleteRange, { ...endless, key: inbox }), denied);
 });
 
 // LeaseTimeToLive revealed a lease's keys to users who may not read them.
 test('CVE-2023-32082', async () => {
-  const asked = { ID: ofRoot, keys: true };
-  equal(await refused(ada, Lease.method.leaseTimeToLive, asked), denied);
-  deepEqual((await done(root, Lease.method.leaseTimeToLive, asked)).keys.map(text), ['secret']);
+  const request = { ID: ofRoot, keys: true };
+  equal(await expectDenied(ada, Lease.method.leaseTimeToLive, request), denied);
+  deepEqual((await done(root, Lease.method.leaseTimeToLive, request)).keys.map(text), ['secret']);
   deepEqual((await done(ada, Lease.method.leaseTimeToLive, { ID: ofRoot })).keys, []);
 });
 
@@ -179,10 +182,10 @@ test('CVE-2026-33186', async () => {
 test('etcd#22386', async () => {
   const alarm = { alarm: AlarmType.NOSPACE, memberID: 1n };
   await done(root, Maintenance.method.alarm, { ...alarm, action: AlarmAction.ACTIVATE });
-  equal(await refused(ada, KV.method.put, { key: inbox }), 'etcdserver: mvcc: database space exceeded');
-  equal(await refused(ada, Auth.method.authDisable, {}), denied);
-  equal(await refused(ada, KV.method.deleteRange, { key: secret }), denied);
-  equal(await refused(ada, Lease.method.leaseRevoke, { ID: ofRoot }), denied);
+  equal(await expectDenied(ada, KV.method.put, { key: inbox }), 'etcdserver: mvcc: database space exceeded');
+  equal(await expectDenied(ada, Auth.method.authDisable, {}), denied);
+  equal(await expectDenied(ada, KV.method.deleteRange, { key: secret }), denied);
+  equal(await expectDenied(ada, Lease.method.leaseRevoke, { ID: ofRoot }), denied);
   await done(root, Maintenance.method.alarm, { ...alarm, action: AlarmAction.DEACTIVATE });
   await checkTreasure();
 });
@@ -192,7 +195,7 @@ const wrongPassword = 'etcdserver: authentication failed, invalid user ID or pas
 test('an unknown user costs an attacker as much work as a wrong password', async (t) => {
   const sent = t.mock.method(Worker.prototype, 'postMessage');
   for (const name of ['root', 'nobody'])
-    equal(await refused(stranger, Auth.method.authenticate, { name, password: 'x' }), wrongPassword);
+    equal(await expectDenied(stranger, Auth.method.authenticate, { name, password: 'x' }), wrongPassword);
   const work = sent.mock.calls.map(({ arguments: [task] }) => task as PasswordTask);
   const costs = work.map((task) => task.kind === 'check' && Number(task.hash.split('$')[2]));
   deepEqual(costs, [10, 10]);
@@ -202,7 +205,7 @@ test('an unknown user costs an attacker as much work as a wrong password', async
 // a host that tries too many at a time is refused. This test is the last one, because the others would wait for it.
 test('CVE-2020-15115', async () => {
   const guesses = Array.from({ length: 5200 }, (_, i) =>
-    refused(stranger, Auth.method.authenticate, { name: 'root', password: String.fromCharCode(32 + i) }),
+    expectDenied(stranger, Auth.method.authenticate, { name: 'root', password: String.fromCharCode(32 + i) }),
   );
-  for (const answer of await Promise.all(guesses.slice(5150))) equal(answer, 'etcdserver: too many requests');
+  for (const response of await Promise.all(guesses.slice(5150))) equal(response, 'etcdserver: too many requests');
 });

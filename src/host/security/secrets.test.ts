@@ -25,30 +25,30 @@ const { authenticate, authEnable, userAdd, userChangePassword, userDelete, userG
 async function useUsers(url: string): Promise<{ tokens: string[]; errors: string[] }> {
   using stranger = await UserClient.dial(url);
   const errors = [
-    await stranger.call(userAdd, { name: 'root', password: first }).refusal,
-    await stranger.call(userGrantRole, { user: 'root', role: 'root' }).refusal,
-    await stranger.call(authEnable, {}).refusal,
-    await stranger.call(authenticate, { name: 'root', password: wrong }).refusal,
-    await stranger.call(authenticate, { name: 'nobody', password: wrong }).refusal,
+    await stranger.call(userAdd, { name: 'root', password: first }).rejection,
+    await stranger.call(userGrantRole, { user: 'root', role: 'root' }).rejection,
+    await stranger.call(authEnable, {}).rejection,
+    await stranger.call(authenticate, { name: 'root', password: wrong }).rejection,
+    await stranger.call(authenticate, { name: 'nobody', password: wrong }).rejection,
   ];
   using root = await UserClient.login(url, 'root', first);
   using forger = await UserClient.dial(url, 'hunter2-forged.77');
   errors.push(
-    await root.call(userAdd, { name: 'root', password: second }).refusal,
-    await root.call(userAdd, { name: 'ada', password: `${second}${'x'.repeat(72)}` }).refusal,
-    await root.call(userAdd, { name: 'ada', password: first }).refusal,
-    await root.call(userChangePassword, { name: 'nobody', password: second }).refusal,
-    await root.call(userChangePassword, { name: 'ada', password: second }).refusal,
-    await root.call(KV.method.put, { key: utf8('a'), value: utf8(value) }).refusal,
-    await root.call(KV.method.range, { key: utf8('a') }).refusal,
-    await forger.call(KV.method.put, { key: utf8('a'), value: utf8(value) }).refusal,
+    await root.call(userAdd, { name: 'root', password: second }).rejection,
+    await root.call(userAdd, { name: 'ada', password: `${second}${'x'.repeat(72)}` }).rejection,
+    await root.call(userAdd, { name: 'ada', password: first }).rejection,
+    await root.call(userChangePassword, { name: 'nobody', password: second }).rejection,
+    await root.call(userChangePassword, { name: 'ada', password: second }).rejection,
+    await root.call(KV.method.put, { key: utf8('a'), value: utf8(value) }).rejection,
+    await root.call(KV.method.range, { key: utf8('a') }).rejection,
+    await forger.call(KV.method.put, { key: utf8('a'), value: utf8(value) }).rejection,
   );
   using ada = await UserClient.login(url, 'ada', second);
-  errors.push(await ada.call(KV.method.put, { key: utf8('a'), value: utf8(value) }).refusal);
+  errors.push(await ada.call(KV.method.put, { key: utf8('a'), value: utf8(value) }).rejection);
   const watch = { requestUnion: { case: 'createRequest' as const, value: { key: utf8('a') } } };
-  errors.push((await forger.call(Watch.method.watch, watch).answer(1)).cancelReason);
-  errors.push(await root.call(userDelete, { name: 'ada' }).refusal);
-  errors.push(await ada.call(KV.method.put, { key: utf8('a') }).refusal);
+  errors.push((await forger.call(Watch.method.watch, watch).response(1)).cancelReason);
+  errors.push(await root.call(userDelete, { name: 'ada' }).rejection);
+  errors.push(await ada.call(KV.method.put, { key: utf8('a') }).rejection);
   return { tokens: [root.token ?? '', ada.token ?? ''], errors };
 }
 

@@ -13,7 +13,7 @@ import { type Bytes, noBytes, text, utf8 } from '../../base/bytes.js';
 import { Dialer } from '../../client/connection.js';
 import { UnaryClient } from '../../client/unary.js';
 import { Auth, Cluster, KV } from '../../gen/etcdserverpb/rpc_pb.js';
-import { rootRefusal } from '../../http/root-refusal.js';
+import { checkRootAccess } from '../../http/root-refusal.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
 import { Listener } from '../../net/listener.js';
 import { selfSigned } from '../../net/tls/certificate.js';
@@ -39,20 +39,20 @@ const invalidToken = 'etcdserver: invalid auth token';
 async function enableAuth(url: string, ...names: readonly string[]): Promise<void> {
   using setup = await UserClient.dial(url);
   for (const name of names) {
-    equal(await setup.call(userAdd, { name, password: name }).refusal, '');
-    equal(await setup.call(userGrantRole, { user: name, role: root }).refusal, '');
+    equal(await setup.call(userAdd, { name, password: name }).rejection, '');
+    equal(await setup.call(userGrantRole, { user: name, role: root }).rejection, '');
   }
-  equal(await setup.call(authEnable, {}).refusal, '');
+  equal(await setup.call(authEnable, {}).rejection, '');
 }
 
 /** What the owner of a token is told when it manages users, lists members and reads a key. */
-async function refusals(url: string, token: string | undefined): Promise<string[]> {
+async function errors(url: string, token: string | undefined): Promise<string[]> {
   using client = await UserClient.dial(url, token);
   // The client is closed when this function returns.
   return await Promise.all([
-    client.call(userList, {}).refusal,
-    client.call(Cluster.method.memberList, {}).refusal,
-    client.call(KV.method.range, { key: utf8('a') }).refusal,
+    client.call(userList, {}).rejection,
+    client.call(Cluster.method.memberList, {}).rejection,
+    client.call(KV.method.range, { key: utf8('a') }).rejection,
   ]);
 }
 const none = ['', '', ''];
@@ -68,22 +68,22 @@ async function checkReuse(authToken: string, ended: string, afterRestart: readon
     using chief = await UserClient.login(url, root, root);
     using ada = await UserClient.login(url, 'ada', 'ada');
     using eve = await UserClient.login(url, 'eve', 'eve');
-    for (const { token } of [chief, ada, eve]) deepEqual(await refusals(url, token), none);
-    equal(await chief.call(userChangePassword, { name: 'ada', password: 'new' }).refusal, '');
-    deepEqual(await refusals(url, ada.token), all);
-    equal(await chief.call(userDelete, { name: 'eve' }).refusal, '');
-    deepEqual(await refusals(url, eve.token), all);
-    equal(await chief.call(userAdd, { name: 'eve', password: 'eve' }).refusal, '');
-    equal(await chief.call(userGrantRole, { user: 'eve', role: root }).refusal, '');
-    deepEqual(await refusals(url, eve.token), all, 'a new user of the same name is somebody else');
+    for (const { token } of [chief, ada, eve]) deepEqual(await errors(url, token), none);
+    equal(await chief.call(userChangePassword, { name: 'ada', password: 'new' }).rejection, '');
+    deepEqual(await errors(url, ada.token), all);
+    equal(await chief.call(userDelete, { name: 'eve' }).rejection, '');
+    deepEqual(await errors(url, eve.token), all);
+    equal(await chief.call(userAdd, { name: 'eve', password: 'eve' }).rejection, '');
+    equal(await chief.call(userGrantRole, { user: 'eve', role: root }).rejection, '');
+    deepEqual(await errors(url, eve.token), all, 'a new user of the same name is somebody else');
     using again = await UserClient.login(url, 'ada', 'new');
-    deepEqual(await refusals(url, again.token), none);
+    deepEqual(await errors(url, again.token), none);
     tokens.push(ada.token, eve.token, chief.token, again.token);
   }
   await using member = await startMember({ dir, authToken });
   const [ada, eve, chief, again] = tokens;
-  for (const token of [ada, eve, chief]) deepEqual(await refusals(member.clientUrl, token), all);
-  deepEqual(await refusals(member.clientUrl, again), afterRestart);
+  for (const token of [ada, eve, chief]) deepEqual(await errors(member.clientUrl, token), all);
+  deepEqual(await errors(member.clientUrl, again), afterRestart);
 }
 
 test('random tokens used again after a new password, a deletion or a restart', () =>
@@ -109,8 +109,8 @@ test('signed tokens without a signature, or signed with the public key', async (
     `${header}.${claims}`,
     `${confused}.${createHmac('sha256', publicPem).update(confused).digest('base64url')}`,
   ])
-    deepEqual(await refusals(url, forged), [invalidToken, invalidToken, invalidToken]);
-  deepEqual(await refusals(url, chief.token), none);
+    deepEqual(await errors(url, forged), [invalidToken, invalidToken, invalidToken]);
+  deepEqual(await errors(url, chief.token), none);
 });
 
 const validity = { notBefore: new Date('2020-01-01'), notAfter: new Date('2120-01-01') };
@@ -153,21 +153,21 @@ test('CVE-2018-16886', async (t) => {
   const dialer = new Dialer();
   t.after(() => dialer.close());
   const connection = await dialer.dial({ port: Number(new URL(url).port), tls: { ca: testCa.cert, key, cert } });
-  const answerTo = (metadata: readonly { name: string; value: string }[]) =>
+  const responseTo = (metadata: readonly { name: string; value: string }[]) =>
     new Promise<string>((resolve) => {
       const head = new CallHead('/test/WhoAmI', 'localhost', { scheme: 'https', metadata });
       const message = (_: ClientCall, bytes: Bytes, start: number, end: number) =>
         resolve(text(bytes.slice(start, end)));
       connection.call(head, noBytes, { message, ended: (_call, _code, error) => resolve(error) });
     });
-  equal(await answerTo([]), root);
-  equal(await answerTo([{ name: 'grpcgateway-accept', value: '*/*' }]), 'nobody');
-  equal(await answerTo([{ name: 'sec-fetch-site', value: 'cross-site' }]), 'nobody');
+  equal(await responseTo([]), root);
+  equal(await responseTo([{ name: 'grpcgateway-accept', value: '*/*' }]), 'nobody');
+  equal(await responseTo([{ name: 'sec-fetch-site', value: 'cross-site' }]), 'nobody');
 });
 
 test("root's certificate opens no HTTP route to the clients of a proxy", () => {
   const isRoot = (headers: Record<string, string>) =>
-    rootRefusal(certificateGuard(), { headers, commonName: root }) === undefined;
+    checkRootAccess(certificateGuard(), { headers, commonName: root }) === undefined;
   equal(isRoot({}), true);
   equal(isRoot({ via: '1.1 proxy' }), false);
 });

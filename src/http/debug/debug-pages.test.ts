@@ -42,7 +42,7 @@ test('how long a recording takes', () => {
     gzip: undefined,
     argv: [],
     guard: allowAllGuard,
-    beforeStandstill: (ready) => ready(),
+    beforePause: (ready) => ready(),
   });
   const ask = (query: string): Receiver => {
     const receiver = routes.get('/debug/pprof/profile')?.(new Request(query)) ?? {};
@@ -50,6 +50,6 @@ test('how long a recording takes', () => {
     return receiver;
   };
   for (const query of ['', 'seconds=5', 'seconds=-1', 'seconds=x', 'seconds=1e99', 'seconds=99999']) ask(query);
-  ask('seconds=9').gone?.();
+  ask('seconds=9').canceled?.();
   deepEqual(events, [...[30, 5, 30, 30, 1, 3600, 9].map((seconds) => `begins for ${seconds} s`), 'ends']);
 });

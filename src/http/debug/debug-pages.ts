@@ -21,29 +21,29 @@ import { rootCaller } from '../root-refusal.js';
 import { onlyGet, type Routes } from '../router.js';
 import type { CpuProfile, Profiler } from './profiler.js';
 
-export interface DebugParts {
+export interface DebugDeps {
   readonly profiler: Profiler;
   readonly gzip: Gzip | undefined;
   readonly argv: readonly string[];
   readonly guard: Guard;
   /** Calls `ready` when the cluster can do without this member for a few seconds. */
-  beforeStandstill(ready: () => void): void;
+  beforePause(ready: () => void): void;
   /**
    * Used by a proxy, which has no user database. Asks the cluster whether the token is root's, and reports the reason
    * if not.
    */
-  readonly askCluster?: (token: string | undefined, answered: (refusal: string | undefined) => void) => void;
+  readonly askCluster?: (token: string | undefined, done: (error: string | undefined) => void) => void;
 }
 
 const prefix = '/debug/pprof/';
 const defaultSeconds = 30;
 const secondsMax = 3600;
-const unguessed = { 'X-Content-Type-Options': 'nosniff' };
+const noSniff = { 'X-Content-Type-Options': 'nosniff' };
 /** With this header, `go tool pprof` shows the text of an error. */
-const toPprof = { 'X-Go-Pprof': '1' };
+const pprofHeader = { 'X-Go-Pprof': '1' };
 
-export function debugRoutes(parts: DebugParts): Routes {
-  const { profiler, argv, gzip } = parts;
+export function debugRoutes(deps: DebugDeps): Routes {
+  const { profiler, argv, gzip } = deps;
   const pprof = (name: string, bytes: Bytes, respond: Respond) => {
     if (gzip === undefined) respond(fileResponse(name, bytes));
     else gzip(bytes, (compressed) => respond(fileResponse(name, compressed)));
@@ -63,20 +63,20 @@ export function debugRoutes(parts: DebugParts): Routes {
       recording(profiler, (profile, respond) => pprof('profile', profiler.pprof.cpu(profile), respond)),
     ],
     [`${prefix}cpu.cpuprofile`, recording(profiler, (profile, respond) => json('cpu.cpuprofile', profile, respond))],
-    [`${prefix}heap.heapsnapshot`, snapshotServe(parts)],
+    [`${prefix}heap.heapsnapshot`, snapshotServe(deps)],
   ]);
 }
 
 const pageResponse = (type: string, body: string): HttpResponse => ({
   status: 200,
-  headers: { ...unguessed, 'Content-Type': type },
+  headers: { ...noSniff, 'Content-Type': type },
   body,
 });
 
 const fileResponse = (name: string, body: string | Bytes): HttpResponse => ({
   status: 200,
   headers: {
-    ...unguessed,
+    ...noSniff,
     'Content-Type': 'application/octet-stream',
     'Content-Disposition': `attachment; filename="${name}"`,
   },
@@ -87,7 +87,7 @@ const fileResponse = (name: string, body: string | Bytes): HttpResponse => ({
 const indexHandler: Handler = ({ path }, respond) => {
   respond(path === prefix ? pageResponse('text/html; charset=utf-8', index) : unknownProfile);
 };
-const unknownProfile = errorResponse(404, 'Unknown profile', toPprof);
+const unknownProfile = errorResponse(404, 'Unknown profile', pprofHeader);
 
 /** Records for `?seconds=N`, or until the client leaves. */
 function recording(profiler: Profiler, send: (profile: CpuProfile, respond: Respond) => void): Serve {
@@ -96,57 +96,59 @@ function recording(profiler: Profiler, send: (profile: CpuProfile, respond: Resp
     return {
       received() {
         const { method, query } = exchange.head;
-        const respond: Respond = (response) => exchange.answer(response);
+        const respond: Respond = (response) => exchange.respond(response);
         if (method !== 'GET') return respond(methodNotAllowed);
         end = profiler.recordCpu(secondsOf(query), (profile) => send(profile, respond));
         if (end === undefined) respond(alreadyRecording);
       },
-      gone: () => end?.(),
+      canceled: () => end?.(),
     };
   };
 }
 
-const alreadyRecording = errorResponse(500, 'Could not enable CPU profiling: cpu profiling already in use', toPprof);
+const alreadyRecording = errorResponse(
+  500,
+  'Could not enable CPU profiling: cpu profiling already in use',
+  pprofHeader,
+);
 
 function secondsOf(query: string): number {
-  const asked = Number.parseInt(new URLSearchParams(query).get('seconds') ?? '', 10);
-  return asked > 0 ? Math.min(asked, secondsMax) : defaultSeconds;
+  const seconds = Number.parseInt(new URLSearchParams(query).get('seconds') ?? '', 10);
+  return seconds > 0 ? Math.min(seconds, secondsMax) : defaultSeconds;
 }
 
 /**
  * Serves a heap snapshot. It requires root when authentication is enabled, because the heap contains tokens and
  * passwords.
  */
-function snapshotServe({ profiler, guard, beforeStandstill, askCluster }: DebugParts): Serve {
+function snapshotServe({ profiler, guard, beforePause, askCluster }: DebugDeps): Serve {
   return (exchange) => {
     let sending: Receiver = {};
     let permission: CallPermission | undefined;
-    const refuse = (text: string) => exchange.answer(errorResponse(403, text));
+    const reject = (text: string) => exchange.respond(errorResponse(403, text));
     const send = () => {
       if (exchange.ended) return;
-      if (permission?.refusal !== undefined) return refuse(errors[permission.refusal].text);
+      if (permission?.error !== undefined) return reject(errors[permission.error].text);
       exchange.begin(200, fileResponse('heap.heapsnapshot', '').headers);
       sending = profiler.sendHeapSnapshot(exchange);
     };
     return {
       received() {
         const { head } = exchange;
-        if (head.method !== 'GET') return exchange.answer(methodNotAllowed);
+        if (head.method !== 'GET') return exchange.respond(methodNotAllowed);
         if (askCluster !== undefined)
-          return askCluster(head.headers.authorization, (refusal) =>
-            refusal === undefined ? send() : refuse(refusal),
-          );
+          return askCluster(head.headers.authorization, (error) => (error === undefined ? send() : reject(error)));
         const caller = rootCaller(guard, head);
-        if (typeof caller === 'string') return refuse(errors[caller].text);
+        if (typeof caller === 'string') return reject(errors[caller].text);
         permission = new CallPermission(guard, caller, (present) => guard.root(present));
-        beforeStandstill(send);
+        beforePause(send);
       },
       drained() {
-        if (permission?.refusal === undefined) return sending.drained?.();
-        sending.gone?.();
+        if (permission?.error === undefined) return sending.drained?.();
+        sending.canceled?.();
         exchange.abort();
       },
-      gone: () => sending.gone?.(),
+      canceled: () => sending.canceled?.(),
     };
   };
 }

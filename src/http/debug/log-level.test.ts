@@ -9,13 +9,13 @@ import type { HttpResponse } from '../message.js';
 import { logLevelHandler, logLevelPath } from './log-level.js';
 
 function ask(log: Logger, guard: Guard, method: string, body = ''): readonly [status: number, body: string] {
-  const answers: HttpResponse[] = [];
+  const responses: HttpResponse[] = [];
   const bytes = body === '' ? noBytes : utf8(body);
   const head = { method, path: logLevelPath, query: '', host: '', headers: {}, secure: false, peer: '127.0.0.1:5' };
-  logLevelHandler({ log, guard })({ ...head, body: bytes }, (response) => answers.push(response));
-  equal(answers.length, 1);
-  const { status, body: answer } = answers[0] as HttpResponse;
-  return [status, (typeof answer === 'string' ? answer : text(answer)).trim()];
+  logLevelHandler({ log, guard })({ ...head, body: bytes }, (response) => responses.push(response));
+  equal(responses.length, 1);
+  const { status, body: reply } = responses[0] as HttpResponse;
+  return [status, (typeof reply === 'string' ? reply : text(reply)).trim()];
 }
 
 test('the level', () => {
@@ -36,8 +36,8 @@ test('the level', () => {
 
 test('only root may use it', () => {
   const log = LineLogger.to([], 'info', 'json');
-  const stranger: Guard = { ...allowAllGuard, isOpen: false, identify: () => 'userEmpty' };
-  const user: Guard = { ...allowAllGuard, isOpen: false, root: () => 'permissionDenied' };
+  const stranger: Guard = { ...allowAllGuard, allowsAll: false, identify: () => 'userEmpty' };
+  const user: Guard = { ...allowAllGuard, allowsAll: false, root: () => 'permissionDenied' };
   for (const method of ['GET', 'PUT']) {
     equal(ask(log, stranger, method, '{"Level":"debug"}')[0], 401);
     equal(ask(log, user, method, '{"Level":"debug"}')[0], 403);

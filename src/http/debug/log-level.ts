@@ -10,7 +10,7 @@ import { jsonText } from '../../base/json.js';
 import { changeLevel, type Logger, levelOf } from '../../base/logger.js';
 import { errors } from '../../wire/errors.js';
 import { errorResponse, type Handler, type HttpRequest, type HttpResponse, jsonResponse } from '../message.js';
-import { rootRefusal } from '../root-refusal.js';
+import { checkRootAccess } from '../root-refusal.js';
 
 export const logLevelPath = '/config/local/log';
 
@@ -20,19 +20,19 @@ export function logLevelHandler({ log, guard }: { readonly log: Logger; readonly
     if (method !== 'GET' && method !== 'PUT') {
       return respond(errorResponse(405, 'Method Not Allowed', { Allow: 'GET, PUT' }));
     }
-    const refusal = rootRefusal(guard, request);
-    if (refusal !== undefined) {
-      return respond(errorResponse(refusal === 'permissionDenied' ? 403 : 401, errors[refusal].text));
+    const error = checkRootAccess(guard, request);
+    if (error !== undefined) {
+      return respond(errorResponse(error === 'permissionDenied' ? 403 : 401, errors[error].text));
     }
     respond(method === 'PUT' ? change(log, request) : jsonResponse(`${jsonText({ level: log.level ?? 'unknown' })}\n`));
   };
 }
 
 function change(log: Logger, { body, peer = '' }: HttpRequest): HttpResponse {
-  const asked = levelNameIn(text(body));
-  if (asked === undefined) return errorResponse(400, 'Invalid json body');
-  const level = levelOf(asked);
-  if (level === undefined) return errorResponse(400, `Invalid log level ${asked}`);
+  const name = levelNameIn(text(body));
+  if (name === undefined) return errorResponse(400, 'Invalid json body');
+  const level = levelOf(name);
+  if (level === undefined) return errorResponse(400, `Invalid log level ${name}`);
   if (log.level === undefined) return errorResponse(501, 'the program around this member decides what is logged');
   changeLevel(log, level, peer);
   return { status: 204, headers: {}, body: '' };

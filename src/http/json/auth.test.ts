@@ -49,7 +49,7 @@ function secured() {
 }
 
 /** The code and text of an error. Watches report theirs in a message. */
-function refusalOf(call: JsonCall): unknown {
+function errorOf(call: JsonCall): unknown {
   const [first] = call.body === '' ? [] : call.lines;
   return first?.error ?? first?.result?.cancel_reason ?? (first?.code === undefined ? undefined : first);
 }
@@ -59,7 +59,7 @@ for (const [path, method] of Object.entries(gatewayPaths)) {
   if (demand === 'nothing') continue;
   test(`${path} demands ${demand}`, () => {
     const { servers, client } = secured();
-    const { store } = servers.member(1).parts;
+    const { store } = servers.member(1).assembled;
     const before = store.revision;
     const json = requests[path] ?? {};
     for (const token of [undefined, 'invalid.1', servers.login(1, 'bob')]) {
@@ -67,11 +67,11 @@ for (const [path, method] of Object.entries(gatewayPaths)) {
       const call = client.open(path, headers).say(json).finish();
       const same = servers.call(1, method, { ...fromJson(method.input, json) }, token);
       servers.pass(500);
-      const { refusal } = same;
-      const [answer] = same.answers as { cancelReason?: string }[];
-      if (refusal === undefined || refusal === '') deepEqual(refusalOf(call), answer?.cancelReason || undefined);
-      else deepEqual(refusalOf(call), { code: same.status?.code, message: refusal });
-      if (token === 'invalid.1' && !path.endsWith('observe')) notEqual(refusalOf(call), undefined);
+      const { error } = same;
+      const [response] = same.responses as { cancelReason?: string }[];
+      if (error === undefined || error === '') deepEqual(errorOf(call), response?.cancelReason || undefined);
+      else deepEqual(errorOf(call), { code: same.status?.code, message: error });
+      if (token === 'invalid.1' && !path.endsWith('observe')) notEqual(errorOf(call), undefined);
     }
     equal(store.revision, before);
   });
@@ -82,14 +82,14 @@ test('a token is accepted with and without its scheme, and as metadata', () => {
   const { token } = client.post('/v3/auth/authenticate', { name: 'root', password: 'root' }).json;
   const places = [{ authorization: token }, { authorization: `Bearer ${token}` }, { 'grpc-metadata-token': token }];
   for (const headers of places) equal(client.post('/v3/kv/range', { key }, headers).json.count, '1');
-  const refused = client.post('/v3/kv/range', { key }, { authorization: 'Bearer nobody.1' });
-  deepEqual([refused.status, refused.headers['WWW-Authenticate']], [401, 'etcdserver: invalid auth token']);
+  const rejected = client.post('/v3/kv/range', { key }, { authorization: 'Bearer nobody.1' });
+  deepEqual([rejected.status, rejected.headers['WWW-Authenticate']], [401, 'etcdserver: invalid auth token']);
 });
 
 test('a certificate makes nobody a user', () => {
   const { servers, client } = secured();
   const root = { commonName: 'root', secure: true };
-  const refusal = 'CommonName of client sending a request against gateway will be ignored and not used as expected\n';
+  const errorText = 'CommonName of client sending a request against gateway will be ignored and not used as expected\n';
   for (const headers of [
     {},
     { authorization: servers.login(1, 'root') },
@@ -97,7 +97,7 @@ test('a certificate makes nobody a user', () => {
   ]) {
     for (const path of ['/v3/kv/range', '/v3/watch', '/v3/nothing']) {
       const call = client.open(path, headers, root).say({ key }).finish();
-      deepEqual([call.status, call.body], [400, refusal]);
+      deepEqual([call.status, call.body], [400, errorText]);
     }
   }
   const nameless = client.open('/v3/kv/range', {}, { commonName: '', secure: true }).say({ key }).finish();
@@ -108,16 +108,17 @@ test('a certificate makes nobody a user', () => {
 test('a certificate names the user of the dashboard, unless another page or a proxy asks', () => {
   const { servers, client } = secured();
   const page = { 'quorate-dashboard': '1', accept: '*/*', 'sec-fetch-site': 'same-origin' };
-  const answer = (commonName: string, headers: Record<string, string>) => {
+  const response = (commonName: string, headers: Record<string, string>) => {
     const call = client.open('/v3/kv/range', headers, { commonName, secure: true }).say({ key }).finish();
     servers.until(() => call.ended, 'the answer');
     return call.status === 200 ? call.json.count : call.body;
   };
-  equal(answer('root', page), '1');
-  match(answer('bob', page), /permission denied/);
-  match(answer('root', { ...page, authorization: servers.login(1, 'bob') }), /permission denied/);
-  for (const site of ['same-site', 'cross-site']) match(answer('root', { ...page, 'sec-fetch-site': site }), /ignored/);
-  match(answer('root', { ...page, 'x-forwarded-for': '10.0.0.1' }), /user name is empty/);
+  equal(response('root', page), '1');
+  match(response('bob', page), /permission denied/);
+  match(response('root', { ...page, authorization: servers.login(1, 'bob') }), /permission denied/);
+  for (const site of ['same-site', 'cross-site'])
+    match(response('root', { ...page, 'sec-fetch-site': site }), /ignored/);
+  match(response('root', { ...page, 'x-forwarded-for': '10.0.0.1' }), /user name is empty/);
 });
 
 test('a login that one member has checked tells its status, and no keys', () => {

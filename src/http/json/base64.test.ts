@@ -19,8 +19,8 @@ function encoded(bytes: Bytes, start = 0): string {
 /** Returns undefined if the text is refused. */
 function decoded(letters: string): Bytes | undefined {
   const out = new Writer(1);
-  const given = utf8(`"${letters}"`);
-  if (!writeBytesField(out, tag, given, 1, given.length - 1)) {
+  const input = utf8(`"${letters}"`);
+  if (!writeBytesField(out, tag, input, 1, input.length - 1)) {
     equal(out.at, 0, 'a refused text leaves nothing behind');
     return undefined;
   }

@@ -13,7 +13,7 @@ import type { Exchange } from '../exchange.js';
 import type { Endpoint } from './endpoint.js';
 import type { GatewayHead } from './head.js';
 import { metadataOf } from './metadata.js';
-import { jsonHeaders, refuse, refuseStream } from './refusal.js';
+import { jsonHeaders, sendError, sendStreamError } from './refusal.js';
 import { ResponseJson } from './response-json.js';
 
 /** The second header is one of a gRPC response, which etcd's gateway passes on. */
@@ -23,7 +23,7 @@ const lineEnd = utf8('}\n');
 const partBytes = 65_536;
 
 /** Converts messages that are complete. */
-const whole = new ResponseJson();
+const sharedJson = new ResponseJson();
 
 /** A watch response is measured in slices of this many parts, so that it does not block the other clients. */
 const measuredPartsMax = 16;
@@ -33,7 +33,7 @@ export class GatewayCall implements Call {
   readonly method: Method;
   readonly deadlineMs: number;
   receivedMs: number;
-  readonly beganMs: number;
+  readonly startedMs: number;
   requestBytes = 0;
   ended = false;
   paused = false;
@@ -48,14 +48,14 @@ export class GatewayCall implements Call {
   readonly #head: GatewayHead;
   readonly #endpoint: Endpoint;
   readonly #isStream: boolean;
-  #begun = false;
+  #hasSentHead = false;
   /** The parts of a stream's current message. */
-  #held: Bytes[] = [];
-  #heldBytes = 0;
+  #buffered: Bytes[] = [];
+  #bufferedBytes = 0;
   /** Converts a unary response that arrives in parts. */
-  #parts: ResponseJson | undefined;
+  #partsJson: ResponseJson | undefined;
   #part: Bytes | undefined;
-  #answerBytes = 0;
+  #responseBytes = 0;
   /** The rest of a long message, which is converted as the client reads, and whatever was sent after it. */
   #backlog: (() => void)[] = [];
 
@@ -67,8 +67,8 @@ export class GatewayCall implements Call {
     this.#isStream = method.kind !== 'unary';
     this.path = endpoint.path;
     this.method = method;
-    this.beganMs = this.receivedMs = endpoint.state.nowMs();
-    this.deadlineMs = this.beganMs + head.timeoutMs;
+    this.startedMs = this.receivedMs = endpoint.state.nowMs();
+    this.deadlineMs = this.startedMs + head.timeoutMs;
     endpoint.counters.started++;
     head.count.count++;
   }
@@ -106,7 +106,7 @@ export class GatewayCall implements Call {
 
   open(): void {
     const { abortable, isDraining } = this.#endpoint.state;
-    if (this.deadlineMs <= this.beganMs) return this.abandon(errors.contextDeadlineExceeded);
+    if (this.deadlineMs <= this.startedMs) return this.abandon(errors.contextDeadlineExceeded);
     this.method.open?.(this);
     if (this.ended || (this.method.isLongLived !== true && this.deadlineMs === Number.POSITIVE_INFINITY)) return;
     abortable.add(this);
@@ -129,32 +129,32 @@ export class GatewayCall implements Call {
     this.#endpoint.state.slow.ended(this, message, start, end);
     this.observer?.replied(message, start, end);
     this.#convert(message, start, end);
-    this.#ended(grpcCode.ok);
-    this.#exchange.reply({ status: 200, headers: okHeaders }, whole.out.bytes.subarray(0, whole.out.at));
-    whole.release();
+    this.#finish(grpcCode.ok);
+    this.#exchange.reply({ status: 200, headers: okHeaders }, sharedJson.out.bytes.subarray(0, sharedJson.out.at));
+    sharedJson.release();
   }
 
   send(message: Bytes, start = 0, end = message.length): void {
     if (this.ended) return;
     if (this.#backlog.length > 0) return void this.#backlog.push(this.send.bind(this, message.slice(start, end)));
-    this.#begin();
+    this.#sendHead();
     this.#convert(message, start, end);
-    this.#exchange.write(whole.take());
+    this.#exchange.write(sharedJson.take());
   }
 
   beginMessage(lengthBytes: number): void {
     if (this.ended) return;
     if (this.#backlog.length > 0) return void this.#backlog.push(() => this.beginMessage(lengthBytes));
-    if (!this.#isStream) this.#endpoint.state.slow.reached('begun', this, lengthBytes);
-    this.#answerBytes = lengthBytes;
-    this.#begin();
+    if (!this.#isStream) this.#endpoint.state.slow.reached('started', this, lengthBytes);
+    this.#responseBytes = lengthBytes;
+    this.#sendHead();
     this.#count(lengthBytes);
     if (this.#isStream) return;
-    this.#parts = new ResponseJson();
-    this.#parts.begin(this.#endpoint.response, lengthBytes);
+    this.#partsJson = new ResponseJson();
+    this.#partsJson.begin(this.#endpoint.response, lengthBytes);
   }
 
-  takePart(): Bytes {
+  allocatePart(): Bytes {
     this.#part ??= new Uint8Array(partBytes);
     return this.#part;
   }
@@ -162,15 +162,15 @@ export class GatewayCall implements Call {
   sendPart(part: Bytes): void {
     if (this.ended) return;
     if (this.#backlog.length > 0) return void this.#backlog.push(() => this.sendPart(part));
-    if (this.#parts !== undefined) {
-      this.#parts.add(part, 0, part.length);
-      return this.#exchange.write(this.#parts.take());
+    if (this.#partsJson !== undefined) {
+      this.#partsJson.add(part, 0, part.length);
+      return this.#exchange.write(this.#partsJson.take());
     }
-    this.#held.push(part.buffer === this.#part?.buffer ? part.slice() : part);
-    this.#heldBytes += part.length;
-    if (this.#heldBytes < this.#answerBytes) return;
-    this.#heldBytes = 0;
-    const parts = this.#held.splice(0);
+    this.#buffered.push(part.buffer === this.#part?.buffer ? part.slice() : part);
+    this.#bufferedBytes += part.length;
+    if (this.#bufferedBytes < this.#responseBytes) return;
+    this.#bufferedBytes = 0;
+    const parts = this.#buffered.splice(0);
     // Thousands of watchers may be sent this message in one turn, so little of it is measured at once.
     this.#measureLine(parts, this.#lineOf(parts), 0, 1);
   }
@@ -187,14 +187,14 @@ export class GatewayCall implements Call {
       next.value.out.reset();
       if (count < partsMax || next.value.done || this.method.isLongLived !== true || taskQueue === undefined) continue;
       this.#backlog.push(() => this.#measureLine(parts, line, lineBytes, measuredPartsMax));
-      return void taskQueue.start(this.#measureOn(), this.usage);
+      return void taskQueue.start(this.#resumeMeasuring(), this.usage);
     }
-    this.queuedBytes = this.#answerBytes;
+    this.queuedBytes = this.#responseBytes;
     this.#exchange.beginChunk(lineBytes);
     this.#writeLine(this.#lineOf(parts));
   }
 
-  *#measureOn(): Slices {
+  *#resumeMeasuring(): Slices {
     yield;
     if (!this.ended) this.drained();
   }
@@ -203,7 +203,7 @@ export class GatewayCall implements Call {
   *#lineOf(parts: readonly Bytes[]): Generator<ResponseJson> {
     const json = new ResponseJson();
     json.out.raw(lineStart, 0, lineStart.length);
-    json.begin(this.#endpoint.response, this.#answerBytes);
+    json.begin(this.#endpoint.response, this.#responseBytes);
     for (const part of parts) {
       for (let at = 0; at < part.length; at += partBytes) {
         json.add(part, at, Math.min(part.length, at + partBytes));
@@ -225,19 +225,19 @@ export class GatewayCall implements Call {
 
   end(): void {
     if (this.ended) return;
-    if (!this.#isStream) this.#endpoint.state.slow.reached('sent', this, this.#answerBytes);
-    this.#ended(grpcCode.ok);
-    if (!this.#begun) this.#exchange.begin(200, {});
+    if (!this.#isStream) this.#endpoint.state.slow.reached('sent', this, this.#responseBytes);
+    this.#finish(grpcCode.ok);
+    if (!this.#hasSentHead) this.#exchange.begin(200, {});
     this.#exchange.end();
   }
 
   fail(code: GrpcCode, text: string): void {
     if (this.ended) return;
     if (!this.#isStream) this.#endpoint.state.slow.ended(this, noBytes, 0, 0, text);
-    this.#ended(code, text);
-    if (this.#isStream && this.#backlog.length === 0) refuseStream(this.#exchange, { code, text });
-    else if (this.#begun) this.#exchange.abort();
-    else refuse(this.#exchange, { code, text });
+    this.#finish(code, text);
+    if (this.#isStream && this.#backlog.length === 0) sendStreamError(this.#exchange, { code, text });
+    else if (this.#hasSentHead) this.#exchange.abort();
+    else sendError(this.#exchange, { code, text });
   }
 
   pause(): void {
@@ -261,7 +261,7 @@ export class GatewayCall implements Call {
   /** The connection has ended. */
   cancel(byServer?: boolean): void {
     if (this.ended) return;
-    this.#ended(grpcCode.canceled);
+    this.#finish(grpcCode.canceled);
     this.method.canceled?.(this, byServer);
   }
 
@@ -279,18 +279,18 @@ export class GatewayCall implements Call {
     this.method.canceled?.(this, error === errors.stopped);
   }
 
-  #begin(): void {
-    if (this.#begun) return;
-    this.#begun = true;
+  #sendHead(): void {
+    if (this.#hasSentHead) return;
+    this.#hasSentHead = true;
     this.#exchange.begin(200, okHeaders);
   }
 
   /** Leaves the JSON in `whole`. */
   #convert(message: Bytes, start: number, end: number): void {
     this.#count(end - start);
-    if (this.#isStream) whole.out.raw(lineStart, 0, lineStart.length);
-    whole.whole(this.#endpoint.response, message, start, end);
-    if (this.#isStream) whole.out.raw(lineEnd, 0, lineEnd.length);
+    if (this.#isStream) sharedJson.out.raw(lineStart, 0, lineStart.length);
+    sharedJson.convert(this.#endpoint.response, message, start, end);
+    if (this.#isStream) sharedJson.out.raw(lineEnd, 0, lineEnd.length);
   }
 
   #count(sentBytes: number): void {
@@ -299,13 +299,13 @@ export class GatewayCall implements Call {
     this.#endpoint.state.options.traffic.sentBytes += sentBytes;
   }
 
-  #ended(code: GrpcCode, text = ''): void {
+  #finish(code: GrpcCode, text = ''): void {
     this.ended = true;
     this.observer?.ended(code, text);
     const { counters, state } = this.#endpoint;
     const { clock } = state.options;
     counters.handled[code] = (counters.handled[code] as number) + 1;
-    if (clock !== undefined) counters.handlingSeconds.observe((clock() - this.beganMs) / 1000);
+    if (clock !== undefined) counters.handlingSeconds.observe((clock() - this.startedMs) / 1000);
     state.abortable.delete(this);
   }
 }

@@ -17,13 +17,13 @@ export interface GatewayOptions {
   readonly messageBytesMax: number;
   /** Limit for the memory of all incomplete requests. Once it is reached, only short ones are accepted. */
   readonly incompleteBytesMax?: number;
-  readonly verdicts?: { record(reason: 'connectionMemory'): void };
+  readonly decisions?: { record(reason: 'connectionMemory'): void };
   readonly slow: SlowCallOptions;
   /** If set, the duration of every call is measured. */
   readonly clock?: () => number;
   /** Spreads the conversion of a large watch response over several turns. */
   readonly taskQueue?: TaskQueue;
-  readonly guard: Pick<Guard, 'isOpen'>;
+  readonly guard: Pick<Guard, 'allowsAll'>;
 }
 
 /** What all paths share. */
@@ -32,7 +32,7 @@ export class GatewayState {
   /** Calls that the server may have to end: those with a deadline, and those that last until their client leaves. */
   readonly abortable = new Set<GatewayCall>();
   /** Memory of all requests that have not arrived completely. */
-  heldBytes = 0;
+  incompleteBytes = 0;
   isDraining = false;
 
   constructor(

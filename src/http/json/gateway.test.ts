@@ -29,15 +29,15 @@ test('puts and gets', () => {
 
 test('errors', () => {
   const client = new JsonClient(new MemoryServers(1));
-  const refusal = (path: string, json: unknown) => {
+  const errorOf = (path: string, json: unknown) => {
     const { status, body } = client.post(path, json);
     return `${status} ${body}`;
   };
-  equal(refusal('/v3/nothing', {}), '404 {"code":5,"message":"Not Found"}');
-  equal(refusal('/v3/kv/put', {}), '400 {"code":3,"message":"etcdserver: key is not provided"}');
-  equal(refusal('/v3/lease/revoke', { ID: 9 }), '404 {"code":5,"message":"etcdserver: requested lease not found"}');
-  equal(refusal('/v3/kv/put', '{"key":'), '400 {"code":3,"message":"unexpected EOF"}');
-  match(refusal('/v3/kv/put', '{b'), /looking for beginning of object key string/);
+  equal(errorOf('/v3/nothing', {}), '404 {"code":5,"message":"Not Found"}');
+  equal(errorOf('/v3/kv/put', {}), '400 {"code":3,"message":"etcdserver: key is not provided"}');
+  equal(errorOf('/v3/lease/revoke', { ID: 9 }), '404 {"code":5,"message":"etcdserver: requested lease not found"}');
+  equal(errorOf('/v3/kv/put', '{"key":'), '400 {"code":3,"message":"unexpected EOF"}');
+  match(errorOf('/v3/kv/put', '{b'), /looking for beginning of object key string/);
   const got = client.open('/v3/kv/put', {}, { method: 'GET' }).finish();
   deepEqual([got.status, got.json], [501, { code: 12, message: 'Method Not Allowed' }]);
 });

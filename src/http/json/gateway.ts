@@ -12,20 +12,21 @@ import { type ApiError, errors } from '../../wire/errors.js';
 import { grpcCode, type Services } from '../../wire/grpc/service.js';
 import { bodiless, type Exchange, type Receiver, type Serve } from '../exchange.js';
 import { errorResponse } from '../message.js';
-import { isOfPage } from '../page-requests.js';
+import { isFromDashboard } from '../page-requests.js';
 import { Endpoint, type GatewayOptions, GatewayState } from './endpoint.js';
 import { GatewayHead } from './head.js';
-import { metadataFault } from './metadata.js';
+import { validateMetadata } from './metadata.js';
 import { OneRequest } from './one-request.js';
 import { gatewayPaths, ownPaths } from './paths.js';
-import { refuse } from './refusal.js';
+import { sendError } from './refusal.js';
 import { RequestStream } from './request-stream.js';
-import { asksForWebSocket } from './web-socket/handshake.js';
+import { isWebSocketUpgrade } from './web-socket/handshake.js';
 import { overWebSocket } from './web-socket/web-socket.js';
 
 /** A client that is known by its certificate over gRPC would be nobody here, so it is told. The dashboard is known. */
-const nameText = 'CommonName of client sending a request against gateway will be ignored and not used as expected';
-const ignoredName = bodiless((_, respond) => respond(errorResponse(400, nameText)));
+const commonNameText =
+  'CommonName of client sending a request against gateway will be ignored and not used as expected';
+const rejectCommonName = bodiless((_, respond) => respond(errorResponse(400, commonNameText)));
 
 const notFound: ApiError = { code: grpcCode.notFound, text: 'Not Found' };
 const wrongMethod: ApiError = { code: grpcCode.unimplemented, text: 'Method Not Allowed' };
@@ -43,22 +44,22 @@ export class Gateway {
 
   readonly serve: Serve = (exchange) => {
     const { headers, commonName = '' } = exchange.head;
-    if (commonName !== '' && !this.#state.options.guard.isOpen && !isOfPage(exchange.head))
-      return ignoredName(exchange);
-    return asksForWebSocket(headers) ? overWebSocket(exchange, this.#call) : this.#call(exchange);
+    if (commonName !== '' && !this.#state.options.guard.allowsAll && !isFromDashboard(exchange.head))
+      return rejectCommonName(exchange);
+    return isWebSocketUpgrade(headers) ? overWebSocket(exchange, this.#call) : this.#call(exchange);
   };
 
   readonly #call: Serve = (exchange) => {
     const { method, path, headers, commonName = '' } = exchange.head;
     const endpoint = this.#endpoints.get(path);
-    if (endpoint === undefined) return refused(exchange, notFound);
-    if (method !== 'POST') return refused(exchange, wrongMethod);
-    const fault = metadataFault(headers);
-    if (fault !== undefined) return refused(exchange, { code: grpcCode.invalidArgument, text: fault });
+    if (endpoint === undefined) return rejecting(exchange, notFound);
+    if (method !== 'POST') return rejecting(exchange, wrongMethod);
+    const reason = validateMetadata(headers);
+    if (reason !== undefined) return rejecting(exchange, { code: grpcCode.invalidArgument, text: reason });
     const head = new GatewayHead(endpoint, exchange.head);
     if (endpoint.method.kind === 'bidi') return new RequestStream(exchange, head);
     // A client with a certificate may be refused later, when users are enabled.
-    if (commonName === '') exchange.keep((next) => new OneRequest(next, head));
+    if (commonName === '') exchange.cacheRoute((next) => new OneRequest(next, head));
     return new OneRequest(exchange, head);
   };
 
@@ -76,6 +77,6 @@ export class Gateway {
 }
 
 /** Answers once the request is complete. Until then, the client may not read. */
-function refused(exchange: Exchange, error: ApiError): Receiver {
-  return { received: () => refuse(exchange, error) };
+function rejecting(exchange: Exchange, error: ApiError): Receiver {
+  return { received: () => sendError(exchange, error) };
 }

@@ -1,7 +1,7 @@
 /** What follows from the head of a request alone. Clients repeat their heads, so this is kept for a connection. */
 import type { RequestCount } from '../../base/counters.js';
 import type { HttpHead } from '../message.js';
-import { certifiedName } from '../page-requests.js';
+import { trustedCommonName } from '../page-requests.js';
 import type { Endpoint } from './endpoint.js';
 import { metadataOf, timeoutMsOf } from './metadata.js';
 
@@ -18,7 +18,7 @@ export class GatewayHead {
     head: HttpHead,
   ) {
     const { headers } = head;
-    this.commonName = certifiedName(head);
+    this.commonName = trustedCommonName(head);
     const version = metadataOf(headers, 'client-api-version') ?? 'unknown';
     const type = endpoint.method.kind === 'unary' ? 'unary' : 'stream';
     this.timeoutMs = timeoutMsOf(headers);

@@ -23,23 +23,24 @@ const digitsMax = 20;
 
 /** Returns undefined if the text is no whole number, or none of this kind. */
 export function parseInteger(text: string, kind: IntegerKind): bigint | undefined {
-  const [, sign = '', whole = '', fraction = '', exponent = ''] = number.exec(text) ?? [];
-  const digits = whole === '' ? undefined : shifted(whole === '0' ? '' : whole, fraction.replace(/0+$/, ''), exponent);
+  const [, sign = '', intPart = '', fraction = '', exponent = ''] = number.exec(text) ?? [];
+  const digits =
+    intPart === '' ? undefined : shifted(intPart === '0' ? '' : intPart, fraction.replace(/0+$/, ''), exponent);
   if (digits === undefined) return undefined;
   const value = sign === '-' ? -BigInt(digits) : BigInt(digits);
   const { min, max } = ranges[kind];
   return value >= min && value <= max ? value : undefined;
 }
 
-/** The digits of `whole.fraction` times ten to the power of `exponent`; undefined if that is not whole. */
-function shifted(whole: string, fraction: string, exponent: string): string | undefined {
-  if (whole === '' && fraction === '') return '0';
+/** The digits of `intPart.fraction` times ten to the power of `exponent`; undefined if that is not whole. */
+function shifted(intPart: string, fraction: string, exponent: string): string | undefined {
+  if (intPart === '' && fraction === '') return '0';
   const places = exponent === '' ? 0 : /\d$/.test(exponent) ? Number(exponent) : Number.NaN;
   if (Number.isNaN(places) || Math.abs(places) > exponentMax) return undefined;
   if (places >= 0) {
-    const isShort = whole.length + places <= digitsMax;
-    return isShort && fraction.length <= places ? `${whole}${fraction.padEnd(places, '0')}` : undefined;
+    const isShort = intPart.length + places <= digitsMax;
+    return isShort && fraction.length <= places ? `${intPart}${fraction.padEnd(places, '0')}` : undefined;
   }
-  const end = whole.length + places;
-  return fraction === '' && end >= 0 && /^0*$/.test(whole.slice(end)) ? whole.slice(0, end) : undefined;
+  const end = intPart.length + places;
+  return fraction === '' && end >= 0 && /^0*$/.test(intPart.slice(end)) ? intPart.slice(0, end) : undefined;
 }

@@ -13,7 +13,7 @@ function scan(json: string, random?: Random): number | string | undefined {
   for (let at = 0; at < bytes.length; ) {
     const cut = random === undefined ? bytes.length : at + 1 + random.below(bytes.length - at);
     const end = scanner.scan(bytes, at, cut);
-    if (scanner.fault !== undefined) return scanner.fault;
+    if (scanner.error !== undefined) return scanner.error;
     if (end !== undefined) return end;
     at = cut;
   }
@@ -54,7 +54,7 @@ test('agrees with JSON.parse, wherever the input is cut', () => {
 });
 
 test('faults have the texts of Go', () => {
-  const faults: readonly [string, string][] = [
+  const cases: readonly [string, string][] = [
     ['x', "invalid character 'x' looking for beginning of value"],
     ['{b', "invalid character 'b' looking for beginning of object key string"],
     ['{"a"}', "invalid character '}' after object key"],
@@ -67,7 +67,7 @@ test('faults have the texts of Go', () => {
     ['-x', "invalid character 'x' in numeric literal"],
     ["'", "invalid character '\\'' looking for beginning of value"],
   ];
-  for (const [json, fault] of faults) equal(scan(json), fault, json);
+  for (const [json, error] of cases) equal(scan(json), error, json);
 });
 
 test('ten thousand levels are allowed, and no more', () => {

@@ -51,7 +51,7 @@ type Expected = keyof typeof expected;
 const numberEnds: ReadonlySet<Expected> = new Set(['afterZero', 'digits', 'fractionDigits', 'exponentDigits']);
 
 export class JsonScanner {
-  fault: string | undefined;
+  error: string | undefined;
   #expects: Expected = 'value';
   /** The open arrays and objects. */
   #open: ('array' | 'object')[] = [];
@@ -59,19 +59,19 @@ export class JsonScanner {
   #hexLeft = 0;
   #word = '';
   #wordAt = 0;
-  #begun = false;
+  #hasStarted = false;
 
   reset(): void {
-    this.fault = undefined;
+    this.error = undefined;
     this.#expects = 'value';
     this.#open.length = 0;
     this.#isName = false;
-    this.#begun = false;
+    this.#hasStarted = false;
   }
 
   /** Whether anything but spaces has been scanned. */
-  get begun(): boolean {
-    return this.#begun;
+  get hasStarted(): boolean {
+    return this.#hasStarted;
   }
 
   scan(bytes: Bytes, start: number, end: number): number | undefined {
@@ -81,14 +81,14 @@ export class JsonScanner {
       if (at === end) break;
       const byte = bytes[at] as number;
       // A number ends with the byte after it, which is looked at again.
-      if (numberEnds.has(this.#expects) && !this.#numberGoesOn(byte)) {
-        this.#ended();
+      if (numberEnds.has(this.#expects) && !this.#continuesNumber(byte)) {
+        this.#completed();
         if (this.#expects === 'nothing') return at;
         continue;
       }
       at++;
       this.#take(byte);
-      if (this.fault !== undefined) return undefined;
+      if (this.error !== undefined) return undefined;
       if (this.#expects === 'nothing') return at;
     }
     return undefined;
@@ -102,7 +102,7 @@ export class JsonScanner {
   #take(byte: number): void {
     const state = this.#expects;
     if (byte <= 0x20 && isBetweenTokens(state) && isSpace(byte)) return;
-    this.#begun = true;
+    this.#hasStarted = true;
     switch (state) {
       case 'value':
       case 'valueOrEnd':
@@ -111,7 +111,7 @@ export class JsonScanner {
       case 'name':
       case 'nameOrEnd':
         if (byte === closeBrace && state === 'nameOrEnd') return this.#close();
-        if (byte !== quote) return this.#refuse(byte);
+        if (byte !== quote) return this.#fail(byte);
         this.#isName = true;
         this.#expects = 'text';
         return;
@@ -122,7 +122,7 @@ export class JsonScanner {
       case 'element':
         return byte === closeBracket ? this.#close() : this.#expect(byte === comma, byte, 'value');
       case 'text':
-        if (byte === quote) return this.#ended();
+        if (byte === quote) return this.#completed();
         return this.#expect(byte === backslash, byte, 'escape');
       case 'escape':
         this.#hexLeft = 4;
@@ -161,7 +161,7 @@ export class JsonScanner {
     else if (isDigit(byte)) this.#expects = byte === zero ? 'afterZero' : 'digits';
     else {
       const word = words.get(byte);
-      if (word === undefined) return this.#refuse(byte);
+      if (word === undefined) return this.#fail(byte);
       this.#word = word;
       this.#wordAt = 1;
       this.#expects = 'letter';
@@ -171,33 +171,33 @@ export class JsonScanner {
   #enter(container: 'array' | 'object', byte: number, next: Expected): void {
     this.#open.push(container);
     this.#expects = next;
-    if (this.#open.length > depthMax) this.#refuse(byte, 'exceeded max depth');
+    if (this.#open.length > depthMax) this.#fail(byte, 'exceeded max depth');
   }
 
   #close(): void {
     this.#open.pop();
     this.#isName = false;
-    this.#ended();
+    this.#completed();
   }
 
   /** A name, a value, or an array or object is complete. */
-  #ended(): void {
-    const around = this.#open[this.#open.length - 1];
+  #completed(): void {
+    const container = this.#open[this.#open.length - 1];
     if (this.#isName) this.#expects = 'colon';
-    else if (around === undefined) this.#expects = 'nothing';
-    else this.#expects = around === 'object' ? 'member' : 'element';
+    else if (container === undefined) this.#expects = 'nothing';
+    else this.#expects = container === 'object' ? 'member' : 'element';
     this.#isName = false;
   }
 
   #letter(byte: number): void {
     const letter = this.#word.charAt(this.#wordAt++);
     if (String.fromCharCode(byte) !== letter) {
-      return this.#refuse(byte, `in literal ${this.#word} (expecting '${letter}')`);
+      return this.#fail(byte, `in literal ${this.#word} (expecting '${letter}')`);
     }
-    if (this.#wordAt === this.#word.length) this.#ended();
+    if (this.#wordAt === this.#word.length) this.#completed();
   }
 
-  #numberGoesOn(byte: number): boolean {
+  #continuesNumber(byte: number): boolean {
     const isExponent = byte === 0x65 || byte === 0x45;
     switch (this.#expects) {
       case 'afterZero':
@@ -211,13 +211,13 @@ export class JsonScanner {
     }
   }
 
-  #expect(holds: boolean, byte: number, next: Expected): void {
-    if (holds) this.#expects = next;
-    else this.#refuse(byte);
+  #expect(isValid: boolean, byte: number, next: Expected): void {
+    if (isValid) this.#expects = next;
+    else this.#fail(byte);
   }
 
-  #refuse(byte: number, context: string = expected[this.#expects]): void {
-    this.fault = `invalid character ${quotedCharacter(byte)} ${context}`;
+  #fail(byte: number, context: string = expected[this.#expects]): void {
+    this.error = `invalid character ${quotedCharacter(byte)} ${context}`;
   }
 }
 

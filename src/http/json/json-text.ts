@@ -26,7 +26,7 @@ const escapes = new Map(
   Object.entries(charactersByLetter).map(([letter, char]) => [letter.charCodeAt(0), char.charCodeAt(0)]),
 );
 
-export class JsonText {
+export class JsonTokenizer {
   bytes: Bytes = noBytes;
   at = 0;
   /** The content of the last string is `string[stringStart, stringEnd)`. */
@@ -34,7 +34,7 @@ export class JsonText {
   stringStart = 0;
   stringEnd = 0;
   /** Why the last string was refused. */
-  fault = '';
+  error = '';
   #start = 0;
   #end = 0;
   readonly #unescaped = new Writer(256);
@@ -65,8 +65,8 @@ export class JsonText {
       if (byte === backslash) return this.#readEscaped(start);
       letters |= byte;
     }
-    if (letters >= 0x80 && !isUtf8(bytes, start, at)) return this.#refuse('invalid UTF-8 in string');
-    this.#found(bytes, start, at);
+    if (letters >= 0x80 && !isUtf8(bytes, start, at)) return this.#fail('invalid UTF-8 in string');
+    this.#setString(bytes, start, at);
     this.at = at + 1;
     return true;
   }
@@ -96,7 +96,7 @@ export class JsonText {
   }
 
   /** `(line 1:8)`, where `at` is, counted in characters. */
-  place(at: number): string {
+  position(at: number): string {
     let line = 1;
     let column = 1;
     for (let i = this.#start; i < at; i++) {
@@ -115,7 +115,7 @@ export class JsonText {
       while (this.bytes[at] !== quote) at += this.bytes[at] === backslash ? 2 : 1;
       return at + 1;
     }
-    if (isOfWord(this.bytes[start] as number)) while (at < this.#end && isOfWord(this.bytes[at] as number)) at++;
+    if (isWordByte(this.bytes[start] as number)) while (at < this.#end && isWordByte(this.bytes[at] as number)) at++;
     return at;
   }
 
@@ -129,10 +129,10 @@ export class JsonText {
         at++;
         continue;
       }
-      if (!isUtf8(bytes, from, at)) return this.#refuse('invalid UTF-8 in string');
+      if (!isUtf8(bytes, from, at)) return this.#fail('invalid UTF-8 in string');
       out.raw(bytes, from, at);
       if (byte === quote) {
-        this.#found(out.bytes, 0, out.at);
+        this.#setString(out.bytes, 0, out.at);
         this.at = at + 1;
         return true;
       }
@@ -155,14 +155,14 @@ export class JsonText {
       return after;
     }
     if (this.#end - after < halfBytes) {
-      this.fault = 'unexpected EOF';
+      this.error = 'unexpected EOF';
       return 0;
     }
     const isEscape = this.bytes[after] === backslash && this.bytes[after + 1] === letterU;
     const pair = String.fromCharCode(code, isEscape ? this.#hex(after + 2) : 0);
     if (pair.codePointAt(0) === code) {
       const found = text(this.bytes.subarray(after, after + halfBytes));
-      this.#refuse(`invalid escape code ${quoted(found)} in string`);
+      this.#fail(`invalid escape code ${quoted(found)} in string`);
       return 0;
     }
     this.#write(pair);
@@ -178,14 +178,14 @@ export class JsonText {
     this.#unescaped.raw(encoded, 0, encoded.length);
   }
 
-  #found(string: Bytes, start: number, end: number): void {
+  #setString(string: Bytes, start: number, end: number): void {
     this.string = string;
     this.stringStart = start;
     this.stringEnd = end;
   }
 
-  #refuse(reason: string): false {
-    this.fault = `syntax error ${this.place(this.at)}: ${reason}`;
+  #fail(reason: string): false {
+    this.error = `syntax error ${this.position(this.at)}: ${reason}`;
     return false;
   }
 }
@@ -196,7 +196,7 @@ function isBetweenTokens(byte: number): boolean {
 }
 
 /** Letters, digits and signs, of which numbers, `true`, `false` and `null` consist. */
-function isOfWord(byte: number): boolean {
+function isWordByte(byte: number): boolean {
   const isLetter = (byte | 0x20) >= 0x61 && (byte | 0x20) <= 0x7a;
   return isLetter || (byte >= 0x30 && byte <= 0x39) || byte === 0x2b || byte === 0x2d || byte === 0x2e;
 }

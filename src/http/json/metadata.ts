@@ -21,7 +21,7 @@ export function metadataOf(headers: Headers, name: string): string | undefined {
 const isPrintable = (value: string) => /^[ -~]*$/.test(value);
 
 /** Why a request with these headers is refused; undefined if it is not. */
-export function metadataFault(headers: Headers): string | undefined {
+export function validateMetadata(headers: Headers): string | undefined {
   const timeout = headers['grpc-timeout'];
   if (timeout !== undefined && Number.isNaN(timeoutMsOf(headers))) return `invalid grpc-timeout: ${timeout}`;
   for (const [name, value = ''] of Object.entries(headers)) {

@@ -13,7 +13,7 @@ import { GatewayCall } from './call.js';
 import type { Endpoint } from './endpoint.js';
 import type { GatewayHead } from './head.js';
 import { JsonScanner, skipSpaces } from './json-scanner.js';
-import { refuse, tooLarge } from './refusal.js';
+import { sendError, tooLarge } from './refusal.js';
 import { RequestJson } from './request-json.js';
 
 const shortBytes = 65_536;
@@ -31,10 +31,10 @@ export class OneRequest implements Receiver {
   readonly #head: GatewayHead;
   readonly #endpoint: Endpoint;
   #pieces: Bytes[] = [];
-  #heldBytes = 0;
+  #bufferedBytes = 0;
   #receivedBytes = 0;
   /** The rest of the body is discarded. */
-  #isCut = false;
+  #isTruncated = false;
   #isHandled = false;
   #call: GatewayCall | undefined;
 
@@ -48,31 +48,32 @@ export class OneRequest implements Receiver {
   data(bytes: Bytes, start: number, end: number): void {
     if (this.#isHandled) return;
     this.#receivedBytes += end - start;
-    if (!this.#isCut) {
+    if (!this.#isTruncated) {
       this.#pieces.push(bytes.slice(start, end));
       this.#hold(end - start);
-      this.#isCut = this.#holdsTooMuch;
+      this.#isTruncated = this.#exceedsLimit;
     }
     if (this.#bodyBytes > this.#exchange.bodyBytesMax + discardedBytesMax) this.received();
   }
 
   get #bodyBytes(): number {
-    return Math.max(this.#receivedBytes, this.#exchange.announcedBytes);
+    return Math.max(this.#receivedBytes, this.#exchange.contentLength);
   }
 
-  get #holdsTooMuch(): boolean {
+  get #exceedsLimit(): boolean {
     const { bodyBytesMax } = this.#exchange;
-    if (this.#heldBytes <= shortBytes) return this.#heldBytes > bodyBytesMax;
-    const { heldBytes, options } = this.#endpoint.state;
+    if (this.#bufferedBytes <= shortBytes) return this.#bufferedBytes > bodyBytesMax;
+    const { incompleteBytes, options } = this.#endpoint.state;
     if (this.#bodyBytes > bodyBytesMax) return true;
-    const isFull = heldBytes > (options.incompleteBytesMax ?? fullPlan.incompleteJsonBytes);
-    if (isFull) options.verdicts?.record('connectionMemory');
+    const isFull = incompleteBytes > (options.incompleteBytesMax ?? fullPlan.incompleteJsonBytes);
+    if (isFull) options.decisions?.record('connectionMemory');
     return isFull;
   }
 
-  whole(bytes: Bytes, start: number, end: number): void {
+  fullBody(bytes: Bytes, start: number, end: number): void {
     const { request, state } = this.#endpoint;
-    if (json.quick(request, bytes, start, end) && json.out.at <= state.options.messageBytesMax) return this.#begin();
+    if (json.quick(request, bytes, start, end) && json.out.at <= state.options.messageBytesMax)
+      return this.#startCall();
     this.data(bytes, start, end);
     this.received();
   }
@@ -80,49 +81,49 @@ export class OneRequest implements Receiver {
   received(): void {
     if (this.#isHandled) return;
     this.#isHandled = true;
-    const isCut = this.#isCut || this.#bodyBytes > this.#receivedBytes;
+    const isTruncated = this.#isTruncated || this.#bodyBytes > this.#receivedBytes;
     const [first, ...rest] = this.#pieces;
     const body = first !== undefined && rest.length === 0 ? first : concatBytes(this.#pieces);
     this.#release();
-    const refusal = this.#read(body, isCut);
-    if (refusal === undefined) this.#begin();
-    else refuse(this.#exchange, refusal);
+    const error = this.#read(body, isTruncated);
+    if (error === undefined) this.#startCall();
+    else sendError(this.#exchange, error);
   }
 
   drained(): void {
     this.#call?.drained();
   }
 
-  brokenOff(reason: string): void {
+  bodyFailed(reason: string): void {
     this.#release();
-    refuse(this.#exchange, invalid(reason));
+    sendError(this.#exchange, invalid(reason));
   }
 
   halfClosed(): void {
     this.#call?.halfClosed();
   }
 
-  gone(byServer?: boolean): void {
+  canceled(byServer?: boolean): void {
     this.#release();
     this.#call?.cancel(byServer);
   }
 
   /** Converts the request. Returns why it is refused. */
-  #read(body: Bytes, isCut: boolean): ApiError | undefined {
+  #read(body: Bytes, isTruncated: boolean): ApiError | undefined {
     const { request, state } = this.#endpoint;
     const { messageBytesMax } = state.options;
     scanner.reset();
     const found = scanner.scan(body, 0, body.length);
-    if (scanner.fault !== undefined) return invalid(scanner.fault);
-    const isWhole = found !== undefined || scanner.finish();
-    if (!isWhole && isCut) return tooLarge(this.#bodyBytes, messageBytesMax);
-    if (!isWhole && scanner.begun) return invalid('unexpected EOF');
-    if (!isWhole) return json.empty();
-    if (!json.convert(request, body, skipSpaces(body, 0), found ?? body.length)) return invalid(json.fault);
+    if (scanner.error !== undefined) return invalid(scanner.error);
+    const isComplete = found !== undefined || scanner.finish();
+    if (!isComplete && isTruncated) return tooLarge(this.#bodyBytes, messageBytesMax);
+    if (!isComplete && scanner.hasStarted) return invalid('unexpected EOF');
+    if (!isComplete) return json.empty();
+    if (!json.convert(request, body, skipSpaces(body, 0), found ?? body.length)) return invalid(json.error);
     return json.out.at > messageBytesMax ? tooLarge(json.out.at, messageBytesMax) : undefined;
   }
 
-  #begin(): void {
+  #startCall(): void {
     const call = new GatewayCall(this.#exchange, this.#head, this.#endpoint.method);
     this.#call = call;
     call.open();
@@ -130,12 +131,12 @@ export class OneRequest implements Receiver {
   }
 
   #hold(bytes: number): void {
-    this.#heldBytes += bytes;
-    this.#endpoint.state.heldBytes += bytes;
+    this.#bufferedBytes += bytes;
+    this.#endpoint.state.incompleteBytes += bytes;
   }
 
   #release(): void {
-    this.#hold(-this.#heldBytes);
+    this.#hold(-this.#bufferedBytes);
     this.#pieces = [];
   }
 }

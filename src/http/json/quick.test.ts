@@ -110,7 +110,7 @@ test('a response has the same text in one piece and in parts', () => {
     json.begin(shapeOf(output), bytes.length);
     json.add(bytes, 0, bytes.length);
     const expected = text(json.take());
-    json.whole(shapeOf(output), bytes, 0, bytes.length);
+    json.convert(shapeOf(output), bytes, 0, bytes.length);
     equal(text(json.take()), expected);
   });
 });

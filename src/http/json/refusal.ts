@@ -30,10 +30,10 @@ const httpStatus: Readonly<Record<GrpcCode, number>> = {
 export const jsonHeaders = { 'Content-Type': 'application/json' } as const;
 
 /** Answers a request that has no answer yet. */
-export function refuse(exchange: Exchange, { code, text }: ApiError): void {
+export function sendError(exchange: Exchange, { code, text }: ApiError): void {
   // A header must not contain line ends, and no text of an authentication error does.
   const challenge = code === grpcCode.unauthenticated ? { 'WWW-Authenticate': text } : {};
-  exchange.answer({
+  exchange.respond({
     status: httpStatus[code],
     headers: { ...jsonHeaders, ...challenge },
     body: JSON.stringify({ code, message: text }),
@@ -41,7 +41,7 @@ export function refuse(exchange: Exchange, { code, text }: ApiError): void {
 }
 
 /** Ends a stream of responses, which may not have begun. */
-export function refuseStream(exchange: Exchange, { code, text }: ApiError): void {
+export function sendStreamError(exchange: Exchange, { code, text }: ApiError): void {
   exchange.begin(httpStatus[code], jsonHeaders);
   exchange.end(utf8(`${jsonText({ error: { code, message: text } })}\n`));
 }

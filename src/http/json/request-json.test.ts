@@ -16,7 +16,7 @@ const converter = new RequestJson();
 /** Returns the message, or the text of the refusal. */
 function convert<Type extends DescMessage>(type: Type, json: string) {
   const bytes = utf8(json);
-  if (!converter.convert(shapeOf(type), bytes, 0, bytes.length)) return converter.fault;
+  if (!converter.convert(shapeOf(type), bytes, 0, bytes.length)) return converter.error;
   return fromBinary(type, converter.out.copy());
 }
 
@@ -54,7 +54,7 @@ test('unknown names, and names of Object, are ignored', () => {
 });
 
 test('refusals have the texts of Go', () => {
-  const refusals: readonly [string, string][] = [
+  const cases: readonly [string, string][] = [
     ['{"key":"!!!"}', 'proto: (line 1:8): invalid value for bytes field key: "!!!"'],
     ['{\n "lease":1.5}', 'proto: (line 2:10): invalid value for int64 field lease: 1.5'],
     ['{"lease":9223372036854775808}', 'proto: (line 1:10): invalid value for int64 field lease: 9223372036854775808'],
@@ -64,7 +64,7 @@ test('refusals have the texts of Go', () => {
     ['{"\\ud800":1}', 'proto: unexpected EOF'],
     ['{"\\ud800":12345}', 'proto: syntax error (line 1:2): invalid escape code "\\":1234" in string'],
   ];
-  for (const [json, refusal] of refusals) equal(convert(PutRequestSchema, json), refusal, json);
+  for (const [json, error] of cases) equal(convert(PutRequestSchema, json), error, json);
 });
 
 test('a oneof is set once', () => {
@@ -76,7 +76,7 @@ test('transactions may be nested thousands of levels deep', () => {
   const levels = 3000;
   const json = `${'{"success":[{"requestTxn":'.repeat(levels)}{}${'}]}'.repeat(levels)}`;
   const bytes = utf8(json);
-  equal(converter.convert(shapeOf(TxnRequestSchema), bytes, 0, bytes.length), true, converter.fault);
+  equal(converter.convert(shapeOf(TxnRequestSchema), bytes, 0, bytes.length), true, converter.error);
 });
 
 test('a large request leaves no large buffer behind', () => {

@@ -9,7 +9,7 @@ import type { Int64 } from '../../wire/proto/int64.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { writeBytesField } from './base64.js';
 import { exactDigitsOf, type IntegerKind, parseInteger } from './integer.js';
-import { closeBrace, closeBracket, JsonText, openBrace, openBracket, quote } from './json-text.js';
+import { closeBrace, closeBracket, JsonTokenizer, openBrace, openBracket, quote } from './json-text.js';
 import { reserveLength, writeLength } from './message-length.js';
 import { QuickRequest } from './quick-request.js';
 import type { Field, Shape } from './shape.js';
@@ -21,7 +21,7 @@ const digitZero = 0x30;
 /** All names of fields and enum values are shorter. */
 const nameBytesMax = 64;
 /** A buffer that has grown beyond this is replaced, so that one large request does not occupy memory for good. */
-const keptBytesMax = 1 << 20;
+const reusedBytesMax = 1 << 20;
 
 /** A message that is being written. */
 class Frame {
@@ -42,9 +42,9 @@ export class RequestJson {
   /** After `convert`, the message is `out.bytes[0, out.at)`. */
   out = new Writer(4096);
   /** Why the last request was refused. */
-  fault = '';
+  error = '';
   readonly #quick = new QuickRequest();
-  readonly #json = new JsonText();
+  readonly #json = new JsonTokenizer();
   #frames: Frame[] = [];
 
   /** Converts the value at the beginning of `bytes[start, end)`, if that is complete and contains nothing unusual. */
@@ -67,7 +67,7 @@ export class RequestJson {
   }
 
   #release(): void {
-    if (this.out.bytes.length > keptBytesMax) this.out = new Writer(4096);
+    if (this.out.bytes.length > reusedBytesMax) this.out = new Writer(4096);
     this.out.reset();
   }
 
@@ -98,12 +98,12 @@ export class RequestJson {
   #member(frame: Frame): boolean {
     const json = this.#json;
     const nameAt = json.at;
-    if (!json.readString()) return this.#refuse(json.fault);
+    if (!json.readString()) return this.#fail(json.error);
     const field = frame.shape.byName.get(nameOf(json.string, json.stringStart, json.stringEnd));
     const first = json.next();
-    if (field === undefined) return json.skip() || this.#refuse(json.fault);
-    const refuseName = (text: string) => this.#refuse(`${json.place(nameAt)}: ${text}`);
-    if ((frame.fields & field.bit) !== 0) return refuseName(`duplicate field ${json.tokenText(nameAt)}`);
+    if (field === undefined) return json.skip() || this.#fail(json.error);
+    const failAtName = (text: string) => this.#fail(`${json.position(nameAt)}: ${text}`);
+    if ((frame.fields & field.bit) !== 0) return failAtName(`duplicate field ${json.tokenText(nameAt)}`);
     frame.fields |= field.bit;
     if (first === letterN) {
       json.readWord();
@@ -115,7 +115,7 @@ export class RequestJson {
       return this.#element(field);
     }
     if ((frame.oneofs & field.oneofBit) !== 0) {
-      return refuseName(`error parsing ${json.tokenText(nameAt)}, oneof ${field.oneof} is already set`);
+      return failAtName(`error parsing ${json.tokenText(nameAt)}, oneof ${field.oneof} is already set`);
     }
     frame.oneofs |= field.oneofBit;
     return this.#value(field, undefined);
@@ -145,11 +145,11 @@ export class RequestJson {
     const json = this.#json;
     const isString = json.next() === quote;
     const start = json.at;
-    if (isString && !json.readString()) return this.#refuse(json.fault);
+    if (isString && !json.readString()) return this.#fail(json.error);
     if (!isString) json.readWord();
     if (isString ? this.#fromString(field) : this.#fromWord(field, start, json.at)) return true;
     const found = json.tokenText(start);
-    return this.#refuse(`${json.place(start)}: invalid value for ${field.kind} field ${field.jsonName}: ${found}`);
+    return this.#fail(`${json.position(start)}: invalid value for ${field.kind} field ${field.jsonName}: ${found}`);
   }
 
   #fromString(field: Field): boolean {
@@ -205,12 +205,12 @@ export class RequestJson {
     const json = this.#json;
     const { at } = json;
     // A string that is refused is reported first.
-    if (json.next() === quote && !json.readString()) return this.#refuse(json.fault);
-    return this.#refuse(`syntax error ${json.place(at)}: unexpected token ${json.tokenText(at)}`);
+    if (json.next() === quote && !json.readString()) return this.#fail(json.error);
+    return this.#fail(`syntax error ${json.position(at)}: unexpected token ${json.tokenText(at)}`);
   }
 
-  #refuse(reason: string): false {
-    this.fault = `proto: ${reason}`;
+  #fail(reason: string): false {
+    this.error = `proto: ${reason}`;
     return false;
   }
 }

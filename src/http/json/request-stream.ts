@@ -17,7 +17,7 @@ import { RequestJson } from './request-json.js';
 const json = new RequestJson();
 
 export class RequestStream implements Receiver {
-  readonly lasts = true;
+  readonly isLongLived = true;
   readonly #endpoint: Endpoint;
   readonly #call: GatewayCall;
   readonly #bytesMax: number;
@@ -27,7 +27,7 @@ export class RequestStream implements Receiver {
   #start = 0;
   #scanned = 0;
   /** Nothing follows: the client has ended its side, or sent something invalid. */
-  #isOver = false;
+  #isInputEnded = false;
   #isClosed = false;
   #isDelivering = false;
 
@@ -41,14 +41,14 @@ export class RequestStream implements Receiver {
   }
 
   data(bytes: Bytes, start: number, end: number): void {
-    if (this.#isOver || this.#call.ended) return;
+    if (this.#isInputEnded || this.#call.ended) return;
     this.#input.raw(bytes, start, end);
     this.#deliver();
   }
 
   received(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isInputEnded) return;
+    this.#isInputEnded = true;
     this.#deliver();
   }
 
@@ -60,7 +60,7 @@ export class RequestStream implements Receiver {
     this.#call.halfClosed();
   }
 
-  gone(): void {
+  canceled(): void {
     this.#call.cancel();
   }
 
@@ -72,8 +72,8 @@ export class RequestStream implements Receiver {
     this.#isDelivering = true;
     while (!call.paused && !call.ended && this.#deliverNext());
     this.#isDelivering = false;
-    this.#forget();
-    if (!this.#isOver || this.#isClosed || call.paused || call.ended) return;
+    this.#discardDelivered();
+    if (!this.#isInputEnded || this.#isClosed || call.paused || call.ended) return;
     this.#isClosed = true;
     call.method.halfClosed?.(call);
   }
@@ -87,7 +87,7 @@ export class RequestStream implements Receiver {
     const end = scanner.scan(bytes, this.#scanned, at);
     this.#scanned = end ?? at;
     if (end === undefined) {
-      if (scanner.fault !== undefined) this.#isOver = true;
+      if (scanner.error !== undefined) this.#isInputEnded = true;
       else if (at - this.#start > this.#bytesMax) this.#call.abandon(tooLarge(at - this.#start, messageBytesMax));
       return false;
     }
@@ -95,7 +95,7 @@ export class RequestStream implements Receiver {
     this.#start = end;
     scanner.reset();
     if (!json.convert(request, bytes, start, end)) {
-      this.#isOver = true;
+      this.#isInputEnded = true;
       return false;
     }
     if (json.out.at > messageBytesMax) this.#call.abandon(tooLarge(json.out.at, messageBytesMax));
@@ -104,7 +104,7 @@ export class RequestStream implements Receiver {
   }
 
   /** Releases what has been delivered. */
-  #forget(): void {
+  #discardDelivered(): void {
     const input = this.#input;
     if (this.#start === 0) return;
     input.bytes.copyWithin(0, this.#start, input.at);

@@ -25,7 +25,7 @@ import type { Field, Shape } from './shape.js';
 const headBytesMax = 20;
 
 /** A buffer that has grown beyond this is replaced, so that one large response does not occupy memory for good. */
-const keptBytesMax = 1 << 20;
+const reusedBytesMax = 1 << 20;
 
 /** A message that is being written. */
 class Frame {
@@ -49,7 +49,7 @@ export class ResponseJson {
   /** What must be added to an offset in the current part to get the position in the response. */
   #origin = 0;
   /** The end of the last part, if it was too short for a whole field. */
-  #held: Bytes = noBytes;
+  #leftover: Bytes = noBytes;
   /** The string or bytes field whose content is being written, and how much of it is missing. */
   #content: Field | undefined;
   #contentLeft = 0;
@@ -58,7 +58,7 @@ export class ResponseJson {
   out = new Writer(4096);
 
   /** Converts a complete response. */
-  whole(shape: Shape, bytes: Bytes, start: number, end: number): void {
+  convert(shape: Shape, bytes: Bytes, start: number, end: number): void {
     const before = this.out.at;
     if (this.#quick.convert(this.out, shape, bytes, start, end)) return;
     this.out.at = before;
@@ -82,10 +82,10 @@ export class ResponseJson {
   add(bytes: Bytes, start: number, end: number): void {
     const reader = this.#reader;
     const position = reader.at + this.#origin;
-    if (this.#held.length === 0) reader.open(bytes, start, end);
+    if (this.#leftover.length === 0) reader.open(bytes, start, end);
     else {
-      const joined = concatBytes([this.#held, bytes.subarray(start, end)]);
-      this.#held = noBytes;
+      const joined = concatBytes([this.#leftover, bytes.subarray(start, end)]);
+      this.#leftover = noBytes;
       reader.open(joined, 0, joined.length);
     }
     this.#origin = position - reader.at;
@@ -94,7 +94,7 @@ export class ResponseJson {
       this.#leave();
     }
     check(reader.failure === decodeFailure.none, 'our own responses are well-formed');
-    if (reader.at < reader.end) this.#held = reader.bytes.slice(reader.at, reader.end);
+    if (reader.at < reader.end) this.#leftover = reader.bytes.slice(reader.at, reader.end);
   }
 
   /** Returns what has been converted, and forgets it. */
@@ -106,7 +106,7 @@ export class ResponseJson {
 
   /** Forgets what has been converted. */
   release(): void {
-    if (this.out.bytes.length > keptBytesMax) this.out = new Writer(4096);
+    if (this.out.bytes.length > reusedBytesMax) this.out = new Writer(4096);
     this.out.reset();
   }
 

@@ -114,8 +114,8 @@ export class Shape {
 const compiled = new Map<DescMessage, Shape>();
 
 export function shapeOf(message: DescMessage): Shape {
-  const known = compiled.get(message);
-  if (known !== undefined) return known;
+  const cached = compiled.get(message);
+  if (cached !== undefined) return cached;
   const shape = new Shape(message);
   compiled.set(message, shape);
   return shape;

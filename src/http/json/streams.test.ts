@@ -97,7 +97,7 @@ test('an invalid request gets no response, and ends nothing', () => {
 
 test('a client that leaves ends its watchers, and a stopping server ends all', () => {
   const { servers, client } = start();
-  const { hub } = servers.member(1).parts;
+  const { hub } = servers.member(1).assembled;
   const left = client.open('/v3/watch').say(watchAll);
   const stays = client.open('/v3/watch').say(watchAll);
   servers.turn();

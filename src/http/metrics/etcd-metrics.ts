@@ -7,15 +7,15 @@ import type {
   ClientCounters,
   Counters,
   DiskCounters,
-  Done,
   LeaseCounters,
   MvccCounters,
+  RequestOutcome,
   ServerCounters,
 } from '../../base/counters.js';
-import type { HistogramsBy } from '../../base/histogram.js';
+import type { HistogramVec } from '../../base/histogram.js';
 import { apiVersion } from '../../base/version.js';
 import { grpcFamilies } from './grpc-metrics.js';
-import { areaFamilies, type Rows } from './metric-rows.js';
+import { type Rows, rowFamilies } from './metric-rows.js';
 import type { Family, Labels, Sample } from './metrics-text.js';
 import { ownFamilies } from './own-metrics.js';
 import { peerFamilies } from './peer-metrics.js';
@@ -301,11 +301,11 @@ export interface Identity {
 
 export function etcdFamilies(counters: Counters, identity: Identity, extensive: boolean): readonly Family[] {
   return [
-    ...areaFamilies(counters.server, serverRows),
-    ...areaFamilies(counters.disk, diskRows),
-    ...areaFamilies(counters.mvcc, mvccRows),
-    ...areaFamilies(counters.lease, leaseRows),
-    ...areaFamilies(counters.client, clientRows),
+    ...rowFamilies(counters.server, serverRows),
+    ...rowFamilies(counters.disk, diskRows),
+    ...rowFamilies(counters.mvcc, mvccRows),
+    ...rowFamilies(counters.lease, leaseRows),
+    ...rowFamilies(counters.client, clientRows),
     ...ownFamilies(counters),
     clientFamily(counters.client),
     promoteFailuresFamily(counters.server),
@@ -335,7 +335,7 @@ function promoteFailuresFamily({ learnerPromoteFailures }: ServerCounters): Fami
 }
 
 function timingFamilies(server: ServerCounters): readonly Family[] {
-  const done = (kinds: HistogramsBy<Done>, label: string, more: Labels) => () =>
+  const samplesOf = (kinds: HistogramVec<RequestOutcome>, label: string, more: Labels) => () =>
     [...kinds.entries()].map(([key, histogram]) => {
       const [kind = '', success = ''] = key.split(' ');
       return [{ [label]: kind, success, ...more }, histogram] as const;
@@ -345,13 +345,13 @@ function timingFamilies(server: ServerCounters): readonly Family[] {
       name: 'etcd_server_request_duration_seconds',
       help: 'Response latency distribution in seconds for each type.',
       type: 'histogram',
-      samples: done(server.requestSeconds, 'type', {}),
+      samples: samplesOf(server.requestSeconds, 'type', {}),
     },
     {
       name: 'etcd_server_apply_duration_seconds',
       help: 'The latency distributions of v2 apply called by backend.',
       type: 'histogram',
-      samples: done(server.applySeconds, 'op', { version: 'v3' }),
+      samples: samplesOf(server.applySeconds, 'op', { version: 'v3' }),
     },
     {
       name: 'etcd_server_range_duration_seconds',

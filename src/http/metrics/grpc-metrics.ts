@@ -21,9 +21,9 @@ const types: Readonly<Record<Method['kind'], MethodCounters['type']>> = {
 export function countMethods(counters: Counters, services: Services): ReadonlyMap<string, MethodCounters> {
   const byPath = new Map<string, MethodCounters>();
   for (const [path, method] of services) {
-    const counted = new MethodCounters(path, types[method.kind]);
-    counters.methods.push(counted);
-    byPath.set(path, counted);
+    const counter = new MethodCounters(path, types[method.kind]);
+    counters.methods.push(counter);
+    byPath.set(path, counter);
   }
   return byPath;
 }

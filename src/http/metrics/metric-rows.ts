@@ -3,12 +3,12 @@ import { Histogram } from '../../base/histogram.js';
 import type { Family } from './metrics-text.js';
 
 /** Name, type, field and help text. */
-export type Rows<Area> = readonly (readonly [string, 'counter' | 'gauge' | 'histogram', keyof Area, string])[];
+export type Rows<Group> = readonly (readonly [string, 'counter' | 'gauge' | 'histogram', keyof Group, string])[];
 
-export function areaFamilies<Area>(area: Area, rows: Rows<Area>): readonly Family[] {
+export function rowFamilies<Group>(group: Group, rows: Rows<Group>): readonly Family[] {
   return rows.map(([name, type, field, help]): Family => {
-    const value = area[field];
-    if (type !== 'histogram') return { name, help, type, samples: () => [[{}, Number(area[field])]] };
+    const value = group[field];
+    if (type !== 'histogram') return { name, help, type, samples: () => [[{}, Number(group[field])]] };
     return { name, help, type, samples: () => (value instanceof Histogram ? [[{}, value]] : []) };
   });
 }

@@ -14,8 +14,8 @@ export function acceptedOf(header: string): readonly Accepted[] {
     .map((item) => item.split(';').map((part) => part.trim().toLowerCase()))
     .filter(([value]) => value !== '')
     .map(([value = '', ...parameters]) => {
-      const given = parameters.find((parameter) => /^q\s*=/.test(parameter));
-      const quality = given === undefined ? 1 : Number(given.slice(given.indexOf('=') + 1));
+      const weight = parameters.find((parameter) => /^q\s*=/.test(parameter));
+      const quality = weight === undefined ? 1 : Number(weight.slice(weight.indexOf('=') + 1));
       return { value, quality: Number.isNaN(quality) ? 0 : quality };
     });
 }

@@ -6,7 +6,7 @@ import { productVersion } from '../../base/version.js';
 import { threadShareMetric } from '../../diagnosis/vitals.js';
 import { reasons } from '../../member/proposals/admission.js';
 import { backupRows } from '../backup-status.js';
-import { areaFamilies, type Rows } from './metric-rows.js';
+import { type Rows, rowFamilies } from './metric-rows.js';
 import type { Family } from './metrics-text.js';
 
 const serverRows: Rows<ServerCounters> = [
@@ -40,7 +40,7 @@ const serverRows: Rows<ServerCounters> = [
   [
     'quorate_growth_refused',
     'gauge',
-    'refusesGrowth',
+    'rejectsGrowth',
     '1 while new keys are refused because too few members have enough memory and disk space, otherwise 0.',
   ],
   [
@@ -95,7 +95,7 @@ const clientRows: Rows<ClientCounters> = [
   [
     'quorate_connections_refused_total',
     'counter',
-    'connectionsRefused',
+    'connectionsRejected',
     'Client connections closed because the file descriptors or the memory for connections are used up.',
   ],
 ];
@@ -161,15 +161,15 @@ const mvccRows: Rows<MvccCounters> = [
   ],
 ];
 
-function verdictsFamily({ admissionVerdicts }: ServerCounters): Family {
+function admissionFamily({ admissionDecisions }: ServerCounters): Family {
   return {
     name: 'quorate_admission_verdicts_total',
     help: 'Requests that had to wait or were refused, by reason.',
     type: 'counter',
     samples: () =>
-      Object.entries(reasons).map(([reason, verdict]) => [
-        { reason, verdict: verdict === 'wait' ? verdict : 'refuse' },
-        admissionVerdicts.get(reason) ?? 0,
+      Object.entries(reasons).map(([reason, decision]) => [
+        { reason, verdict: decision === 'wait' ? decision : 'refuse' },
+        admissionDecisions.get(reason) ?? 0,
       ]),
   };
 }
@@ -208,13 +208,13 @@ const deferredFamily: Family = {
 export function ownFamilies({ server, client, disk, mvcc, backup }: Counters): readonly Family[] {
   return [
     buildFamily,
-    ...areaFamilies(server, serverRows),
-    verdictsFamily(server),
+    ...rowFamilies(server, serverRows),
+    admissionFamily(server),
     ...threadFamilies(server),
-    ...areaFamilies(client, clientRows),
-    ...areaFamilies(disk, diskRows),
+    ...rowFamilies(client, clientRows),
+    ...rowFamilies(disk, diskRows),
     deferredFamily,
-    ...areaFamilies(mvcc, mvccRows),
-    ...areaFamilies(backup, backupRows),
+    ...rowFamilies(mvcc, mvccRows),
+    ...rowFamilies(backup, backupRows),
   ];
 }

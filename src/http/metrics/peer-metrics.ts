@@ -15,10 +15,10 @@ const numberRows: readonly (readonly [string, 'counter' | 'gauge', Label, Number
   ['peer_received_bytes_total', 'counter', 'From', 'receivedBytes', 'The total number of bytes received from peers.'],
   ['peer_sent_failures_total', 'counter', 'To', 'sendFailures', 'The total number of send failures from peers.'],
   ['snapshot_send_success', 'counter', 'To', 'snapshotsSent', 'Total number of successful snapshot sends'],
-  ['snapshot_send_failures', 'counter', 'To', 'snapshotsUnsent', 'Total number of snapshot send failures'],
+  ['snapshot_send_failures', 'counter', 'To', 'snapshotSendErrors', 'Total number of snapshot send failures'],
   ['snapshot_send_inflights_total', 'gauge', 'To', 'snapshotsSending', 'Total number of inflight snapshot sends'],
   ['snapshot_receive_success', 'counter', 'From', 'snapshotsReceived', 'Total number of successful snapshot receives'],
-  ['snapshot_receive_failures', 'counter', 'From', 'snapshotsUnreceived', 'Total number of snapshot receive failures'],
+  ['snapshot_receive_failures', 'counter', 'From', 'snapshotRecvErrors', 'Total number of snapshot receive failures'],
   [
     'snapshot_receive_inflights_total',
     'gauge',
@@ -48,7 +48,7 @@ const histogramRows: readonly (readonly [string, Label, HistogramField, string])
  * As in etcd, a series appears with its first count. Only the gauge of active peers appears as soon as the peer has
  * been seen.
  */
-export function peerFamilies({ peers, unread }: PeerCounters, local: string): readonly Family[] {
+export function peerFamilies({ peers, receiveFailures }: PeerCounters, local: string): readonly Family[] {
   const labels = (label: Label, id: string): Labels =>
     label === 'Remote' ? { Local: local, Remote: id } : { [label]: id };
   const numbers = numberRows.map(
@@ -77,7 +77,7 @@ export function peerFamilies({ peers, unread }: PeerCounters, local: string): re
     help: 'The total number of receive failures from peers.',
     type: 'counter',
     *samples() {
-      for (const [address, count] of unread) yield [{ From: address }, count];
+      for (const [address, count] of receiveFailures) yield [{ From: address }, count];
     },
   };
   return [...numbers, ...histograms, failures];

@@ -1,6 +1,6 @@
 /** Metrics of the process: `process_*` and `os_fd_*` like Go's client, and metrics of Node.js instead of `go_*`. */
-import type { Histogram, HistogramsBy } from '../../base/histogram.js';
-import { areaFamilies, type Rows } from './metric-rows.js';
+import type { Histogram, HistogramVec } from '../../base/histogram.js';
+import { type Rows, rowFamilies } from './metric-rows.js';
 import type { Family } from './metrics-text.js';
 
 /** Read again for each scrape. */
@@ -22,7 +22,7 @@ export type ProcessStats = {
   readonly heapLimitBytes: number;
   readonly externalBytes: number;
   /** How long each garbage collection stopped the process. */
-  readonly collectionSeconds: HistogramsBy<string>;
+  readonly collectionSeconds: HistogramVec<string>;
   /** How long events waited for the event loop. */
   readonly loopDelaySeconds: Histogram;
   readonly loopBusySeconds: number;
@@ -92,7 +92,7 @@ const rows: Rows<ProcessStats> = [
 
 export function processFamilies(stats: ProcessStats): readonly Family[] {
   return [
-    ...areaFamilies(stats, rows),
+    ...rowFamilies(stats, rows),
     {
       name: 'quorate_gc_pause_seconds',
       help: 'Time for which a garbage collection stopped the process.',

@@ -21,13 +21,13 @@ const families: readonly Family[] = [
 const gzip: Gzip = (content, done) => done(plainBytes(gzipSync(content)));
 
 function scrape(headers: Readonly<Record<string, string>>, canCompress = true): HttpResponse {
-  let answer: HttpResponse | undefined;
+  let reply: HttpResponse | undefined;
   const request = { method: 'GET', path: '/metrics', query: '', host: '', headers, body: noBytes, secure: false };
   scrapeHandler(() => families, canCompress ? gzip : undefined)(request, (response) => {
-    answer = response;
+    reply = response;
   });
-  if (answer === undefined) throw new Error('no answer');
-  return answer;
+  if (reply === undefined) throw new Error('no answer');
+  return reply;
 }
 
 const delimited = 'application/vnd.google.protobuf;proto=io.prometheus.client.MetricFamily;encoding=delimited';

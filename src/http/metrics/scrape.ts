@@ -62,9 +62,9 @@ const textTypes = new Set(['text/plain', 'text/*', '*/*']);
 function formatFor(accept: string) {
   // No name needs escaping, so each way to do it gives the same text.
   const escaping = /\bescaping=(allow-utf-8|dots|values)\b/.exec(accept)?.[1] ?? 'underscores';
-  const wanted = acceptedOf(accept).filter(({ quality }) => quality > 0);
-  const isOpen = wanted.some(({ value }) => value === openMetricsType);
-  return isOpen && !wanted.some(({ value }) => textTypes.has(value))
+  const accepted = acceptedOf(accept).filter(({ quality }) => quality > 0);
+  const acceptsOpenMetrics = accepted.some(({ value }) => value === openMetricsType);
+  return acceptsOpenMetrics && !accepted.some(({ value }) => textTypes.has(value))
     ? { dialect: openMetrics, type: `${openMetricsType}; version=1.0.0; charset=utf-8; escaping=${escaping}` }
     : { dialect: prometheusText, type: `text/plain; version=0.0.4; charset=utf-8; escaping=${escaping}` };
 }

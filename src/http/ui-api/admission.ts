@@ -7,11 +7,11 @@ import { backgroundContext } from '../../member/ports/member-api.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import type { AccessRules } from '../access.js';
 import { errorResponse, type Handler, type HttpRequest, type Respond } from '../message.js';
-import { certifiedName } from '../page-requests.js';
+import { trustedCommonName } from '../page-requests.js';
 import { credentialsOf } from '../root-refusal.js';
 import { onlyGet } from '../router.js';
-import { originRefusal } from './origin-check.js';
-import type { ViewedMember } from './viewed-member.js';
+import { checkOrigin } from './origin-check.js';
+import type { ViewDeps } from './viewed-member.js';
 import type { Access, Setting } from './views.js';
 
 interface Admitted {
@@ -30,7 +30,7 @@ const peerRules: AccessRules = { cors: [], hostWhitelist: [] };
 
 /** Wraps a handler so that it requires a user when authentication is enabled. */
 export function forUsers(
-  { guard, member, members }: Pick<ViewedMember, 'guard' | 'member' | 'members'>,
+  { guard, member, members }: Pick<ViewDeps, 'guard' | 'member' | 'members'>,
   port: Port,
   allow: Allow,
 ) {
@@ -38,35 +38,35 @@ export function forUsers(
   return (handle: UserHandler, onlyMethod = onlyGet): Handler =>
     onlyMethod((request, respond) => {
       const clientUrls = members.list().flatMap((each) => (port === 'peers' ? each.peerUrls : each.clientUrls));
-      const foreign = originRefusal(request, { rules, hasUsers: !guard.isOpen, clientUrls });
-      if (foreign !== undefined) return respond(errorResponse(403, foreign));
+      const crossSite = checkOrigin(request, { rules, hasUsers: !guard.allowsAll, clientUrls });
+      if (crossSite !== undefined) return respond(errorResponse(403, crossSite));
       const token = request.headers.authorization;
-      const commonName = port === 'peers' ? undefined : certifiedName(request);
+      const commonName = port === 'peers' ? undefined : trustedCommonName(request);
       const credentials = credentialsOf({ ...request, commonName });
-      const answer = () => {
+      const serve = () => {
         const local = localLogins?.callerOf({ ...credentials, path: request.path, metadata: () => token });
         const caller = local ?? guard.identify(credentials);
-        if (typeof caller === 'string') return respond(refusalOf(caller));
+        if (typeof caller === 'string') return respond(authError(caller));
         const readable = allow(caller);
-        if (typeof readable === 'string') return respond(refusalOf(readable));
-        const { isOpen, revision } = guard;
+        if (typeof readable === 'string') return respond(authError(readable));
+        const { allowsAll: isOpen, revision } = guard;
         const login = isOpen ? 'none' : local !== undefined ? 'local' : token === undefined ? 'certificate' : 'token';
         // A search spans many turns, so it restarts if permissions change meanwhile.
-        const isCurrent = () => guard.isOpen || (!isOpen && guard.revision === revision);
-        handle(request, (response) => (isCurrent() ? respond(response) : answer()), { caller, login, readable });
+        const isCurrent = () => guard.allowsAll || (!isOpen && guard.revision === revision);
+        handle(request, (response) => (isCurrent() ? respond(response) : serve()), { caller, login, readable });
       };
       // This member may not have applied the user's login yet.
-      if (guard.loginEntry(credentials) <= member.applied) answer();
+      if (guard.loginIndex(credentials) <= member.applied) serve();
       else
         member.readIndex({
           context: backgroundContext,
-          confirmed: answer,
+          confirmed: serve,
           failed: (error) => respond(errorResponse(503, errors[error].text)),
         });
     });
 }
 
-const refusalOf = (error: ErrorName) => errorResponse(error === 'permissionDenied' ? 403 : 401, errors[error].text);
+const authError = (error: ErrorName) => errorResponse(error === 'permissionDenied' ? 403 : 401, errors[error].text);
 
 /** Describes the caller's access, so that the dashboard can choose its buttons and the flags of displayed commands. */
 export function accessOf(
@@ -76,7 +76,7 @@ export function accessOf(
 ): Access {
   const isSet = (flag: string) => !/^(""|\[\]|)$/.test(settings.find((each) => each.flag === flag)?.value ?? '');
   return {
-    user: guard.isOpen ? '' : caller.username,
+    user: guard.allowsAll ? '' : caller.username,
     isRoot: guard.root(caller) === undefined,
     login,
     needsCertificate: secure && (commonName !== undefined || isSet('trusted-ca-file')),

@@ -6,7 +6,7 @@ import { jsonText } from '../../base/json.js';
 import { backgroundContext } from '../../member/ports/member-api.js';
 import { errors } from '../../wire/errors.js';
 import { errorResponse, jsonResponse, type Respond } from '../message.js';
-import type { ViewedMember } from './viewed-member.js';
+import type { ViewDeps } from './viewed-member.js';
 import type { BackupReport } from './views.js';
 
 /** Empty without `--backup-to`. */
@@ -33,7 +33,7 @@ export function backupReports(backup: BackupCounters): readonly BackupReport[] {
 
 /** Requests a snapshot that includes all writes so far. The uploader sees the request at its next poll. */
 export function requestSnapshot(
-  { member, counters: { backup } }: Pick<ViewedMember, 'member' | 'counters'>,
+  { member, counters: { backup } }: Pick<ViewDeps, 'member' | 'counters'>,
   respond: Respond,
 ): void {
   member.readIndex({

@@ -9,12 +9,12 @@ import type { Renewers } from '../../lease/renewers.js';
 import type { HashCheck } from '../../member/hashes/hash-check.js';
 import type { Quotas } from '../../quotas/quotas.js';
 import type { Meter } from '../../rpc/clients/meter.js';
-import { askAll, membersJson } from './all-members.js';
+import { membersJson, queryMembers } from './all-members.js';
 import { memberView, type SampleCounts, sampleCountsOf } from './member-view.js';
 import type { Recorder } from './recorder.js';
 import { RepairWatch } from './repair-watch.js';
 import type { SlowRequests } from './slow-requests.js';
-import type { ViewedMember } from './viewed-member.js';
+import type { ViewDeps } from './viewed-member.js';
 import type { Cluster, Setting } from './views.js';
 import type { VitalsReader } from './vitals-reader.js';
 
@@ -36,52 +36,52 @@ export interface ViewSources {
 }
 
 /** Identical requests within this time share one response, because querying all members takes milliseconds. */
-const sharedMs = 400;
+const cacheMs = 400;
 
 export class ClusterViews {
-  readonly #parts: ViewedMember;
-  readonly #instruments: ViewSources;
+  readonly #deps: ViewDeps;
+  readonly #sources: ViewSources;
   readonly #repairs: RepairWatch;
-  #last: { readonly query: string; readonly json: string; readonly askedMs: number } | undefined;
+  #last: { readonly query: string; readonly json: string; readonly startedMs: number } | undefined;
 
-  constructor(parts: ViewedMember, instruments: ViewSources) {
-    this.#parts = parts;
-    this.#instruments = instruments;
-    this.#repairs = new RepairWatch(parts);
+  constructor(deps: ViewDeps, sources: ViewSources) {
+    this.#deps = deps;
+    this.#sources = sources;
+    this.#repairs = new RepairWatch(deps);
   }
 
   /** Calls `done` with the JSON text. */
   get(query: string, done: (json: string) => void): void {
-    const askedMs = this.#parts.member.nowMs();
-    if (this.#last?.query === query && askedMs - this.#last.askedMs < sharedMs) return done(this.#last.json);
-    clusterView(this.#parts, { ...this.#instruments, repairs: this.#repairs }, sampleCountsOf(query), (json) => {
-      this.#last = { query, json, askedMs };
+    const startedMs = this.#deps.member.nowMs();
+    if (this.#last?.query === query && startedMs - this.#last.startedMs < cacheMs) return done(this.#last.json);
+    clusterView(this.#deps, { ...this.#sources, repairs: this.#repairs }, sampleCountsOf(query), (json) => {
+      this.#last = { query, json, startedMs };
       done(json);
     });
   }
 }
 
 function clusterView(
-  parts: ViewedMember,
-  instruments: ViewSources & { readonly repairs: RepairWatch },
-  wanted: SampleCounts,
+  deps: ViewDeps,
+  sources: ViewSources & { readonly repairs: RepairWatch },
+  counts: SampleCounts,
   done: (json: string) => void,
 ): void {
-  const { member, alarms, guard } = parts;
-  const { comparison, repairs } = instruments;
+  const { member, alarms, guard } = deps;
+  const { comparison, repairs } = sources;
   comparison.refresh();
-  const path = `${memberPath}?seconds=${wanted.seconds}&minutes=${wanted.minutes}&period=${wanted.period}`;
-  askAll(parts, { path }, jsonText(memberView(parts, instruments, wanted)), (answers) => {
+  const path = `${memberPath}?seconds=${counts.seconds}&minutes=${counts.minutes}&period=${counts.period}`;
+  queryMembers(deps, { path }, jsonText(memberView(deps, sources, counts)), (responses) => {
     const about: Omit<Cluster, 'members' | 'access'> = {
       clusterId: idToHex(member.clusterId),
       seenFrom: idToHex(member.memberId),
-      hasUsers: !guard.isOpen,
+      hasUsers: !guard.allowsAll,
       compared: comparison.result ?? null,
       alarms: alarms.list(AlarmType.NONE).map(({ memberId, alarm }) => ({
         member: idToHex(memberId),
         alarm: AlarmType[alarm] ?? String(alarm),
       })),
     };
-    done(`${jsonText(about).slice(0, -1)},"members":${membersJson(repairs.added(answers), 'view')}}`);
+    done(`${jsonText(about).slice(0, -1)},"members":${membersJson(repairs.withRepairs(responses), 'view')}}`);
   });
 }

@@ -3,7 +3,7 @@
  * the same number of rows and memory use is constant.
  */
 import { type Columns, Samples } from './samples.js';
-import { type MetricName, recorded } from './views.js';
+import { type MetricName, metricNames } from './views.js';
 
 /** These metrics keep their maximum, so that short spikes stay visible. */
 const highest = new Set<MetricName>(['writeP99', 'readP99', 'syncP99', 'commitP99', 'leads']);
@@ -17,29 +17,29 @@ export class Downsampler {
 
   constructor(periodSeconds: number, length: number) {
     this.periodSeconds = periodSeconds;
-    this.samples = new Samples(recorded, length);
+    this.samples = new Samples(metricNames, length);
   }
 
   add(second: number, row: Columns<MetricName>): void {
     const period = Math.floor(second / this.periodSeconds);
     this.#rows.push(row);
     if (period === this.samples.last) return;
-    this.samples.add(period, joined(this.#rows));
+    this.samples.add(period, aggregate(this.#rows));
     this.#rows = [];
   }
 }
 
-function joined(rows: readonly Columns<MetricName>[]): Columns<MetricName> {
-  const joint = {} as Record<MetricName, number>;
-  for (const name of recorded)
-    joint[name] = joinedValue(
+function aggregate(rows: readonly Columns<MetricName>[]): Columns<MetricName> {
+  const result = {} as Record<MetricName, number>;
+  for (const name of metricNames)
+    result[name] = aggregateValue(
       name,
       rows.map((row) => row[name]).filter((value) => !Number.isNaN(value)),
     );
-  return joint;
+  return result;
 }
 
-function joinedValue(name: MetricName, values: readonly number[]): number {
+function aggregateValue(name: MetricName, values: readonly number[]): number {
   if (newest.has(name)) return values.at(-1) ?? Number.NaN;
   if (values.length === 0) return Number.NaN;
   if (highest.has(name)) return Math.max(...values);

@@ -7,7 +7,7 @@ import type { Work } from '../../base/work.js';
 import type { SizeCursor, SizeVisitor } from '../../mvcc/key-index.js';
 import type { Tenant } from '../../quotas/tenant.js';
 import { within } from './key-tree.js';
-import { covers, type KeyView, type KeyViewParts } from './key-view.js';
+import { covers, type KeyView, type KeyViewDeps } from './key-view.js';
 import type { DiskUsage, Sizes } from './views.js';
 
 const revisionsPerSlice = 4000;
@@ -17,19 +17,19 @@ const depthMax = 20;
 const prefixBytesMax = 512;
 const [slash, colon] = [0x2f, 0x3a];
 
-export const duView: KeyView = (parts, query, answer) => {
+export const duView: KeyView = (deps, query, done) => {
   const under = query.get('under') ?? noBytes;
   const depth = Number(text(query.get('depth') ?? noBytes) || (under.length === 0 ? 2 : 1));
   if (!Number.isInteger(depth) || depth < 1 || depth > depthMax)
-    return answer({ fault: `depth must be from 1 to ${depthMax}` });
-  parts.taskQueue.compute(
-    () => measure(parts, under, new Rows(under, depth, query.limit)),
-    (json) => answer({ json }),
-    parts.usage,
+    return done({ error: `depth must be from 1 to ${depthMax}` });
+  deps.taskQueue.compute(
+    () => measure(deps, under, new Rows(under, depth, query.limit)),
+    (json) => done({ json }),
+    deps.usage,
   );
 };
 
-function* measure({ store, readable, quotas }: KeyViewParts, under: Bytes, rows: Rows): Work<DiskUsage> {
+function* measure({ store, readable, quotas }: KeyViewDeps, under: Bytes, rows: Rows): Work<DiskUsage> {
   for (const { start, end } of within(readable, { start: under, end: endOfPrefix(under) })) {
     for (let at: SizeCursor | undefined = { key: start, until: Infinity }; at !== undefined; ) {
       at = store.index.measure(at, end, rows.add, revisionsPerSlice);
@@ -37,14 +37,14 @@ function* measure({ store, readable, quotas }: KeyViewParts, under: Bytes, rows:
     }
   }
   if (quotas === undefined) return rows.finish();
-  const shown: Tenant[] = [];
+  const visible: Tenant[] = [];
   for (const [at, tenant] of quotas.prefixTenants.entries()) {
     const { name } = tenant;
     const overlaps = startsWith(name, under) || startsWith(under, name);
-    if (overlaps && covers(readable, { start: name, end: endOfPrefix(name) })) shown.push(tenant);
+    if (overlaps && covers(readable, { start: name, end: endOfPrefix(name) })) visible.push(tenant);
     if (at % tenantsPerSlice === 0) yield;
   }
-  return { ...rows.finish(), quotas: quotas.fullest(rows.limit, shown) };
+  return { ...rows.finish(), quotas: quotas.fullest(rows.limit, visible) };
 }
 
 type Sums = { -readonly [Name in keyof Sizes]: number };

@@ -4,13 +4,13 @@
  */
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
-import type { ViewedMember } from './viewed-member.js';
+import type { ViewDeps } from './viewed-member.js';
 import type { ClusterEvent } from './views.js';
 
-const eventsKept = 200;
+const eventsMax = 200;
 
 /** A temporary condition, with the events to record when it starts and ends. */
-interface Fact {
+interface Condition {
   readonly about: string;
   readonly begins?: ClusterEvent['kind'];
   readonly ends?: ClusterEvent['kind'];
@@ -19,27 +19,27 @@ interface Fact {
 export class EventList {
   /** Newest first. */
   readonly newest: ClusterEvent[] = [];
-  #facts: ReadonlyMap<string, Fact> | undefined;
+  #conditions: ReadonlyMap<string, Condition> | undefined;
 
-  look(parts: ViewedMember, second: number): void {
-    const facts = new Map(factsOf(parts));
-    const before = this.#facts ?? facts;
-    this.#facts = facts;
+  poll(deps: ViewDeps, second: number): void {
+    const conditions = new Map(conditionsOf(deps));
+    const before = this.#conditions ?? conditions;
+    this.#conditions = conditions;
     const add = (kind: ClusterEvent['kind'] | undefined, about: string) => {
       if (kind !== undefined) this.newest.unshift({ second, kind, about });
     };
-    for (const [key, { ends, about }] of before) if (!facts.has(key)) add(ends, about);
-    for (const [key, { begins, about }] of facts) if (!before.has(key)) add(begins, about);
-    this.newest.splice(eventsKept);
+    for (const [key, { ends, about }] of before) if (!conditions.has(key)) add(ends, about);
+    for (const [key, { begins, about }] of conditions) if (!before.has(key)) add(begins, about);
+    this.newest.splice(eventsMax);
   }
 }
 
-function* factsOf({
+function* conditionsOf({
   member,
   members,
   alarms,
   store,
-}: Pick<ViewedMember, 'member' | 'members' | 'alarms' | 'store'>): Iterable<[key: string, fact: Fact]> {
+}: Pick<ViewDeps, 'member' | 'members' | 'alarms' | 'store'>): Iterable<[key: string, fact: Condition]> {
   const nameOf = (id: MemberId) => members.member(id)?.name || idToHex(id);
   for (const { id, isLearner } of members.list()) {
     yield [`member ${id}`, { about: nameOf(id), begins: 'added', ends: 'removed' }];

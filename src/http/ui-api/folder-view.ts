@@ -13,40 +13,40 @@ import type { JsonOut } from '../../base/json.js';
 import { endOfPrefix } from '../../base/range-ends.js';
 import { KeySearch } from './key-search.js';
 import { countWithin, listFolder, type TreeEntry, type TreePage } from './key-tree.js';
-import { type KeyAnswer, type KeyViewParts, revisionFault } from './key-view.js';
+import { checkRevision, type KeyResult, type KeyViewDeps } from './key-view.js';
 import { type CompileResult, literalPattern, patternOf } from './pattern/pattern.js';
 import type { Query } from './query.js';
 
-const patternLettersMax = 1000;
+const patternBytesMax = 1000;
 
-export function folderView(parts: KeyViewParts, asked: Query, answer: (found: KeyAnswer) => void): void {
-  const { store, readable, taskQueue } = parts;
-  const { limit } = asked;
-  const revision = asked.revision === 0 ? store.revision : asked.revision;
-  const prefix = asked.get('under') ?? noBytes;
-  const folder = { prefix, from: asked.get('from') ?? noBytes, limit, revision };
-  const fault = () => revisionFault(store, revision);
-  const found = ({ entries, next }: TreePage, keys: number | undefined) => {
-    const lost = fault();
-    if (lost !== undefined) return asked.revision === 0 ? folderView(parts, asked, answer) : answer({ fault: lost });
-    answer({ json: { revision, keys, entries: entries.map(entryJson), next: next && base64Encode(next) } });
+export function folderView(deps: KeyViewDeps, query: Query, done: (result: KeyResult) => void): void {
+  const { store, readable, taskQueue } = deps;
+  const { limit } = query;
+  const revision = query.revision === 0 ? store.revision : query.revision;
+  const prefix = query.get('under') ?? noBytes;
+  const folder = { prefix, from: query.get('from') ?? noBytes, limit, revision };
+  const checkRange = () => checkRevision(store, revision);
+  const sendPage = ({ entries, next }: TreePage, keys: number | undefined) => {
+    const error = checkRange();
+    if (error !== undefined) return query.revision === 0 ? folderView(deps, query, done) : done({ error });
+    done({ json: { revision, keys, entries: entries.map(entryJson), next: next && base64Encode(next) } });
   };
-  const compiled = patternIn(asked);
-  const refused = fault() ?? (compiled?.ok === false ? `invalid pattern: ${compiled.fault}` : undefined);
-  if (refused !== undefined) answer({ fault: refused });
+  const compiled = patternIn(query);
+  const error = checkRange() ?? (compiled?.ok === false ? `invalid pattern: ${compiled.error}` : undefined);
+  if (error !== undefined) done({ error });
   else if (compiled?.ok)
     taskQueue.start(
-      new KeySearch(parts, folder, compiled.pattern).slices((page) =>
-        page === undefined ? answer({ fault: 'the pattern took too long to match' }) : found(page, undefined),
+      new KeySearch(deps, folder, compiled.pattern).slices((page) =>
+        page === undefined ? done({ error: 'the pattern took too long to match' }) : sendPage(page, undefined),
       ),
     );
   else {
-    const whole = { start: prefix, end: endOfPrefix(prefix) };
+    const range = { start: prefix, end: endOfPrefix(prefix) };
     // While a transaction is partly applied, the index's counts include its changes.
-    const at = asked.revision || store.at(revision);
-    found(
+    const at = query.revision || store.indexRevisionOf(revision);
+    sendPage(
       listFolder(store.index, readable, { ...folder, revision: at }),
-      at === 0 ? countWithin(store.index, readable, whole) : undefined,
+      at === 0 ? countWithin(store.index, readable, range) : undefined,
     );
   }
 }
@@ -60,9 +60,9 @@ function entryJson(entry: TreeEntry): JsonOut {
 }
 
 /** Compiles the query's search pattern. Returns undefined if there is none. */
-function patternIn(asked: Query): CompileResult | undefined {
-  const [part, expression] = [asked.get('contains'), asked.get('matches')];
-  if (((part ?? expression)?.length ?? 0) > patternLettersMax) return { ok: false, fault: 'it is too long' };
+function patternIn(query: Query): CompileResult | undefined {
+  const [part, expression] = [query.get('contains'), query.get('matches')];
+  if (((part ?? expression)?.length ?? 0) > patternBytesMax) return { ok: false, error: 'it is too long' };
   if (part !== undefined) return literalPattern(part);
   return expression && patternOf(text(expression));
 }

@@ -9,15 +9,15 @@ import { forSeeds } from '../../base/fixtures/seeds.js';
 import { Random } from '../../base/random.js';
 import { type Task, TaskQueue } from '../../base/task-queue.js';
 import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
-import { KeySearch, type SearchParts } from './key-search.js';
+import { KeySearch, type SearchDeps } from './key-search.js';
 import type { Folder, TreePage } from './key-tree.js';
 import type { Pattern } from './pattern/pattern.js';
 import { patternOf } from './pattern/pattern.js';
 
 function memberWith(count: number) {
   const few = new MemoryCluster(1);
-  few.untilLed();
-  const { store } = few.member(1).parts;
+  few.untilLeader();
+  const { store } = few.member(1).assembled;
   for (let i = 0; i < count; i++) few.member(1).put(`${i % 3 === 0 ? 'app' : 'job'}/${i}`, 'x');
   few.settle();
   return { few, store };
@@ -25,17 +25,17 @@ function memberWith(count: number) {
 
 function patternFor(source: string) {
   const found = patternOf(source);
-  if (!found.ok) throw new Error(found.fault);
+  if (!found.ok) throw new Error(found.error);
   return found.pattern;
 }
 
 function startSearch(
-  parts: SearchParts,
+  deps: SearchDeps,
   folder: Folder,
   pattern: Pattern,
   done: (page: TreePage | undefined) => void,
 ): Task {
-  return new TaskQueue().start(new KeySearch(parts, folder, pattern).slices(done));
+  return new TaskQueue().start(new KeySearch(deps, folder, pattern).slices(done));
 }
 
 test('all pages of a search are what a plain list says', () => {
@@ -58,10 +58,10 @@ test('all pages of a search are what a plain list says', () => {
       let page: TreePage | undefined;
       // The clock runs, so that slices end early.
       let nowMs = 0;
-      const parts = { store, readable, nowMs: () => nowMs++ };
+      const deps = { store, readable, nowMs: () => nowMs++ };
       const folder = { prefix: noBytes, from, limit: 1 + random.below(9), revision };
-      const search = startSearch(parts, folder, patternFor(source), (answer) => {
-        page = answer;
+      const search = startSearch(deps, folder, patternFor(source), (result) => {
+        page = result;
       });
       while (page === undefined) search.step(nowMs);
       found.push(...page.entries.map(({ key }) => text(key)));
@@ -75,12 +75,12 @@ test('a search answers after a second, and the next one goes on', () => {
   const { store } = memberWith(3);
   const page: (TreePage | undefined)[] = [];
   let nowMs = 0;
-  const parts = { store, readable: [allKeys], nowMs: () => nowMs };
+  const deps = { store, readable: [allKeys], nowMs: () => nowMs };
   const folder = { prefix: noBytes, from: noBytes, limit: 9, revision: 0 };
-  const search = startSearch(parts, folder, patternFor('none'), (answer) => page.push(answer));
+  const search = startSearch(deps, folder, patternFor('none'), (result) => page.push(result));
   // Other work takes all the time.
-  const busy = { ...parts, nowMs: () => nowMs + 5 };
-  const late = startSearch(busy, folder, patternFor('none'), (answer) => page.push(answer));
+  const busy = { ...deps, nowMs: () => nowMs + 5 };
+  const late = startSearch(busy, folder, patternFor('none'), (result) => page.push(result));
   for (; page.length === 0; nowMs += 100) equal(late.step(nowMs), nowMs < 1000 ? 0 : Number.POSITIVE_INFINITY);
   equal(page[0]?.next?.length, 0);
   search.step(nowMs);
@@ -89,18 +89,18 @@ test('a search answers after a second, and the next one goes on', () => {
 
 test('a pattern that always needs new states holds up nobody, and is refused for a key that is too long for it', () => {
   const few = new MemoryCluster(1);
-  few.untilLed();
+  few.untilLeader();
   const random = new Random(1);
   const long = Array.from({ length: 100_000 }, () => random.pick(['a', 'b'])).join('');
   for (const key of ['a', long, 'z']) few.member(1).put(key, 'x');
   few.settle();
-  const { store } = few.member(1).parts;
+  const { store } = few.member(1).assembled;
   const pages: (TreePage | undefined)[] = [];
   // A slice ends when it asks for the time.
-  let asked = 0;
-  const parts = { store, readable: [allKeys], nowMs: () => 5 * (asked++ % 2) };
+  let calls = 0;
+  const deps = { store, readable: [allKeys], nowMs: () => 5 * (calls++ % 2) };
   const folder = { prefix: noBytes, from: noBytes, limit: 9, revision: 0 };
-  const search = startSearch(parts, folder, patternFor('(a|b)*a[ab]{450}c'), (page) => pages.push(page));
+  const search = startSearch(deps, folder, patternFor('(a|b)*a[ab]{450}c'), (page) => pages.push(page));
   let steps = 0;
   for (; pages.length === 0; steps++) search.step(0);
   deepEqual(pages, [undefined]);

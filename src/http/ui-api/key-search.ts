@@ -21,33 +21,33 @@ import type { Pattern } from './pattern/pattern.js';
 
 const sliceMs = 2;
 /** The number of keys between clock checks. */
-const keysEach = 500;
-const answerMs = 1000;
+const keysPerScan = 500;
+const pageMs = 1000;
 /** The matching budget between clock checks. It takes up to a millisecond. */
-const effortEach = 2000;
+const stepsPerScan = 2000;
 /** The search fails if a single key exhausts the budget more often than this. No realistic pattern does. */
-const looksMax = 500;
+const budgetsMax = 500;
 
-export interface SearchParts {
+export interface SearchDeps {
   readonly store: Store;
   readonly readable: readonly KeyRange[];
   nowMs(): number;
 }
 
 export class KeySearch {
-  readonly #parts: SearchParts;
+  readonly #deps: SearchDeps;
   readonly #folder: Folder;
   readonly #pattern: Pattern;
   readonly #entries: KeyEntry[] = [];
   /** How many budgets the current key has used up. */
-  #looks = 0;
+  #budgetsUsed = 0;
   #hasReadKey = false;
   #keyBytes = 0;
   /** True if a matching key did not fit in the page. */
-  #isCut = false;
+  #isPageFull = false;
 
-  constructor(parts: SearchParts, folder: Folder, pattern: Pattern) {
-    this.#parts = parts;
+  constructor(deps: SearchDeps, folder: Folder, pattern: Pattern) {
+    this.#deps = deps;
     this.#folder = folder;
     this.#pattern = pattern;
   }
@@ -55,37 +55,37 @@ export class KeySearch {
   /** `done` receives undefined if the pattern took too long to match. */
   *slices(done: (page: TreePage | undefined) => void): Slices {
     const { prefix, from, limit } = this.#folder;
-    const isOver = () => this.#isCut || this.#entries.length >= limit || this.#looks > looksMax;
+    const isDone = () => this.#isPageFull || this.#entries.length >= limit || this.#budgetsUsed > budgetsMax;
     let at: Bytes | undefined = laterOf(prefix, from);
     const sinceMs = yield;
     for (let nowMs = sinceMs; ; nowMs = yield) {
-      while (at !== undefined && !isOver() && this.#parts.nowMs() - nowMs < sliceMs) at = this.#look(at);
+      while (at !== undefined && !isDone() && this.#deps.nowMs() - nowMs < sliceMs) at = this.#scan(at);
       // The next page restarts at the unfinished key, so finish at least one key to guarantee progress.
-      const isLate = nowMs - sinceMs >= answerMs && (this.#hasReadKey || this.#looks === 0);
-      if (at === undefined || isOver() || isLate) break;
+      const isLate = nowMs - sinceMs >= pageMs && (this.#hasReadKey || this.#budgetsUsed === 0);
+      if (at === undefined || isDone() || isLate) break;
     }
-    done(this.#looks > looksMax ? undefined : { entries: this.#entries, next: at });
+    done(this.#budgetsUsed > budgetsMax ? undefined : { entries: this.#entries, next: at });
   }
 
   /** Searches a few keys, starting at `from`. Returns the key to continue from. */
-  #look(from: Bytes): Bytes | undefined {
-    const { store, readable } = this.#parts;
+  #scan(from: Bytes): Bytes | undefined {
+    const { store, readable } = this.#deps;
     const { prefix, revision, limit } = this.#folder;
-    const effort = { left: effortEach };
+    const budget = { left: stepsPerScan };
     for (const { start, end } of within(readable, { start: from, end: endOfPrefix(prefix) })) {
       let stop: Bytes | undefined;
-      const cut = store.index.scan(
+      const resumeKey = store.index.scan(
         start,
         end,
-        store.at(revision),
+        store.indexRevisionOf(revision),
         (key, state) => {
-          const isIn = this.#pattern.isIn(key, effort);
-          this.#looks = isIn === undefined ? this.#looks + 1 : 0;
-          if (isIn === undefined) stop = key.slice();
+          const isMatch = this.#pattern.matches(key, budget);
+          this.#budgetsUsed = isMatch === undefined ? this.#budgetsUsed + 1 : 0;
+          if (isMatch === undefined) stop = key.slice();
           else this.#hasReadKey = true;
-          if (!isIn) return isIn === false;
-          this.#isCut = this.#keyBytes >= pageKeyBytesMax;
-          if (this.#isCut) {
+          if (!isMatch) return isMatch === false;
+          this.#isPageFull = this.#keyBytes >= pageKeyBytesMax;
+          if (this.#isPageFull) {
             stop = shortestFrom(endOfKey(this.#entries.at(-1)?.key ?? from), key);
             return false;
           }
@@ -95,9 +95,9 @@ export class KeySearch {
           stop = endOfKey(key);
           return false;
         },
-        keysEach,
+        keysPerScan,
       );
-      const next = stop ?? cut?.slice();
+      const next = stop ?? resumeKey?.slice();
       if (next !== undefined) return next;
     }
     return undefined;

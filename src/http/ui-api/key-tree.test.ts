@@ -123,8 +123,8 @@ function someRange(random: Random): KeyRange {
 function plainly(keys: readonly string[], prefix: string): readonly string[] {
   const rows: { name: string; count: number }[] = [];
   for (const key of keys.filter((each) => each.startsWith(prefix))) {
-    const isNameBegun = prefix !== '' && !prefix.endsWith('/');
-    const at = key.indexOf('/', prefix.length + (isNameBegun ? 0 : 1));
+    const endsInName = prefix !== '' && !prefix.endsWith('/');
+    const at = key.indexOf('/', prefix.length + (endsInName ? 0 : 1));
     const name = at < 0 ? key : key.slice(0, at + 1);
     const last = rows.at(-1);
     if (at >= 0 && last?.name === name && last.count > 0) last.count++;

@@ -44,7 +44,7 @@ export interface TreePage {
 }
 
 /** Deleted keys stay in the index until the next compaction. A page ends early after skipping this many. */
-const lookedMax = 20_000;
+const skippedMax = 20_000;
 const slash = 0x2f;
 /** The limit on a page's total key length, because a page is built in one turn. */
 export const pageKeyBytesMax = 256 * 1024;
@@ -52,7 +52,7 @@ export const pageKeyBytesMax = 256 * 1024;
 /** Small folders are summed key by key, until the page has visited this many keys. */
 const summedMax = 20_000;
 /** The number of keys per index scan. */
-const keysEach = 20;
+const keysPerScan = 20;
 
 export interface Folder {
   readonly prefix: Bytes;
@@ -68,7 +68,7 @@ export function listFolder(index: KeyIndex, readable: readonly KeyRange[], folde
   const end = endOfPrefix(prefix);
   const entries: TreeEntry[] = [];
   let at = laterOf(prefix, from);
-  const scans = new Scans(index, revision, lookedMax);
+  const scans = new Scans(index, revision, skippedMax);
   let keyBytes = 0;
   let next: Bytes | undefined;
   const sums = new Sums(index, readable, revision);
@@ -77,7 +77,7 @@ export function listFolder(index: KeyIndex, readable: readonly KeyRange[], folde
     while (range.end === undefined || compareBytes(at, range.end) < 0) {
       if (entries.length >= limit || scans.left <= 0) return { entries, next: at };
       let below: Bytes | undefined;
-      const cut = scans.scan(at, range.end, (key, state) => {
+      const resumeKey = scans.scan(at, range.end, (key, state) => {
         if (keyBytes >= pageKeyBytesMax) {
           next = shortestFrom(at, key);
           return false;
@@ -91,11 +91,11 @@ export function listFolder(index: KeyIndex, readable: readonly KeyRange[], folde
       });
       if (next !== undefined) return { entries, next };
       if (below !== undefined) {
-        const whole = { start: below, end: endOfPrefix(below) };
-        entries.push({ kind: 'folder', key: below, ...sums.of(whole) });
-        if (whole.end === undefined) return { entries, next: undefined };
-        at = whole.end;
-      } else if (cut !== undefined) at = cut;
+        const subtree = { start: below, end: endOfPrefix(below) };
+        entries.push({ kind: 'folder', key: below, ...sums.of(subtree) });
+        if (subtree.end === undefined) return { entries, next: undefined };
+        at = subtree.end;
+      } else if (resumeKey !== undefined) at = resumeKey;
       else if (entries.length < limit) break;
     }
   }
@@ -109,9 +109,9 @@ export function shortestFrom(from: Bytes, key: Bytes): Bytes {
   return key.slice(0, shared + 1);
 }
 
-export function countWithin(index: KeyIndex, readable: readonly KeyRange[], wanted: KeyRange): number {
+export function countWithin(index: KeyIndex, readable: readonly KeyRange[], bounds: KeyRange): number {
   let keys = 0;
-  for (const { start, end } of within(readable, wanted)) keys += index.count(start, end, 0);
+  for (const { start, end } of within(readable, bounds)) keys += index.count(start, end, 0);
   return keys;
 }
 
@@ -129,10 +129,10 @@ class Scans {
    */
   scan(start: Bytes, end: Bytes | undefined, visit: KeyVisitor): Bytes | undefined {
     for (let at = start; ; ) {
-      const cut = this.index.scan(at, end, this.revision, visit, keysEach)?.slice();
-      this.left -= cut === undefined ? 1 : keysEach;
-      if (cut === undefined || this.left <= 0) return cut;
-      at = cut;
+      const resumeKey = this.index.scan(at, end, this.revision, visit, keysPerScan)?.slice();
+      this.left -= resumeKey === undefined ? 1 : keysPerScan;
+      if (resumeKey === undefined || this.left <= 0) return resumeKey;
+      at = resumeKey;
     }
   }
 }
@@ -170,16 +170,16 @@ export function entryOf(key: Bytes, { main, version, lease, storedBytes }: KeySt
 
 /** Truncates `key` at the first slash after the prefix. A leading slash counts as part of the name. */
 function folderOf(key: Bytes, prefix: Bytes): Bytes | undefined {
-  const isNameBegun = prefix.length > 0 && prefix.at(-1) !== slash;
-  const at = key.indexOf(slash, prefix.length + (isNameBegun ? 0 : 1));
+  const endsInName = prefix.length > 0 && prefix.at(-1) !== slash;
+  const at = key.indexOf(slash, prefix.length + (endsInName ? 0 : 1));
   return at < 0 ? undefined : key.slice(0, at + 1);
 }
 
-/** Intersects `ranges` with `wanted`. */
-export function* within(ranges: readonly KeyRange[], wanted: KeyRange): Iterable<KeyRange> {
+/** Intersects `ranges` with `bounds`. */
+export function* within(ranges: readonly KeyRange[], bounds: KeyRange): Iterable<KeyRange> {
   for (const range of ranges) {
-    const start = laterOf(range.start, wanted.start);
-    const end = compareEnds(range.end, wanted.end) < 0 ? range.end : wanted.end;
+    const start = laterOf(range.start, bounds.start);
+    const end = compareEnds(range.end, bounds.end) < 0 ? range.end : bounds.end;
     if (end === undefined || compareBytes(start, end) < 0) yield { start, end };
   }
 }

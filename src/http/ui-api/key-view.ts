@@ -13,7 +13,7 @@ import type { User } from '../../quotas/tenant.js';
 import { errors } from '../../wire/errors.js';
 import type { Query } from './query.js';
 
-export interface KeyViewParts {
+export interface KeyViewDeps {
   readonly store: Store;
   readonly leases: LeaseStore;
   readonly readable: readonly KeyRange[];
@@ -27,15 +27,15 @@ export interface KeyViewParts {
 }
 
 /** A JSON result or an error. The default error status is 400. */
-export type KeyAnswer = { readonly json: JsonOut } | { readonly fault: string; readonly status?: number };
-export type KeyView = (parts: KeyViewParts, query: Query, answer: (found: KeyAnswer) => void) => void;
+export type KeyResult = { readonly json: JsonOut } | { readonly error: string; readonly status?: number };
+export type KeyView = (deps: KeyViewDeps, query: Query, done: (result: KeyResult) => void) => void;
 
 /** Why keys cannot be read at this revision; undefined if they can. */
-export function revisionFault(store: Store, revision: number): string | undefined {
+export function checkRevision(store: Store, revision: number): string | undefined {
   if (Number.isNaN(revision)) return 'revision is not a number';
-  const refusal = store.refusalOf(revision);
-  return refusal && errors[refusal].text;
+  const error = store.checkRevision(revision);
+  return error && errors[error].text;
 }
 
-export const covers = (ranges: readonly KeyRange[], wanted: KeyRange): boolean =>
-  ranges.some(({ start, end }) => compareBytes(start, wanted.start) <= 0 && compareEnds(wanted.end, end) <= 0);
+export const covers = (ranges: readonly KeyRange[], range: KeyRange): boolean =>
+  ranges.some(({ start, end }) => compareBytes(start, range.start) <= 0 && compareEnds(range.end, end) <= 0);

@@ -15,7 +15,7 @@ import { lockKeyOf } from '../../diagnosis/locks.js';
 import { KeyState } from '../../mvcc/key-index.js';
 import { KeyValue } from '../../wire/messages/key-value.js';
 import { pageKeyBytesMax } from './key-tree.js';
-import { covers, type KeyView, type KeyViewParts } from './key-view.js';
+import { covers, type KeyView, type KeyViewDeps } from './key-view.js';
 import type { Locks } from './views.js';
 
 /** A lease with more keys mostly holds expiring data, such as Kubernetes events, so only a sample of them is examined. */
@@ -23,13 +23,13 @@ const keysMax = 500;
 const sampleKeys = 16;
 const workerKey = /^(.+)\/worker\/(.+)$/s;
 
-export const locksView: KeyView = (parts, { limit }, answer) =>
-  parts.taskQueue.compute(
-    (budget) => locksOf(parts, limit, budget),
-    (json) => answer({ json }),
+export const locksView: KeyView = (deps, { limit }, done) =>
+  deps.taskQueue.compute(
+    (budget) => locksOf(deps, limit, budget),
+    (json) => done({ json }),
   );
 
-function* locksOf({ leases, store, readable }: KeyViewParts, limit: number, budget: Budget): Work<Locks> {
+function* locksOf({ leases, store, readable }: KeyViewDeps, limit: number, budget: Budget): Work<Locks> {
   const [locks, queues, services] = [new Set<string>(), new Set<string>(), new Set<string>()];
   let [nameBytes, isPartial] = [0, false];
   const isFull = () => locks.size + queues.size + services.size >= limit || nameBytes >= pageKeyBytesMax;
@@ -43,7 +43,7 @@ function* locksOf({ leases, store, readable }: KeyViewParts, limit: number, budg
   const exists = (key: string) => store.index.find(utf8(key), new KeyState());
   for (let slot = 0; slot < leases.slotsEnd && !isFull(); slot++) {
     const id = leases.idOf(slot);
-    const { keys, isAll } = id === noLease ? { keys: [], isAll: true } : leases.fewKeysOf(slot, keysMax, sampleKeys);
+    const { keys, isAll } = id === noLease ? { keys: [], isAll: true } : leases.sampleKeysOf(slot, keysMax, sampleKeys);
     for (const bytes of keys) {
       const key = text(bytes);
       const [, queue, item] = workerKey.exec(key) ?? [];
@@ -66,7 +66,7 @@ function* locksOf({ leases, store, readable }: KeyViewParts, limit: number, budg
 /** Values are read only for keys that have an address in them. */
 const mayBeInstance = (key: string): boolean => key.includes('/') && key.includes(':', key.indexOf('/'));
 
-function valueAt(store: KeyViewParts['store'], key: Bytes, budget: Budget): Bytes {
+function valueAt(store: KeyViewDeps['store'], key: Bytes, budget: Budget): Bytes {
   budget.left -= cost.change;
   const [stored, pair] = [store.get(key), new KeyValue()];
   if (stored === undefined) return noBytes;

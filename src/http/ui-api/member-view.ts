@@ -3,11 +3,11 @@
 import { idToHex, noMember } from '../../base/ids.js';
 import { productVersion } from '../../base/version.js';
 import { keptVersion } from '../../cluster/version.js';
-import { repairIn } from '../../diagnosis/repair.js';
+import { parseRepair } from '../../diagnosis/repair.js';
 import type { ViewSources } from './cluster-view.js';
-import { minutesKept, type Recorder, secondsKept } from './recorder.js';
+import { minutesMax, type Recorder, secondsMax } from './recorder.js';
 import type { SampleSeries } from './samples.js';
-import type { ViewedMember } from './viewed-member.js';
+import type { ViewDeps } from './viewed-member.js';
 import { type Follower, longPeriods, type Row, type Series, type View } from './views.js';
 
 /** How many samples a request asks for: `?seconds=3&minutes=0`. All of them by default. */
@@ -19,21 +19,21 @@ export interface SampleCounts {
 }
 
 export function sampleCountsOf(query: string): SampleCounts {
-  const asked = new URLSearchParams(query);
+  const params = new URLSearchParams(query);
   const count = (name: string, all: number) => {
-    const text = asked.get(name) ?? '';
+    const text = params.get(name) ?? '';
     return /^\d{1,6}$/.test(text) ? Math.min(Number(text), all) : all;
   };
-  const period = longPeriods.find((each) => String(each) === asked.get('period')) ?? 0;
-  return { seconds: count('seconds', secondsKept), minutes: count('minutes', minutesKept), period };
+  const period = longPeriods.find((each) => String(each) === params.get('period')) ?? 0;
+  return { seconds: count('seconds', secondsMax), minutes: count('minutes', minutesMax), period };
 }
 
-export function memberView(parts: ViewedMember, { recorder, vitalsReader }: ViewSources, wanted: SampleCounts): View {
-  const { member, hub, members, options } = parts;
-  const state = parts.summary.figures;
+export function memberView(deps: ViewDeps, { recorder, vitalsReader }: ViewSources, counts: SampleCounts): View {
+  const { member, hub, members, options } = deps;
+  const state = deps.summary.stats;
   const { quotaBytes } = options;
   const kept = keptVersion(members.version, members.downgrade);
-  const long = recorder.longer.find(({ periodSeconds }) => periodSeconds === wanted.period);
+  const long = recorder.longer.find(({ periodSeconds }) => periodSeconds === counts.period);
   const { vitals, cpuCores } = vitalsReader.read(member.nowMs());
   return {
     program: `quorate ${productVersion}`,
@@ -50,17 +50,17 @@ export function memberView(parts: ViewedMember, { recorder, vitalsReader }: View
     quotaBytes: Number.isFinite(quotaBytes) ? quotaBytes : null,
     ...(kept !== undefined && { keptVersion: kept }),
     ...(members.downgrade.enabled && { downgradeTo: members.downgrade.targetVersion }),
-    repair: repairIn({ repair: parts.repair.status }),
+    repair: parseRepair({ repair: deps.repair.status }),
     vitals,
     cpuCores: rounded(cpuCores ?? Number.NaN),
-    followers: followersOf(parts, recorder),
-    seconds: seriesJson(recorder.seconds.newest(wanted.seconds)),
-    minutes: seriesJson(recorder.minutes.newest(wanted.minutes)),
-    ...(long !== undefined && { long: seriesJson(long.samples.newest(secondsKept)) }),
+    followers: followersOf(deps, recorder),
+    seconds: seriesJson(recorder.seconds.newest(counts.seconds)),
+    minutes: seriesJson(recorder.minutes.newest(counts.minutes)),
+    ...(long !== undefined && { long: seriesJson(long.samples.newest(secondsMax)) }),
   };
 }
 
-function followersOf({ member, node }: ViewedMember, { answers }: Recorder): readonly Follower[] {
+function followersOf({ member, node }: ViewDeps, { ackTimes }: Recorder): readonly Follower[] {
   if (!member.isLeader) return [];
   const { progress } = node.status();
   return progress
@@ -70,8 +70,8 @@ function followersOf({ member, node }: ViewedMember, { answers }: Recorder): rea
       match: match === 0 ? null : match,
       state,
       isActive: recentActive,
-      answerP50: rounded(answers.get(id)?.p50Ms ?? Number.NaN),
-      answerP99: rounded(answers.get(id)?.p99Ms ?? Number.NaN),
+      answerP50: rounded(ackTimes.get(id)?.p50Ms ?? Number.NaN),
+      answerP99: rounded(ackTimes.get(id)?.p99Ms ?? Number.NaN),
     }));
 }
 

@@ -8,10 +8,10 @@
  * With authentication, the page would need a token, which browsers never send automatically.
  */
 import { splitHostPort } from '../../base/urls.js';
-import { type AccessRules, isFromOtherSite } from '../access.js';
+import { type AccessRules, isCrossSite } from '../access.js';
 import type { HttpHead } from '../message.js';
 
-export interface OwnNames {
+export interface OriginPolicy {
   readonly rules: AccessRules;
   /** True if authentication is enabled. */
   readonly hasUsers: boolean;
@@ -22,10 +22,10 @@ export interface OwnNames {
 type RequestOrigin = Pick<HttpHead, 'headers' | 'host' | 'secure'>;
 
 /** Why the request is refused; undefined if it is not. */
-export function originRefusal({ headers, host, secure }: RequestOrigin, { rules, hasUsers, clientUrls }: OwnNames) {
+export function checkOrigin({ headers, host, secure }: RequestOrigin, { rules, hasUsers, clientUrls }: OriginPolicy) {
   const { origin } = headers;
   if (origin !== undefined && rules.cors.includes(origin)) return undefined;
-  if (isFromOtherSite({ headers, host })) return otherSite;
+  if (isCrossSite({ headers, host })) return otherSite;
   if (secure || hasUsers || rules.hostWhitelist.some((name) => name !== '*')) return undefined;
   const name = hostNameOf(host);
   const isKnown = isAddress(name) || isLocal(name) || clientUrls.some((url) => hostNameOf(url) === name);

@@ -82,14 +82,14 @@ function pageHandler(page: Page): Handler {
     const file = page.file(name);
     if (file === undefined) return respond(name === 'index.html' ? notBuilt : notFound);
     const { plain, gzip, type } = file;
-    const isZipped = acceptedOf(headers['accept-encoding'] ?? '').some(
+    const isGzip = acceptedOf(headers['accept-encoding'] ?? '').some(
       ({ value, quality }) => (value === 'gzip' || value === '*') && quality > 0,
     );
     const shared = { ...headersOf(type, hashedName.test(name)), Vary: 'Accept-Encoding' };
     respond({
       status: 200,
-      headers: isZipped ? { ...shared, 'Content-Encoding': 'gzip' } : shared,
-      body: isZipped ? gzip : plain,
+      headers: isGzip ? { ...shared, 'Content-Encoding': 'gzip' } : shared,
+      body: isGzip ? gzip : plain,
     });
   };
 }

@@ -2,7 +2,7 @@
 import { type Bytes, concatBytes, noBytes, text, utf8 } from '../../base/bytes.js';
 
 const entriesMax = 1000;
-const entriesUsual = 200;
+const entriesDefault = 200;
 
 export class Query {
   readonly #values = new Map<string, Bytes>();
@@ -22,7 +22,7 @@ export class Query {
   /** `NaN` if it is not a number. */
   get limit(): number {
     const limit = this.#number('limit');
-    return limit === 0 ? entriesUsual : Math.min(limit, entriesMax);
+    return limit === 0 ? entriesDefault : Math.min(limit, entriesMax);
   }
 
   /** The requested revision: 0 for the latest, or `NaN` if it is invalid. */
@@ -32,8 +32,8 @@ export class Query {
 
   /** Reads a numeric parameter, which defaults to 0. */
   #number(name: string): number {
-    const given = text(this.get(name) ?? noBytes);
-    return /^\d*$/.test(given) ? Number(given) : Number.NaN;
+    const digits = text(this.get(name) ?? noBytes);
+    return /^\d*$/.test(digits) ? Number(digits) : Number.NaN;
   }
 }
 

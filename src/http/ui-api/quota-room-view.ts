@@ -8,9 +8,9 @@ import { endOfPrefix } from '../../base/range-ends.js';
 import type { Work } from '../../base/work.js';
 import { exceptedPrefixes, isForUsers } from '../../quotas/rules.js';
 import { within } from './key-tree.js';
-import { covers, type KeyView, type KeyViewParts } from './key-view.js';
+import { covers, type KeyView, type KeyViewDeps } from './key-view.js';
 
-export type QuotaRoom = {
+export type Headroom = {
   readonly limits: readonly {
     readonly rule: number;
     readonly prefix: string;
@@ -29,31 +29,31 @@ const prefixLimits = ['keys', 'liveBytes', 'bytesPerSecond'] as const;
 const tenantsPerSlice = 2000;
 const rangeOf = (start: Bytes) => ({ start, end: endOfPrefix(start) });
 
-export const quotaRoomView: KeyView = (parts, query, answer) => {
-  parts.taskQueue.compute(
-    () => roomOf(parts, query.get('under') ?? noBytes),
-    (json) => answer({ json }),
-    parts.usage,
+export const headroomView: KeyView = (deps, query, done) => {
+  deps.taskQueue.compute(
+    () => headroomOf(deps, query.get('under') ?? noBytes),
+    (json) => done({ json }),
+    deps.usage,
   );
 };
 
-function* roomOf({ quotas, readable, writer }: KeyViewParts, under: Bytes): Work<QuotaRoom> {
+function* headroomOf({ quotas, readable, writer }: KeyViewDeps, under: Bytes): Work<Headroom> {
   const overlaps = (prefix: Bytes) => startsWith(prefix, under) || startsWith(under, prefix);
-  const isPartlyShown = (prefix: Bytes) => overlaps(prefix) && [...within(readable, rangeOf(prefix))].length > 0;
-  const isWritten = (prefix: Bytes) =>
+  const isPartlyVisible = (prefix: Bytes) => overlaps(prefix) && [...within(readable, rangeOf(prefix))].length > 0;
+  const isWritable = (prefix: Bytes) =>
     [...within(readable, rangeOf(prefix))].some(({ start }) => writer?.mayPut(start));
-  const isShown = (prefix: Bytes) => overlaps(prefix) && (covers(readable, rangeOf(prefix)) || isWritten(prefix));
+  const isVisible = (prefix: Bytes) => overlaps(prefix) && (covers(readable, rangeOf(prefix)) || isWritable(prefix));
   const limits = (quotas?.rules ?? []).flatMap((rule) => {
     const eachChild = rule.subject === 'eachChildOf';
-    if (rule.warnOnly || isForUsers(rule) || !(eachChild ? isPartlyShown : isShown)(utf8(rule.name))) return [];
-    const except = exceptedPrefixes(rule).filter((prefix) => isPartlyShown(utf8(prefix)));
+    if (rule.warnOnly || isForUsers(rule) || !(eachChild ? isPartlyVisible : isVisible)(utf8(rule.name))) return [];
+    const except = exceptedPrefixes(rule).filter((prefix) => isPartlyVisible(utf8(prefix)));
     return prefixLimits
       .filter((limit) => rule[limit] < Infinity)
       .map((limit) => ({ rule: rule.number, prefix: rule.name, eachChild, except, limit, max: rule[limit] }));
   });
-  const tenants: QuotaRoom['tenants'][number][] = [];
+  const tenants: Headroom['tenants'][number][] = [];
   for (const [at, { name, keys, liveBytes }] of (quotas?.prefixTenants ?? []).entries()) {
-    if (isShown(name)) tenants.push([base64Encode(name), keys, liveBytes]);
+    if (isVisible(name)) tenants.push([base64Encode(name), keys, liveBytes]);
     if (at % tenantsPerSlice === 0) yield;
   }
   const rates = (writer?.user?.rules ?? [])

@@ -5,56 +5,56 @@
  */
 import type { DiskCounters } from '../../base/counters.js';
 import type { MemberId } from '../../base/ids.js';
-import type { TimesTaken } from '../../base/recent-times.js';
+import type { DurationSummary } from '../../base/recent-times.js';
 import { Downsampler } from './downsampler.js';
 import { EventList } from './event-list.js';
 import { Samples } from './samples.js';
-import type { ViewedMember } from './viewed-member.js';
-import { longPeriods, recorded } from './views.js';
+import type { ViewDeps } from './viewed-member.js';
+import { longPeriods, metricNames } from './views.js';
 
-export const secondsKept = 600;
-export const minutesKept = 1440;
+export const secondsMax = 600;
+export const minutesMax = 1440;
 /** A disk write that takes longer than this is recorded while it is still in progress. */
 const stalledMs = 500;
 
 export class Recorder {
-  readonly seconds = new Samples(recorded, secondsKept);
+  readonly seconds = new Samples(metricNames, secondsMax);
   /** The series for the last hour and the last day. */
-  readonly longer: readonly Downsampler[] = longPeriods.map((seconds) => new Downsampler(seconds, secondsKept));
-  readonly minutes = new Samples(['sizeBytes', 'revision'], minutesKept);
+  readonly longer: readonly Downsampler[] = longPeriods.map((seconds) => new Downsampler(seconds, secondsMax));
+  readonly minutes = new Samples(['sizeBytes', 'revision'], minutesMax);
   readonly events = new EventList();
   /** Each follower's latest acknowledgement latency. Empty unless this member is the leader. */
-  readonly answers = new Map<MemberId, TimesTaken>();
-  readonly #parts: ViewedMember;
+  readonly ackTimes = new Map<MemberId, DurationSummary>();
+  readonly #deps: ViewDeps;
   readonly #wallMs: () => number;
-  #takenMs: number;
+  #sampledMs: number;
   #events = 0;
   #failures = 0;
 
-  constructor(parts: ViewedMember, wallMs: () => number) {
-    this.#parts = parts;
+  constructor(deps: ViewDeps, wallMs: () => number) {
+    this.#deps = deps;
     this.#wallMs = wallMs;
-    this.#takenMs = parts.member.nowMs();
+    this.#sampledMs = deps.member.nowMs();
   }
 
   tick(nowMs: number): void {
     const second = Math.floor(this.#wallMs() / 1000);
     if (second === this.seconds.last) return;
-    const perSecond = 1000 / Math.max(1, nowMs - this.#takenMs);
-    this.#takenMs = nowMs;
+    const perSecond = 1000 / Math.max(1, nowMs - this.#sampledMs);
+    this.#sampledMs = nowMs;
     const row = this.#row(nowMs, perSecond);
     this.seconds.add(second, row);
     for (const long of this.longer) long.add(second, row);
     const minute = Math.floor(second / 60);
     if (minute !== this.minutes.last) this.minutes.add(minute, row);
     // The row is recorded during a restore too, but the members and alarms are incomplete then.
-    if (this.#parts.mode.current === 'running') this.events.look(this.#parts, second);
-    this.#takeAnswers();
+    if (this.#deps.mode.current === 'running') this.events.poll(this.#deps, second);
+    this.#updateAckTimes();
   }
 
   #row(nowMs: number, perSecond: number) {
-    const { counters, member, appendTimes, summary, hub } = this.#parts;
-    const state = summary.figures;
+    const { counters, member, appendTimes, summary, hub } = this.#deps;
+    const state = summary.stats;
     const writes = counters.server.recentWrites.take();
     const reads = counters.server.recentReads.take();
     const syncs = syncsOf(nowMs, counters.disk);
@@ -84,18 +84,18 @@ export class Recorder {
   }
 
   /** Updates the followers' latencies, keeping the previous values while there are no writes. */
-  #takeAnswers(): void {
-    const { member, members, appendTimes } = this.#parts;
-    if (!member.isLeader) return this.answers.clear();
+  #updateAckTimes(): void {
+    const { member, members, appendTimes } = this.#deps;
+    if (!member.isLeader) return this.ackTimes.clear();
     for (const { id } of members.list()) {
       const taken = appendTimes.of(id)?.take();
-      if (taken !== undefined && taken.count > 0) this.answers.set(id, taken);
+      if (taken !== undefined && taken.count > 0) this.ackTimes.set(id, taken);
     }
   }
 }
 
 /** Returns recent sync times. A stalled disk completes no syncs, so the pending one counts with its elapsed time. */
-function syncsOf(nowMs: number, { recentSyncs, syncingSinceMs = nowMs }: DiskCounters): TimesTaken {
+function syncsOf(nowMs: number, { recentSyncs, syncingSinceMs = nowMs }: DiskCounters): DurationSummary {
   const taken = recentSyncs.take();
   const waitingMs = nowMs - syncingSinceMs;
   return taken.count > 0 || waitingMs < stalledMs ? taken : { count: 1, p50Ms: waitingMs, p99Ms: waitingMs };

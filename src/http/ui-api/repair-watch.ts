@@ -6,44 +6,44 @@
 import { text } from '../../base/bytes.js';
 import { idToHex } from '../../base/ids.js';
 import { parseJson } from '../../base/json.js';
-import { type RepairProgress, repairIn } from '../../diagnosis/repair.js';
+import { parseRepair, type RepairProgress } from '../../diagnosis/repair.js';
 import { getRequest } from '../../member/ports/peers.js';
-import type { MemberAnswer } from './all-members.js';
-import type { ViewedMember } from './viewed-member.js';
+import type { MemberResponse } from './all-members.js';
+import type { ViewDeps } from './viewed-member.js';
 
-const answerMs = 900;
+const timeoutMs = 900;
 /** Older responses are stale, which happens when no dashboard has been polling. */
 const validMs = 3000;
 
 export class RepairWatch {
-  readonly #parts: Pick<ViewedMember, 'member' | 'members' | 'peers'>;
+  readonly #deps: Pick<ViewDeps, 'member' | 'members' | 'peers'>;
   /** The latest repair progress, by hex member ID. */
-  readonly #told = new Map<string, { readonly repair: RepairProgress; readonly atMs: number }>();
+  readonly #progress = new Map<string, { readonly repair: RepairProgress; readonly atMs: number }>();
 
-  constructor(parts: Pick<ViewedMember, 'member' | 'members' | 'peers'>) {
-    this.#parts = parts;
+  constructor(deps: Pick<ViewDeps, 'member' | 'members' | 'peers'>) {
+    this.#deps = deps;
   }
 
-  /** Adds the known repair progress to `answers`, and refreshes it in the background. */
-  added(answers: readonly MemberAnswer[]): readonly MemberAnswer[] {
-    return answers.map((answer) => {
-      const { known, json } = answer;
-      if (known.state === 'answers') return answer;
-      this.#ask(known.id);
-      const told = this.#told.get(known.id);
-      if (told === undefined || this.#parts.member.nowMs() - told.atMs > validMs) return answer;
-      return { json, known: { ...known, state: 'silent', repair: told.repair } };
+  /** Adds the known repair progress to `responses`, and refreshes it in the background. */
+  withRepairs(responses: readonly MemberResponse[]): readonly MemberResponse[] {
+    return responses.map((response) => {
+      const { info, json } = response;
+      if (info.state === 'answers') return response;
+      this.#query(info.id);
+      const cached = this.#progress.get(info.id);
+      if (cached === undefined || this.#deps.member.nowMs() - cached.atMs > validMs) return response;
+      return { json, info: { ...info, state: 'silent', repair: cached.repair } };
     });
   }
 
-  #ask(hex: string): void {
-    const { member, members, peers } = this.#parts;
+  #query(hex: string): void {
+    const { member, members, peers } = this.#deps;
     const id = members.list().find((each) => idToHex(each.id) === hex)?.id;
     if (id === undefined) return;
-    peers.ask(id, getRequest('/quorate/repair', answerMs), (answer) => {
-      const repair = answer?.status === 200 ? repairIn(parseJson(text(answer.body))) : undefined;
-      if (repair === undefined) this.#told.delete(hex);
-      else this.#told.set(hex, { repair, atMs: member.nowMs() });
+    peers.request(id, getRequest('/quorate/repair', timeoutMs), (response) => {
+      const repair = response?.status === 200 ? parseRepair(parseJson(text(response.body))) : undefined;
+      if (repair === undefined) this.#progress.delete(hex);
+      else this.#progress.set(hex, { repair, atMs: member.nowMs() });
     });
   }
 }

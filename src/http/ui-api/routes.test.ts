@@ -8,19 +8,19 @@ import { noBytes, text, utf8 } from '../../base/bytes.js';
 import { runTasks } from '../../base/fixtures/run-tasks.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
 import { TaskQueue } from '../../base/task-queue.js';
-import { samplesIn } from '../../diagnosis/vitals.js';
+import { parseSamples } from '../../diagnosis/vitals.js';
 import { Permission_Type as Type } from '../../gen/authpb/auth_pb.js';
 import { Auth, KV, Lease } from '../../gen/etcdserverpb/rpc_pb.js';
 import { Renewers } from '../../lease/renewers.js';
 import { HashCheck } from '../../member/hashes/hash-check.js';
-import { kvHashing } from '../../member/hashes/kv-hashing.js';
+import { kvHasher } from '../../member/hashes/kv-hashing.js';
 import { hashKvPath } from '../../member/peers/peer-hashes.js';
 import { Meter } from '../../rpc/clients/meter.js';
 import { MemoryServers } from '../../server/fixtures/memory-servers.js';
 import { ask } from '../fixtures/value-exchange.js';
 import { hashKvHandler } from '../hash-kv-peers.js';
 import type { HttpRequest } from '../message.js';
-import { router, wholeRoutes } from '../router.js';
+import { bufferedRoutes, router } from '../router.js';
 import { peerViewRoutes, viewRoutes } from './routes.js';
 import { SlowRequests } from './slow-requests.js';
 import type { ClusterEvent, KeyChange, KeyHistory, View } from './views.js';
@@ -34,16 +34,21 @@ function served(count: number) {
   const servers = new MemoryServers(count);
   const localLoginsOf: LocalLogins[] = [];
   const routes = new Map(
-    servers.members.map(({ id, parts, server }) => {
+    servers.members.map(({ id, assembled, server }) => {
       const { recorder } = server;
-      const hashing = kvHashing(parts.store, taskQueue, () => servers.nowMs);
-      const comparison = new HashCheck({ ...parts, hashing }, 0);
-      const hashes = hashKvHandler({ clusterId: parts.member.clusterId, hashing, log: parts.log });
+      const hashing = kvHasher(assembled.store, taskQueue, () => servers.nowMs);
+      const comparison = new HashCheck({ ...assembled, hashing }, 0);
+      const hashes = hashKvHandler({ clusterId: assembled.member.clusterId, hashing, log: assembled.log });
       const slowRequests = new SlowRequests(() => servers.nowMs);
       slowRequests.add({ operation: 'put', details: [['key', 'a']], tookMs: 120, steps: [] });
       const settings = [{ flag: 'name', value: `m${id}`, origin: '--name', about: '' }];
-      const vitalsReader = new VitalsReader(() => samplesIn(`process_cpu_seconds_total ${servers.nowMs / 4000}`));
-      const logins = { store: parts.auth, lifetimeMs: 300_000, nowMs: () => servers.nowMs, random: () => Number(id) };
+      const vitalsReader = new VitalsReader(() => parseSamples(`process_cpu_seconds_total ${servers.nowMs / 4000}`));
+      const logins = {
+        store: assembled.auth,
+        lifetimeMs: 300_000,
+        nowMs: () => servers.nowMs,
+        random: () => Number(id),
+      };
       const localLogins = new LocalLogins(logins);
       localLoginsOf.push(localLogins);
       const instruments = {
@@ -54,15 +59,15 @@ function served(count: number) {
         taskQueue,
         vitalsReader,
         localLogins,
-        renewers: new Renewers(parts.leases, () => 0),
-        meter: new Meter(parts.guard, 0),
+        renewers: new Renewers(assembled.leases, () => 0),
+        meter: new Meter(assembled.guard, 0),
       };
       const all = [
-        ...viewRoutes(parts, instruments, rules),
-        ...peerViewRoutes(parts, instruments),
+        ...viewRoutes(assembled, instruments, rules),
+        ...peerViewRoutes(assembled, instruments),
         [hashKvPath, hashes] as const,
       ];
-      return [id, router(wholeRoutes(all))] as const;
+      return [id, router(bufferedRoutes(all))] as const;
     }),
   );
   const serveOf = (id: bigint) => {
@@ -70,14 +75,14 @@ function served(count: number) {
     if (serve === undefined) throw new Error(`there is no member ${id}`);
     return serve;
   };
-  servers.answer = ({ id }, { path, method, headers, body: asked }, answered) => {
+  servers.handlePeer = ({ id }, { path, method, headers, body: sent }, respond) => {
     const token = headers.Authorization === undefined ? {} : { authorization: headers.Authorization };
-    ask(serveOf(id), requestOf(path, { method, headers: token, body: asked }), ({ status, body }) =>
-      answered({ status, body: typeof body === 'string' ? utf8(body) : body }),
+    ask(serveOf(id), requestOf(path, { method, headers: token, body: sent }), ({ status, body }) =>
+      respond({ status, body: typeof body === 'string' ? utf8(body) : body }),
     );
   };
-  for (const { parts } of servers.members)
-    for (const { id } of servers.members) connect(servers, parts.member.memberId, id);
+  for (const { assembled } of servers.members)
+    for (const { id } of servers.members) connect(servers, assembled.member.memberId, id);
   const get = (number: number, target: string, change: Partial<HttpRequest> = {}) => {
     let found: { status: number; body: string; json(): ReturnType<typeof JSON.parse> } | undefined;
     ask(serveOf(BigInt(number)), requestOf(target, change), ({ status, body }) => {
@@ -158,7 +163,7 @@ test('the last hour has a row for each six seconds', () => {
   servers.pass(12_000);
   const { last, revision, writes } = long();
   equal(last - before.last, 2);
-  equal(revision.at(-1), servers.member(1).parts.store.revision);
+  equal(revision.at(-1), servers.member(1).assembled.store.revision);
   const written = writes.slice(-2).reduce((sum: number, rate: number) => sum + rate * 6, 0);
   equal(Math.abs(written - 1) < 0.1, true, `${written} writes`);
   equal(get(1, '/quorate/cluster').json().members[0].view.long, undefined);
@@ -175,11 +180,11 @@ test('what a new leader does not know of a silent follower is not told', () => {
     followers().every(({ match: last }: { match: number | null }) => last !== null),
     true,
   );
-  const old = servers.untilLed();
+  const old = servers.untilLeader();
   servers.isolate(Number(old.id));
   servers.pass(5000);
-  const asked = old.id === 1n ? 2 : 1;
-  const all = get(asked, '/quorate/cluster')
+  const queried = old.id === 1n ? 2 : 1;
+  const all = get(queried, '/quorate/cluster')
     .json()
     .members.flatMap(({ view }: Row) => view?.followers ?? []);
   deepEqual(
@@ -200,14 +205,14 @@ test('a member that is cut off is silent, and does not hold up the others', () =
 
 test('slow requests and the configuration of all members are for root alone', () => {
   const { servers, get } = served(2);
-  const told = (path: string, as = {}) =>
+  const read = (path: string, as = {}) =>
     get(1, path, as)
       .json()
       .members.map((member: { told: unknown }) => member.told);
-  const slow = { endedMs: told('/quorate/slow')[0][0].endedMs, operation: 'put', details: [['key', 'a']], tookMs: 120 };
-  deepEqual(told('/quorate/slow')[0], [{ ...slow, steps: [] }]);
+  const slow = { endedMs: read('/quorate/slow')[0][0].endedMs, operation: 'put', details: [['key', 'a']], tookMs: 120 };
+  deepEqual(read('/quorate/slow')[0], [{ ...slow, steps: [] }]);
   deepEqual(
-    told('/quorate/configuration').map((settings: { value: string }[]) => settings[0]?.value),
+    read('/quorate/configuration').map((settings: { value: string }[]) => settings[0]?.value),
     ['m1', 'm2'],
   );
   servers.enableAuth('ada');
@@ -215,7 +220,7 @@ test('slow requests and the configuration of all members are for root alone', ()
   for (const path of ['/quorate/slow', '/quorate/configuration']) {
     equal(get(1, path).status, 401);
     equal(get(1, path, as('ada')).status, 403);
-    deepEqual(told(path, as('root')).map(Array.isArray), [true, true]);
+    deepEqual(read(path, as('root')).map(Array.isArray), [true, true]);
     const onPeerPort = path.replace('/quorate', '/quorate/member');
     deepEqual(
       [{}, as('ada'), as('root')].map((who) => get(2, onPeerPort, who).status),
@@ -229,7 +234,7 @@ test('members whose data differ are told apart by their hashes, at one revision'
   const { servers, get } = served(3);
   for (const key of ['a', 'b', 'c']) servers.request(1, KV.method.put, { key: utf8(key), value: utf8('0') });
   servers.settle();
-  const { store } = servers.member(2).parts;
+  const { store } = servers.member(2).assembled;
   const stored = store.values.get(store.revision, 0);
   stored?.set([1], stored.length - 1);
   let compared = null;
@@ -242,7 +247,7 @@ test('members whose data differ are told apart by their hashes, at one revision'
 
 test('a member without metrics, such as one of etcd, still counts as present', () => {
   const { servers, get } = served(2);
-  servers.answer = (_member, _request, answered) => answered({ status: 404, body: utf8('404 page not found\n') });
+  servers.handlePeer = (_member, _request, respond) => respond({ status: 404, body: utf8('404 page not found\n') });
   const { members } = get(1, '/quorate/cluster?seconds=1').json();
   deepEqual(
     members.map(({ state, view }: Row) => [state, view === null]),
@@ -285,7 +290,7 @@ test('users see only the keys that they may read', () => {
 test('keys are found by a part of their names, or by a pattern, as they are or as they were', () => {
   const { servers, get } = served(1);
   for (const key of ['app/limits', 'app/other', 'job/limits']) servers.request(1, KV.method.put, { key: utf8(key) });
-  const { revision } = servers.member(1).parts.store;
+  const { revision } = servers.member(1).assembled.store;
   servers.request(1, KV.method.deleteRange, { key: utf8('app/'), rangeEnd: utf8('app0') });
   const found = (query: string) =>
     get(1, `/quorate/keys?${query}`)
@@ -298,14 +303,14 @@ test('keys are found by a part of their names, or by a pattern, as they are or a
   deepEqual(found(`contains=limit&revision=${revision}`), ['app/limits', 'job/limits']);
   deepEqual(found(`contains=limit&under=app/&revision=${revision}`), ['app/limits']);
   deepEqual(found(`matches=%5E.%7B3%7D/o&revision=${revision}`), ['app/other']);
-  const refused = (query: string) => [get(1, `/quorate/keys?${query}`).status, get(1, `/quorate/keys?${query}`).body];
-  deepEqual(refused('matches=(a'), [400, 'invalid pattern: unmatched (\n']);
+  const rejection = (query: string) => [get(1, `/quorate/keys?${query}`).status, get(1, `/quorate/keys?${query}`).body];
+  deepEqual(rejection('matches=(a'), [400, 'invalid pattern: unmatched (\n']);
   for (const future of ['99999', '99999999999999999999'])
-    deepEqual(refused(`revision=${future}`), [400, 'etcdserver: mvcc: required revision is a future revision\n']);
-  for (const odd of ['-1', 'now', '1.5']) deepEqual(refused(`revision=${odd}`), [400, 'revision is not a number\n']);
-  for (const odd of ['-1', 'all', '1.5']) deepEqual(refused(`limit=${odd}`), [400, 'limit is not a number\n']);
+    deepEqual(rejection(`revision=${future}`), [400, 'etcdserver: mvcc: required revision is a future revision\n']);
+  for (const odd of ['-1', 'now', '1.5']) deepEqual(rejection(`revision=${odd}`), [400, 'revision is not a number\n']);
+  for (const odd of ['-1', 'all', '1.5']) deepEqual(rejection(`limit=${odd}`), [400, 'limit is not a number\n']);
   servers.request(1, KV.method.compact, { revision: BigInt(revision + 1) });
-  deepEqual(refused(`revision=${revision}`), [400, 'etcdserver: mvcc: required revision has been compacted\n']);
+  deepEqual(rejection(`revision=${revision}`), [400, 'etcdserver: mvcc: required revision has been compacted\n']);
 });
 
 test('keys of any bytes can be asked for', () => {
@@ -340,7 +345,7 @@ test('pages of other sites are refused, and so are names that are not of this cl
 test('the history of a key has all its puts and deletions that are kept, in pages', () => {
   forSeeds(5, (random) => {
     const { servers, get } = served(1);
-    const { store } = servers.member(1).parts;
+    const { store } = servers.member(1).assembled;
     let expected: [revision: number, version: number][] = [];
     for (let step = 0; step < 400; step++) {
       const [, version = 0] = expected[0] ?? [];
@@ -408,7 +413,7 @@ test('locks, queues and services are found among many leases, by those who may r
 
 test('compactions and new leaders are events', () => {
   const { servers, get } = served(3);
-  const old = Number(servers.untilLed().id);
+  const old = Number(servers.untilLeader().id);
   servers.pass(1500);
   for (const { server } of servers.members) server.recorder.events.newest.length = 0; // The founding of the cluster.
   servers.request(1, KV.method.put, { key: utf8('a') });
@@ -453,8 +458,8 @@ test('a login without a quorum shows the cluster at its own member, and no keys'
 test('a member that rebuilds its data is shown with its progress', () => {
   const { servers, get } = served(2);
   const repair = { phase: 'receiving', detail: 'from m1', receivedBytes: 5 };
-  servers.answer = (_, { path }, answered) =>
-    answered(
+  servers.handlePeer = (_, { path }, respond) =>
+    respond(
       path === '/quorate/repair'
         ? { status: 200, body: utf8(JSON.stringify({ repair })) }
         : { status: 503, body: noBytes },

@@ -14,7 +14,7 @@ import { errorResponse, type Handler, type HttpResponse, jsonResponse, methodNot
 import { credentialsOf } from '../root-refusal.js';
 import { onlyGet } from '../router.js';
 import { accessOf, forUsers } from './admission.js';
-import { askAll, membersJson } from './all-members.js';
+import { membersJson, queryMembers } from './all-members.js';
 import { backupReports, requestSnapshot } from './backup-view.js';
 import { ClusterViews, memberPath, type ViewSources } from './cluster-view.js';
 import { duView } from './du-view.js';
@@ -25,14 +25,14 @@ import { locksView } from './locks-view.js';
 import { memberView, sampleCountsOf } from './member-view.js';
 import { pageHeaders } from './page.js';
 import { Query } from './query.js';
-import { quotaRoomView } from './quota-room-view.js';
+import { headroomView } from './quota-room-view.js';
 import { sizeView } from './size-view.js';
-import type { ViewedMember } from './viewed-member.js';
+import type { ViewDeps } from './viewed-member.js';
 
 type HttpRoute = readonly [path: string, handler: Handler];
 
 /** Per-member reports. They require the root role, because they contain keys and paths. */
-const told: Readonly<Record<string, (instruments: ViewSources, parts: ViewedMember, query: string) => JsonOut>> = {
+const memberReports: Readonly<Record<string, (sources: ViewSources, deps: ViewDeps, query: string) => JsonOut>> = {
   'lease-clients': ({ renewers }, _, query) => leaseClients(renewers, query),
   slow: ({ slowRequests }) => slowRequests.newest,
   configuration: ({ settings }) => settings,
@@ -63,32 +63,32 @@ const keyViews = {
   du: duView,
   history: historyView,
   locks: locksView,
-  'quota-room': quotaRoomView,
+  'quota-room': headroomView,
 };
 
 /** The routes that other members query on the peer port. */
-export function peerViewRoutes(parts: ViewedMember, instruments: ViewSources): readonly HttpRoute[] {
-  const { guard } = parts;
-  const forRoot = forUsers(parts, 'peers', (caller) => guard.root(caller) ?? []);
-  const view = (query: string) => jsonText(memberView(parts, instruments, sampleCountsOf(query)));
+export function peerViewRoutes(deps: ViewDeps, sources: ViewSources): readonly HttpRoute[] {
+  const { guard } = deps;
+  const forRoot = forUsers(deps, 'peers', (caller) => guard.root(caller) ?? []);
+  const view = (query: string) => jsonText(memberView(deps, sources, sampleCountsOf(query)));
   return [
     [memberPath, onlyGet(({ query }, respond) => respond(jsonResponse(view(query))))],
-    ...Object.entries(told).map(
+    ...Object.entries(memberReports).map(
       ([name, own]): HttpRoute => [
         `${memberPath}/${name}`,
-        forRoot(({ query }, respond) => respond(jsonResponse(jsonText(own(instruments, parts, query))))),
+        forRoot(({ query }, respond) => respond(jsonResponse(jsonText(own(sources, deps, query))))),
       ],
     ),
   ];
 }
 
-export function viewRoutes(parts: ViewedMember, instruments: ViewSources, rules: AccessRules): readonly HttpRoute[] {
-  const { store, leases, mode, member, guard } = parts;
-  const { taskQueue, recorder, localLogins, settings, quotas } = instruments;
-  const clusterViews = new ClusterViews(parts, instruments);
+export function viewRoutes(deps: ViewDeps, sources: ViewSources, rules: AccessRules): readonly HttpRoute[] {
+  const { store, leases, mode, member, guard } = deps;
+  const { taskQueue, recorder, localLogins, settings, quotas } = sources;
+  const clusterViews = new ClusterViews(deps, sources);
   const port = { rules, localLogins };
-  const forReaders = forUsers(parts, port, (caller) => guard.readable(caller));
-  const forRoot = forUsers(parts, port, (caller) => guard.root(caller) ?? []);
+  const forReaders = forUsers(deps, port, (caller) => guard.readable(caller));
+  const forRoot = forUsers(deps, port, (caller) => guard.root(caller) ?? []);
   return [
     [
       '/quorate/cluster',
@@ -103,41 +103,43 @@ export function viewRoutes(parts: ViewedMember, instruments: ViewSources, rules:
     ],
     [
       '/quorate/backups/chain',
-      forReaders((_, respond) => respond(viewResponse(jsonText({ chain: parts.counters.backup.chain })))),
+      forReaders((_, respond) => respond(viewResponse(jsonText({ chain: deps.counters.backup.chain })))),
     ],
-    ['/quorate/backups/snapshot', forRoot((_, respond) => requestSnapshot(parts, respond), onlyPost)],
+    ['/quorate/backups/snapshot', forRoot((_, respond) => requestSnapshot(deps, respond), onlyPost)],
     ...Object.entries(keyViews).map(
       ([name, view]): HttpRoute => [
         `/quorate/${name}`,
         forReaders((request, respond, { caller, readable }) => {
           if (mode.current !== 'running') return respond(busyRestoring);
-          const asked = new Query(request.query);
-          const usage = instruments.meter.identify(credentialsOf(request));
-          if (Number.isNaN(asked.limit)) return respond(errorResponse(400, 'limit is not a number'));
+          const query = new Query(request.query);
+          const usage = sources.meter.identify(credentialsOf(request));
+          if (Number.isNaN(query.limit)) return respond(errorResponse(400, 'limit is not a number'));
           const writer = quotas && {
             user: userOf(quotas, guard, request, caller),
             mayPut: (key: Bytes) => guard.write(caller, key, noBytes) === undefined,
           };
           view(
             { store, leases, readable, taskQueue, usage, quotas, writer, nowMs: () => member.nowMs() },
-            asked,
-            (found) =>
+            query,
+            (result) =>
               respond(
-                'json' in found ? viewResponse(jsonText(found.json)) : errorResponse(found.status ?? 400, found.fault),
+                'json' in result
+                  ? viewResponse(jsonText(result.json))
+                  : errorResponse(result.status ?? 400, result.error),
               ),
           );
         }),
       ],
     ),
-    ...Object.entries(told).map(
+    ...Object.entries(memberReports).map(
       ([name, own]): HttpRoute => [
         `/quorate/${name}`,
         forRoot(({ headers, query }, respond) =>
-          askAll(
-            parts,
+          queryMembers(
+            deps,
             { path: `${memberPath}/${name}${forwarded(query)}`, token: headers.authorization },
-            jsonText(own(instruments, parts, query)),
-            (answers) => respond(viewResponse(`{"members":${membersJson(answers, 'told')}}`)),
+            jsonText(own(sources, deps, query)),
+            (responses) => respond(viewResponse(`{"members":${membersJson(responses, 'told')}}`)),
           ),
         ),
       ],

@@ -38,8 +38,8 @@ export class Samples<Name extends string> {
   /** Returns up to `count` of the latest rows. */
   newest(count: number): SampleSeries<Name> {
     const { last } = this;
-    const kept = last === 0 ? 0 : Math.min(last - this.#first + 1, this.#length);
-    const from = last - Math.min(count, kept) + 1;
+    const stored = last === 0 ? 0 : Math.min(last - this.#first + 1, this.#length);
+    const from = last - Math.min(count, stored) + 1;
     const columns = {} as Record<Name, readonly number[]>;
     for (const [name, ring] of this.#columns) {
       columns[name] = Array.from({ length: last - from + 1 }, (_, i) => ring[(from + i) % this.#length] as number);

@@ -5,20 +5,20 @@ import type { Work } from '../../base/work.js';
 import type { KeyState } from '../../mvcc/key-index.js';
 import { atOneRevision } from '../../mvcc/one-revision.js';
 import { within } from './key-tree.js';
-import type { KeyView, KeyViewParts } from './key-view.js';
+import type { KeyView, KeyViewDeps } from './key-view.js';
 
 /** A slice of this size takes about half a millisecond. */
 const keysPerSlice = 2000;
 
-export const sizeView: KeyView = (parts, query, answer) =>
-  parts.taskQueue.compute(
-    () => atOneRevision(parts.store, (revision) => sizeOf(parts, query.get('under') ?? noBytes, revision)),
-    (json) => answer({ json }),
-    parts.usage,
+export const sizeView: KeyView = (deps, query, done) =>
+  deps.taskQueue.compute(
+    () => atOneRevision(deps.store, (revision) => sizeOf(deps, query.get('under') ?? noBytes, revision)),
+    (json) => done({ json }),
+    deps.usage,
   );
 
 function* sizeOf(
-  { store, readable }: KeyViewParts,
+  { store, readable }: KeyViewDeps,
   prefix: Bytes,
   revision: number,
 ): Work<{ keys: number; storedBytes: number }> {
@@ -30,7 +30,7 @@ function* sizeOf(
   };
   for (const { start, end } of within(readable, { start: prefix, end: endOfPrefix(prefix) })) {
     for (let at: Bytes | undefined = start; at !== undefined; ) {
-      at = store.index.scan(at, end, store.at(revision), add, keysPerSlice)?.slice();
+      at = store.index.scan(at, end, store.indexRevisionOf(revision), add, keysPerSlice)?.slice();
       yield;
     }
   }

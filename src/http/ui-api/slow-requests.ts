@@ -2,9 +2,9 @@
 import type { Trace } from '../../rpc/request-traces.js';
 import type { SlowRequest } from './views.js';
 
-const kept = 200;
+const requestsMax = 200;
 /** Details are truncated, because keys can be long and dashboards poll this list every few seconds. */
-const lettersMax = 200;
+const charsMax = 200;
 
 export class SlowRequests {
   readonly #wallMs: () => number;
@@ -28,8 +28,8 @@ export class SlowRequests {
       tookMs: Math.round(tookMs),
       steps: steps.map(([name, stepMs]) => [name, Math.round(stepMs)] as const),
     };
-    this.#newest = [request, ...this.#newest.slice(0, kept - 1)];
+    this.#newest = [request, ...this.#newest.slice(0, requestsMax - 1)];
   }
 }
 
-const shortened = (text: string): string => (text.length > lettersMax ? `${text.slice(0, lettersMax)}…` : text);
+const shortened = (text: string): string => (text.length > charsMax ? `${text.slice(0, charsMax)}…` : text);

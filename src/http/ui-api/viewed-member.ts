@@ -7,14 +7,14 @@ import type { MemberApi } from '../../member/ports/member-api.js';
 import type { Mode } from '../../member/ports/mode.js';
 import type { Peers } from '../../member/ports/peers.js';
 import type { Repair } from '../../member/repair/repair.js';
-import type { Replica } from '../../member/replica/replica.js';
+import type { LocalMember } from '../../member/replica/replica.js';
 import type { ReplicatedState } from '../../member/state/replicated-state.js';
 import type { StateSummary } from '../../member/state/state-summary.js';
 import type { WatchHub } from '../../mvcc/watch/hub.js';
 import type { RawNode } from '../../raft/raw-node.js';
 
-export interface ViewedMember extends Pick<ReplicatedState, 'guard' | 'store' | 'leases' | 'alarms' | 'members'> {
-  readonly member: MemberApi & Pick<Replica, 'applied' | 'committed' | 'failedProposals'>;
+export interface ViewDeps extends Pick<ReplicatedState, 'guard' | 'store' | 'leases' | 'alarms' | 'members'> {
+  readonly member: MemberApi & Pick<LocalMember, 'applied' | 'committed' | 'failedProposals'>;
   readonly node: Pick<RawNode, 'status'>;
   readonly appendTimes: Pick<AppendTimes, 'commits' | 'of'>;
   readonly peers: Peers;

@@ -6,7 +6,7 @@ import type { RepairProgress } from '../../diagnosis/repair.js';
 import type { Vitals } from '../../diagnosis/vitals.js';
 
 /** What a member records each second. Rates are per second, times in milliseconds. */
-export const recorded = [
+export const metricNames = [
   'writes',
   'writeP50',
   'writeP99',
@@ -27,7 +27,7 @@ export const recorded = [
   // 1 while this member is the leader.
   'leads',
 ] as const;
-export type MetricName = (typeof recorded)[number];
+export type MetricName = (typeof metricNames)[number];
 
 /** Seconds per row in the series for the last hour and the last day. Each series has 600 rows. */
 export const longPeriods = [6, 144] as const;

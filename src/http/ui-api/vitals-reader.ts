@@ -9,7 +9,7 @@ export interface VitalsReading {
   readonly cpuCores: number | null;
 }
 
-const sharedMs = 900;
+const cacheMs = 900;
 /** The longest time to average over. A longer average would misrepresent the current load. */
 const spanMsMax = 10_000;
 
@@ -24,7 +24,7 @@ export class VitalsReader {
   read(atMs: number): VitalsReading {
     const last = this.#last;
     const spanMs = atMs - (last?.atMs ?? -Infinity);
-    if (last !== undefined && spanMs < sharedMs) return last;
+    if (last !== undefined && spanMs < cacheMs) return last;
     const vitals = vitalsOf(this.#collect());
     const usedMs = 1000 * ((vitals.cpuSeconds ?? 0) - (last?.vitals.cpuSeconds ?? 0));
     this.#last = { vitals, atMs, cpuCores: spanMs > spanMsMax ? null : usedMs / spanMs };

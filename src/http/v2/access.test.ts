@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { Auth } from '../../gen/etcdserverpb/rpc_pb.js';
 import { MemoryServers } from '../../server/fixtures/memory-servers.js';
 import { plainPasswords } from '../../server/fixtures/plain-passwords.js';
-import { askV2 } from '../../server/fixtures/v2-member.js';
+import { requestV2 } from '../../server/fixtures/v2-member.js';
 
 const basic = (name: string) => `Basic ${btoa(`${name}:${name}`)}`;
 
@@ -18,13 +18,13 @@ class Stage {
   ask(method: string, target: string, authorization: string, json?: object) {
     const headers = { ...(authorization !== '' && { authorization }), 'content-type': 'application/json' };
     const body = json === undefined ? '' : JSON.stringify(json);
-    return askV2(this.servers.member(1).server.http.client, method, target, { headers, body });
+    return requestV2(this.servers.member(1).server.http.client, method, target, { headers, body });
   }
 
   change(method: string, target: string, json?: object): void {
-    const answer = this.ask(method, target, this.root, json);
-    this.servers.until(() => answer.status > 0, target);
-    ok(answer.status < 300, answer.body);
+    const response = this.ask(method, target, this.root, json);
+    this.servers.until(() => response.status > 0, target);
+    ok(response.status < 300, response.body);
   }
 
   /** Opens a watch for each `Authorization`, makes a change, and tells which of the watches get the next event. */
@@ -32,7 +32,7 @@ class Stage {
     this.change('PUT', '/keys/app/a?value=old');
     const watches = watching.map((who) => this.ask('GET', '/keys/app/a?wait=true', who));
     this.servers.settle();
-    deepEqual(this.servers.member(1).parts.v2.watchers.size, watching.length);
+    deepEqual(this.servers.member(1).assembled.v2.watchers.size, watching.length);
     change();
     this.change('PUT', '/keys/app/a?value=secret');
     ok(watches.every(({ status }) => status === 200));
@@ -91,7 +91,7 @@ test('a v2 password that has waited for its hash restores no role, and needs a c
     stage.change('PUT', `/auth/users/${user}`, { user, password: user, roles: ['root'] });
   stage.change('PUT', '/auth/enable');
   stage.root = basic('root');
-  const answers = ['ada', 'root'].map((by) =>
+  const responses = ['ada', 'root'].map((by) =>
     stage.ask('PUT', '/auth/users/ada', basic(by), { user: 'ada', password: 'slow' }),
   );
   servers.until(() => hashing.length === 2, 'passwords to hash');
@@ -99,7 +99,7 @@ test('a v2 password that has waited for its hash restores no role, and needs a c
   for (const finish of hashing) finish();
   servers.settle();
   deepEqual(
-    answers.map(({ status }) => status),
+    responses.map(({ status }) => status),
     [401, 200],
   );
   deepEqual(JSON.parse(stage.ask('GET', '/auth/users/ada', stage.root).body), { user: 'ada' });

@@ -7,15 +7,15 @@ import { lostStore } from '../../apply/v2-requests.js';
 import { Caller } from '../../auth/caller.js';
 import { isSamePassword, type PasswordCall, type Passwords } from '../../auth/passwords.js';
 import { text } from '../../base/bytes.js';
-import { guestName, type KeyUse, permits, rootName, type User } from '../../v2/users.js';
+import { guestName, type KeyAccess, permits, rootName, type User } from '../../v2/users.js';
 import type { Exchange } from '../exchange.js';
 import { rootCaller } from '../root-refusal.js';
-import type { V2Parts } from './parts.js';
-import { faultResponse, messageResponse } from './responses.js';
+import type { V2Deps } from './parts.js';
+import { messageResponse, v2ErrorResponse } from './responses.js';
 import type { UserStore } from './user-store.js';
-import { failure, internalFault } from './writes.js';
+import { internalError, toV2Error } from './writes.js';
 
-export interface AccessParts extends Pick<V2Parts, 'guard' | 'mode' | 'v2'> {
+export interface AccessDeps extends Pick<V2Deps, 'guard' | 'mode' | 'v2'> {
   readonly store: UserStore;
   readonly passwords: Passwords;
   /** `--client-cert-auth`: without a password, the common name of a certificate is the user. */
@@ -23,7 +23,7 @@ export interface AccessParts extends Pick<V2Parts, 'guard' | 'mode' | 'v2'> {
 }
 
 /** What a request needs: the use of a key, the role root, or that and `mayChangeMembers`. */
-type Need = KeyUse | 'root' | 'members';
+type Requirement = KeyAccess | 'root' | 'members';
 
 /** Only whole groups of letters can be decoded. */
 const basic = /^basic ((?:[\w+/]{4})*(?:[\w+/]{2}==|[\w+/]{3}=)?)$/i;
@@ -34,24 +34,24 @@ const modeTexts = {
 };
 
 export class Access {
-  readonly #parts: AccessParts;
+  readonly #deps: AccessDeps;
 
-  constructor(parts: AccessParts) {
-    this.#parts = parts;
+  constructor(deps: AccessDeps) {
+    this.#deps = deps;
   }
 
   /**
    * `decided` gets the caller for the log, or undefined if the request is refused. The decision stands until `decided`
    * returns. From then on, `exchange.isAllowed` checks it again.
    */
-  toKey(exchange: Exchange, use: KeyUse, decided: (caller: Caller | undefined) => void): void {
-    if (!this.refusedWithoutStore(exchange)) this.#decide(exchange, use, decided);
+  authorizeKey(exchange: Exchange, use: KeyAccess, decided: (caller: Caller | undefined) => void): void {
+    if (!this.rejectIfNoStore(exchange)) this.#decide(exchange, use, decided);
   }
 
-  #decide(exchange: Exchange, need: Need, decided: (caller: Caller | undefined) => void): void {
-    const { store, guard } = this.#parts;
+  #decide(exchange: Exchange, need: Requirement, decided: (caller: Caller | undefined) => void): void {
+    const { store, guard } = this.#deps;
     if (!store.isEnabled) {
-      const caller = this.#openCaller(exchange);
+      const caller = this.#v3RootCaller(exchange);
       decided(caller);
       exchange.isAllowed = () => this.#isStillAllowed(exchange, need, caller);
       return;
@@ -63,86 +63,86 @@ export class Access {
   }
 
   /** A store that is lost, or is being replaced, has no users and would look open. */
-  refusedWithoutStore(exchange: Exchange): boolean {
-    const { mode, v2 } = this.#parts;
+  rejectIfNoStore(exchange: Exchange): boolean {
+    const { mode, v2 } = this.#deps;
     const cause = mode.current === 'running' ? v2.state === 'lost' && lostStore : modeTexts[mode.current];
-    if (cause !== false) exchange.answer(faultResponse(internalFault(cause)));
+    if (cause !== false) exchange.respond(v2ErrorResponse(internalError(cause)));
     return cause !== false;
   }
 
-  #permits(user: User | 'guest', use: Need): boolean {
+  #permits(user: User | 'guest', use: Requirement): boolean {
     if (typeof use === 'string') return user !== 'guest' && user.roles?.includes(rootName) === true;
     const names = user === 'guest' ? [guestName] : (user.roles ?? []);
     // The rule for recursive requests does not concern guests.
-    const asked = user === 'guest' ? { ...use, recursive: false } : use;
+    const effective = user === 'guest' ? { ...use, recursive: false } : use;
     return names.some((name) => {
-      const role = this.#parts.store.role(name);
-      return role !== undefined && permits(role, asked);
+      const role = this.#deps.store.role(name);
+      return role !== undefined && permits(role, effective);
     });
   }
 
   /**
-   * Checks a request again, by the users and roles of now. `before` is who it was admitted as. Passwords take long to
+   * Checks a request again, by the users and roles of now. `admitted` is who it was admitted as. Passwords take long to
    * check, so a login counts as long as its user has the same hash.
    */
-  #isStillAllowed(exchange: Exchange, use: Need, before: Caller | User | 'guest' | undefined): boolean {
-    const { store, guard } = this.#parts;
+  #isStillAllowed(exchange: Exchange, use: Requirement, admitted: Caller | User | 'guest' | undefined): boolean {
+    const { store, guard } = this.#deps;
     if (use === 'members' && !this.mayChangeMembers(exchange)) return false;
     if (!store.isEnabled) {
-      if (guard.isOpen) return true;
-      const caller = before instanceof Caller ? guard.present(before) : this.#openCaller(exchange);
+      if (guard.allowsAll) return true;
+      const caller = admitted instanceof Caller ? guard.refresh(admitted) : this.#v3RootCaller(exchange);
       return typeof caller === 'object' && guard.root(caller) === undefined;
     }
-    if (typeof before !== 'object' || before instanceof Caller)
+    if (typeof admitted !== 'object' || admitted instanceof Caller)
       return this.#permits(this.#withoutPassword(exchange), use);
-    const user = store.user(before.user);
-    return user !== undefined && isSamePassword(before.password, user.password) && this.#permits(user, use);
+    const user = store.user(admitted.user);
+    return user !== undefined && isSamePassword(admitted.password, user.password) && this.#permits(user, use);
   }
 
   #withoutPassword({ head: { commonName } }: Exchange): User | 'guest' {
-    const { store, usersByCertificate } = this.#parts;
+    const { store, usersByCertificate } = this.#deps;
     return (usersByCertificate && commonName !== undefined ? store.user(commonName) : undefined) ?? 'guest';
   }
 
   /** Serves a request that is not for keys, or refuses it. Only root may make it, unless etcd answers everybody. */
-  whenPermitted(exchange: Exchange, isForAll: boolean, serve: () => void, need: Need = 'root'): void {
-    if (!isForAll && this.refusedWithoutStore(exchange)) return;
-    if (isForAll && this.#parts.store.isEnabled) return serve();
+  whenPermitted(exchange: Exchange, isPublic: boolean, serve: () => void, need: Requirement = 'root'): void {
+    if (!isPublic && this.rejectIfNoStore(exchange)) return;
+    if (isPublic && this.#deps.store.isEnabled) return serve();
     this.#decide(exchange, need, (caller) =>
-      caller === undefined ? exchange.answer(messageResponse(401, 'Insufficient credentials')) : serve(),
+      caller === undefined ? exchange.respond(messageResponse(401, 'Insufficient credentials')) : serve(),
     );
   }
 
   /** A member gets all data of v3. So, as in etcd, being the root of v2 is not enough once v3 has users. */
   mayChangeMembers(exchange: Exchange): boolean {
-    return this.#openCaller(exchange) !== undefined;
+    return this.#v3RootCaller(exchange) !== undefined;
   }
 
-  #openCaller({ head }: Exchange): Caller | undefined {
+  #v3RootCaller({ head }: Exchange): Caller | undefined {
     // As in etcd, the clients of a v2 proxy are the user that its certificate names.
-    const caller = rootCaller(this.#parts.guard, head, true);
+    const caller = rootCaller(this.#deps.guard, head, true);
     return typeof caller === 'string' ? undefined : caller;
   }
 
   /** Passes on undefined for wrong credentials. */
   #identify(exchange: Exchange, identified: (user: User | 'guest' | undefined) => void): void {
-    const { store, passwords } = this.#parts;
+    const { store, passwords } = this.#deps;
     const { headers } = exchange.head;
     if (!headers.authorization) return identified(this.#withoutPassword(exchange));
-    const [, given] = basic.exec(headers.authorization) ?? [];
-    const [, name, password] = /^([^:]*):(.*)$/s.exec(given === undefined ? '' : text(base64Decode(given))) ?? [];
+    const [, encoded] = basic.exec(headers.authorization) ?? [];
+    const [, name, password] = /^([^:]*):(.*)$/s.exec(encoded === undefined ? '' : text(base64Decode(encoded))) ?? [];
     if (name === undefined || password === undefined) return identified(undefined);
     const user = store.user(name);
-    const checked = (isRight?: boolean) => {
-      if (isRight === undefined) return exchange.answer(faultResponse(failure('tooManyRequests')));
-      if (this.refusedWithoutStore(exchange)) return;
+    const checked = (isValid?: boolean) => {
+      if (isValid === undefined) return exchange.respond(v2ErrorResponse(toV2Error('tooManyRequests')));
+      if (this.rejectIfNoStore(exchange)) return;
       // The user may have changed while the password was checked.
-      const present = store.user(name);
+      const current = store.user(name);
       exchange.login = {
         user: name,
-        isRight: isRight && present !== undefined && isSamePassword(user?.password, present.password),
+        isValid: isValid && current !== undefined && isSamePassword(user?.password, current.password),
       };
-      identified(exchange.login.isRight ? present : undefined);
+      identified(exchange.login.isValid ? current : undefined);
     };
     passwords.check(passwordCall(exchange), password, user?.password, checked);
   }
@@ -151,7 +151,7 @@ export class Access {
 export const passwordCall = (exchange: Exchange): PasswordCall => ({
   peer: exchange.head.peer ?? '',
   requestBytes:
-    Math.min(exchange.bodyBytesMax, Math.max(exchange.gatheredBytes, exchange.announcedBytes)) +
+    Math.min(exchange.bodyBytesMax, Math.max(exchange.bufferedBytes, exchange.contentLength)) +
     (exchange.head.headers.authorization?.length ?? 0),
   get ended() {
     return exchange.ended;

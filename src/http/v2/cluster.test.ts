@@ -7,29 +7,29 @@ import type { MemberId } from '../../base/ids.js';
 import type { MemberOptions } from '../../member/config/options.js';
 import { buckets } from '../../mvcc/buckets.js';
 import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
-import { askV2, serveV2, type V2Answer } from '../../server/fixtures/v2-member.js';
+import { requestV2, serveV2, type V2Response } from '../../server/fixtures/v2-member.js';
 import { memberMarker, storeLease } from '../../v2/marker-leases.js';
 import { plainV2Request, writeV2Request } from '../../wire/messages/v2-request.js';
 import { Writer } from '../../wire/proto/writer.js';
 
-function send(member: TestMember, method: string, target: string, body = ''): V2Answer {
+function send(member: TestMember, method: string, target: string, body = ''): V2Response {
   const headers = body === '' ? {} : { 'content-type': 'application/x-www-form-urlencoded' };
-  return askV2(serveV2(member), method, `/keys${target}`, { headers, body });
+  return requestV2(serveV2(member), method, `/keys${target}`, { headers, body });
 }
 
-function answer(few: MemoryCluster, member: TestMember, method: string, target: string, form?: string): string {
+function responseTo(few: MemoryCluster, member: TestMember, method: string, target: string, form?: string): string {
   const sent = send(member, method, target, form);
   few.until(() => sent.status > 0, `${method} ${target}`);
   return `${sent.status} ${sent.body.trim()}`;
 }
 
 const put = (few: MemoryCluster, member: TestMember, path: string, value = '1') =>
-  answer(few, member, 'PUT', path, `value=${value}`).slice(0, 3);
-const tree = (few: MemoryCluster, member: TestMember) => answer(few, member, 'GET', '?recursive=true&sorted=true');
+  responseTo(few, member, 'PUT', path, `value=${value}`).slice(0, 3);
+const tree = (few: MemoryCluster, member: TestMember) => responseTo(few, member, 'GET', '?recursive=true&sorted=true');
 
 function cluster(count: number, options: Partial<MemberOptions> = {}): MemoryCluster {
   const few = new MemoryCluster(count, { servesV2: true, clientUrls: ['http://client'], ...options });
-  few.untilLed();
+  few.untilLeader();
   return few;
 }
 
@@ -43,12 +43,12 @@ test('a write on any member is there on all, and after a restart', () => {
   const few = cluster(3);
   // The first write comes before the members have said that they keep the store.
   for (const member of few.members) equal(put(few, member, `/on/${member.id}`), '201');
-  equal(answer(few, few.member(2), 'GET', '/on/1?quorum=true').slice(0, 3), '200');
+  equal(responseTo(few, few.member(2), 'GET', '/on/1?quorum=true').slice(0, 3), '200');
   allEqual(few);
   const before = tree(few, few.member(3));
   for (const member of few.members) member.crash();
   for (const member of few.members) member.restart();
-  few.untilLed();
+  few.untilLeader();
   few.settle();
   equal(tree(few, few.member(3)), before);
   equal(put(few, few.member(3), '/on/1'), '200');
@@ -63,13 +63,15 @@ test('a member that fell behind gets the store with a snapshot, and its history'
   for (let i = 0; i < 60; i++) put(few, few.leader as TestMember, `/many/${i}`);
   few.pass(2000);
   // No log entry that is still there belongs to this event.
-  const since = (few.leader as TestMember).parts.v2.index - 50;
+  const since = (few.leader as TestMember).assembled.v2.index - 50;
   few.heal();
-  few.until(() => late.received.size > 0 && late.parts.mode.current === 'running', 'a snapshot');
+  few.until(() => late.received.size > 0 && late.assembled.mode.current === 'running', 'a snapshot');
   allEqual(few);
-  const past = few.members.map((member) => answer(few, member, 'GET', `/?recursive=true&wait=true&waitIndex=${since}`));
+  const past = few.members.map((member) =>
+    responseTo(few, member, 'GET', `/?recursive=true&wait=true&waitIndex=${since}`),
+  );
   equal(new Set(past).size, 1);
-  equal(late.parts.v2.state, 'open');
+  equal(late.assembled.v2.state, 'open');
 });
 
 test('a member that loads a snapshot lets nobody past the users', () => {
@@ -77,8 +79,8 @@ test('a member that loads a snapshot lets nobody past the users', () => {
   const leader = few.leader as TestMember;
   const headers = { 'content-type': 'application/json' };
   for (const target of ['/auth/users/root', '/auth/enable']) {
-    const asked = askV2(serveV2(leader), 'PUT', target, { headers, body: '{"user":"root","password":"root"}' });
-    few.until(() => asked.status > 0, target);
+    const request = requestV2(serveV2(leader), 'PUT', target, { headers, body: '{"user":"root","password":"root"}' });
+    few.until(() => request.status > 0, target);
   }
   few.settle();
   const late = few.members.find((member) => member !== leader) as TestMember;
@@ -86,12 +88,12 @@ test('a member that loads a snapshot lets nobody past the users', () => {
   for (let i = 0; i < 60; i++) put(few, leader, `/many/${i}`);
   few.pass(2000);
   const statuses: number[] = [];
-  const { v2 } = late.parts;
+  const { v2 } = late.assembled;
   const clear = v2.clear.bind(v2);
   v2.clear = () => {
     clear();
     for (const target of ['/auth/users/root', '/members/1', '/keys/a'])
-      statuses.push(askV2(serveV2(late), 'DELETE', target).status);
+      statuses.push(requestV2(serveV2(late), 'DELETE', target).status);
   };
   few.heal();
   few.until(() => statuses.length > 0, 'a snapshot');
@@ -102,7 +104,7 @@ test('a member that has halted reads nothing', () => {
   const few = cluster(1);
   const member = few.member(1);
   put(few, member, '/k');
-  member.parts.boundary.halt();
+  member.assembled.boundary.halt();
   equal(send(member, 'GET', '/k').status, 500);
 });
 
@@ -111,13 +113,13 @@ test('the leader ends nodes, and those who wait are told on all members', () => 
   put(few, few.member(1), '/t');
   few.settle();
   const polls = few.members.map((member) => send(member, 'GET', '/t?wait=true&waitIndex=6'));
-  answer(few, few.member(2), 'PUT', '/t', 'value=1&ttl=2');
+  responseTo(few, few.member(2), 'PUT', '/t', 'value=1&ttl=2');
   few.pass(1900);
   ok(polls.every(({ status }) => status === 0));
   few.until(() => polls.every(({ status }) => status > 0), 'the end of the node', 700);
   for (const { body } of polls) match(body, /^\{"action":"expire","node":\{"key":"\/t"/);
   deepEqual(
-    few.members.map(({ parts }) => parts.v2.watchers.size),
+    few.members.map(({ assembled }) => assembled.v2.watchers.size),
     [0, 0, 0],
   );
 });
@@ -128,13 +130,13 @@ test('nothing is written while a member does not keep the store', () => {
   // Like a member of etcd, it publishes itself but has no lease.
   const foreign = 9n as MemberId;
   const known = { id: foreign, name: 'go', peerUrls: [], clientUrls: ['http://go'], isLearner: true };
-  for (const { parts } of few.members) {
-    const list = parts.members.list.bind(parts.members);
-    parts.members.list = () => [...list(), known];
+  for (const { assembled } of few.members) {
+    const list = assembled.members.list.bind(assembled.members);
+    assembled.members.list = () => [...list(), known];
   }
-  const refused = answer(few, few.member(1), 'PUT', '/a', 'value=2');
-  match(refused, /^500 .*"errorCode":300.*not all members keep the v2 store: 9"/);
-  match(answer(few, few.member(1), 'GET', '/a'), /^200 .*"value":"1"/);
+  const rejected = responseTo(few, few.member(1), 'PUT', '/a', 'value=2');
+  match(rejected, /^500 .*"errorCode":300.*not all members keep the v2 store: 9"/);
+  match(responseTo(few, few.member(1), 'GET', '/a'), /^200 .*"value":"1"/);
 });
 
 test('a member whose data comes from one without the store says so, until the store is given up', () => {
@@ -147,10 +149,13 @@ test('a member whose data comes from one without the store says so, until the st
   member.values.scanRecords(buckets.v2, (key) => keys.push(key.slice()));
   for (const key of keys) member.values.deleteRecord(buckets.v2, key);
   member.restart();
-  match(answer(few, member, 'GET', '/a'), /^500 .*this member got its data from one without the v2 store/);
-  few.until(() => !few.member(1).parts.leases.has(memberMarker(member.id)), 'the member to say that it lost the store');
-  match(answer(few, few.leader as TestMember, 'PUT', '/a', 'value=2'), /not all members keep the v2 store/);
-  match(answer(few, few.leader as TestMember, 'GET', '/a'), /^200/);
+  match(responseTo(few, member, 'GET', '/a'), /^500 .*this member got its data from one without the v2 store/);
+  few.until(
+    () => !few.member(1).assembled.leases.has(memberMarker(member.id)),
+    'the member to say that it lost the store',
+  );
+  match(responseTo(few, few.leader as TestMember, 'PUT', '/a', 'value=2'), /not all members keep the v2 store/);
+  match(responseTo(few, few.leader as TestMember, 'GET', '/a'), /^200/);
 
   few.leader?.propose(requestField.leaseRevoke, new Uint8Array([0x08, ...varint(storeLease)]));
   few.settle();
@@ -161,7 +166,7 @@ test('a member whose data comes from one without the store says so, until the st
 test('requests that mean nothing change nothing, and end no member', () => {
   const few = cluster(1);
   equal(put(few, few.member(1), '/a'), '201');
-  const { v2 } = few.member(1).parts;
+  const { v2 } = few.member(1).assembled;
   const writer = new Writer();
   for (const odd of [{ method: 'QGET', path: '/1/a' }, { path: '/' }, { method: '' }]) {
     writeV2Request(writer, { ...plainV2Request, ...odd });
@@ -177,11 +182,11 @@ test('no snapshot shows a directory that is half removed', () => {
   for (let i = 0; i < 300; i++) send(member, 'PUT', `/d/${i}?value=1`);
   few.settle();
   const removed = send(member, 'DELETE', '/d?recursive=true');
-  few.until(() => member.replica.isApplying, 'the removal');
-  equal(member.parts.beginDump(), undefined);
+  few.until(() => member.localMember.isApplying, 'the removal');
+  equal(member.assembled.beginDump(), undefined);
   few.until(() => removed.status > 0, 'the end of the removal');
   few.settle();
-  const dump = member.parts.beginDump();
+  const dump = member.assembled.beginDump();
   ok(dump !== undefined);
   dump.close();
 });

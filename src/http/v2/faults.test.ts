@@ -6,26 +6,26 @@ import { text } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
 import type { Random } from '../../base/random.js';
 import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
-import { askV2, serveV2, type V2Answer } from '../../server/fixtures/v2-member.js';
-import { isFault, V2Store } from '../../v2/store.js';
+import { requestV2, serveV2, type V2Response } from '../../server/fixtures/v2-member.js';
+import { isV2Error, V2Store } from '../../v2/store.js';
 
 const steps = 60;
 /** The nodes and events that a start would find. The records differ, because members write them at different times. */
-function recordsOf({ values, parts }: TestMember): string[] {
-  parts.committer.record();
+function recordsOf({ values, assembled }: TestMember): string[] {
+  assembled.committer.record();
   const store = new V2Store(values);
   store.load(Number.POSITIVE_INFINITY, { opened: true, applied: 0 });
   const root = store.read('', { recursive: true, sorted: true }, 0);
-  ok(!isFault(root));
-  const events = Array.from({ length: store.index }, (_, i) => store.past('', true, i + 1));
-  const lines = events.flatMap((event) => (event === undefined || isFault(event) ? [] : [text(event.line)]));
+  ok(!isV2Error(root));
+  const events = Array.from({ length: store.index }, (_, i) => store.pastEvent('', true, i + 1));
+  const lines = events.flatMap((event) => (event === undefined || isV2Error(event) ? [] : [text(event.line)]));
   return [text(root.take(Number.POSITIVE_INFINITY)), ...lines];
 }
 
 /** The values of these members survive a crash, so the index that belongs to them must, too. */
 function crash(member: TestMember): void {
-  if (member.parts.mode.current === 'restoring' || member.replica.isApplying) return;
-  member.parts.committer.record();
+  if (member.assembled.mode.current === 'restoring' || member.localMember.isApplying) return;
+  member.assembled.committer.record();
   member.crash();
 }
 
@@ -42,11 +42,11 @@ test('members agree after faults of all kinds', () => {
   let snapshots = 0;
   forSeeds(4, (random) => {
     const few = new MemoryCluster(3, { servesV2: true, snapshotCount: 15, catchUpEntries: 3 });
-    few.untilLed();
+    few.untilLeader();
     /** The answers to creations. Their keys are never deleted. */
-    const creations = new Map<string, V2Answer>();
+    const creations = new Map<string, V2Response>();
     const send = (method: string, target: string) =>
-      askV2(serveV2(random.pick(few.members.filter(({ isUp }) => isUp))), method, `/keys${target}`);
+      requestV2(serveV2(random.pick(few.members.filter(({ isUp }) => isUp))), method, `/keys${target}`);
     for (let step = 0; step < steps; step++) {
       for (let i = random.below(6); i > 0; i--) {
         const path = `/kept/${step}-${i}`;
@@ -60,7 +60,7 @@ test('members agree after faults of all kinds', () => {
     }
     few.heal();
     for (const member of few.members) if (!member.isUp) member.restart();
-    few.untilLed();
+    few.untilLeader();
     // By then, everything with a TTL has expired.
     few.pass(5000);
     few.settle();
@@ -69,9 +69,9 @@ test('members agree after faults of all kinds', () => {
     const created = [...creations].filter(([, { status }]) => status === 201).map(([path]) => path);
     ok(created.length > steps / 2, `${created.length} keys were created`);
     for (const path of created) ok(first[0]?.includes(`"key":"${path}"`), path);
-    equal(new Set(few.members.map(({ parts }) => parts.v2.index)).size, 1);
-    for (const { parts, received } of few.members) {
-      equal(parts.v2.nextExpiryMs, Number.POSITIVE_INFINITY);
+    equal(new Set(few.members.map(({ assembled }) => assembled.v2.index)).size, 1);
+    for (const { assembled, received } of few.members) {
+      equal(assembled.v2.nextExpiryMs, Number.POSITIVE_INFINITY);
       snapshots += received.size;
     }
   });

@@ -44,8 +44,8 @@ function addBody(form: Form, body: Bytes): string | undefined {
     end = found < 0 ? body.length : found;
     const value = isValue(body, start) ? unescaped(body, start + valueName.length, end) : undefined;
     form.value ??= value;
-    const fault = value === undefined ? addPair(form, text(body.subarray(start, end))) : undefined;
-    if (fault !== undefined) return fault;
+    const error = value === undefined ? addPair(form, text(body.subarray(start, end))) : undefined;
+    if (error !== undefined) return error;
   }
   return undefined;
 }
@@ -59,8 +59,8 @@ function addQuery(form: Form, query: string): string | undefined {
   for (let start = 0, end = 0; start < query.length; start = end + 1) {
     const found = query.indexOf('&', start);
     end = found < 0 ? query.length : found;
-    const fault = addPair(form, query.slice(start, end));
-    if (fault !== undefined) return fault;
+    const error = addPair(form, query.slice(start, end));
+    if (error !== undefined) return error;
   }
   return undefined;
 }

@@ -10,36 +10,36 @@ import { Slab } from '../../base/slab.js';
 import type { Task } from '../../base/task-queue.js';
 import type { Usage } from '../../base/usage.js';
 import { workSizes } from '../../base/work-sizes.js';
-import { type Answer, isFault } from '../../v2/store.js';
+import { isV2Error, type V2Result } from '../../v2/store.js';
 import { plainV2Request, type V2Request } from '../../wire/messages/v2-request.js';
 import { clientOf } from '../audited-routes.js';
-import { type Exchange, WholeBody } from '../exchange.js';
+import { BufferedBody, type Exchange } from '../exchange.js';
 import type { HttpResponse } from '../message.js';
-import { type KeyRequest, requestFault } from './key-request.js';
+import { type KeyRequest, requestError } from './key-request.js';
 import type { Keys } from './keys.js';
 import { sendLargeListing } from './large-listing.js';
-import { faultResponse } from './responses.js';
-import { failure, type Write } from './writes.js';
+import { v2ErrorResponse } from './responses.js';
+import { toV2Error, type Write } from './writes.js';
 
 const nsPerMs = 1_000_000n;
 const nsPerSecond = 1_000_000_000n;
 const shortActions: ReadonlySet<string> = new Set(['set', 'compareAndSwap', 'create', 'update']);
 const slab = new Slab();
 
-export class KeyCall extends WholeBody implements Write {
+export class KeyCall extends BufferedBody implements Write {
   readonly #keys: Keys;
-  #asked: KeyRequest | undefined;
-  #beganMs = 0;
+  #params: KeyRequest | undefined;
+  #startedMs = 0;
   #usage: Usage | undefined;
-  #rest: Task | undefined;
+  #listingTask: Task | undefined;
   readonly context = this.exchange;
   request: V2Request = plainV2Request;
 
-  /** Without `asked`, the body tells what is asked for. */
-  constructor(keys: Keys, exchange: Exchange, asked: KeyRequest | undefined) {
-    super(exchange, asked === undefined);
+  /** Without `params`, the body tells what is asked for. */
+  constructor(keys: Keys, exchange: Exchange, params: KeyRequest | undefined) {
+    super(exchange, params === undefined);
     this.#keys = keys;
-    this.#asked = asked;
+    this.#params = params;
   }
 
   /** The usual limit allows two bytes for each of a request. In a form, each may take three. */
@@ -49,36 +49,36 @@ export class KeyCall extends WholeBody implements Write {
 
   protected handle(body: Bytes): void {
     const { exchange } = this;
-    const asked = this.#asked ?? this.#keys.read(exchange.head, body);
-    if (isFault(asked)) return exchange.answer(faultResponse(asked));
-    this.#asked = asked;
-    this.#keys.whenAllowed(exchange, asked, (caller) => this.#begin(asked, caller));
+    const params = this.#params ?? this.#keys.read(exchange.head, body);
+    if (isV2Error(params)) return exchange.respond(v2ErrorResponse(params));
+    this.#params = params;
+    this.#keys.whenAllowed(exchange, params, (caller) => this.#start(params, caller));
   }
 
-  brokenOff(reason: string): void {
-    this.exchange.answer(faultResponse(requestFault('invalidForm', reason)));
+  bodyFailed(reason: string): void {
+    this.exchange.respond(v2ErrorResponse(requestError('invalidForm', reason)));
   }
 
-  #begin(asked: KeyRequest, caller: Caller): void {
-    const { member, requests, wallMs } = this.#keys.parts;
+  #start(params: KeyRequest, caller: Caller): void {
+    const { member, requests, wallMs } = this.#keys.deps;
     const { context } = this;
     const { method } = context.head;
-    this.#beganMs = member.nowMs();
+    this.#startedMs = member.nowMs();
     requests.received(this.#name);
-    this.#count(asked);
-    if (method === 'HEAD' || (method === 'GET' && !asked.quorum)) return this.#list(asked);
+    this.#count(params);
+    if (method === 'HEAD' || (method === 'GET' && !params.quorum)) return this.#list(params);
     if (method === 'GET') {
-      const failed = (error: Parameters<typeof failure>[0]) => this.#answer(faultResponse(failure(error)));
-      return member.readIndex({ context, confirmed: () => this.#list(asked), failed });
+      const failed = (error: Parameters<typeof toV2Error>[0]) => this.#respond(v2ErrorResponse(toV2Error(error)));
+      return member.readIndex({ context, confirmed: () => this.#list(params), failed });
     }
-    context.caller = new Caller(caller.from, caller.username, caller.authRevision);
+    context.caller = new Caller(caller.address, caller.username, caller.authRevision);
     context.caller.usage = this.#usage;
-    this.request = writeOf(method, asked, wallMs());
+    this.request = writeOf(method, params, wallMs());
     this.#keys.writes.add(this);
   }
 
   #count({ path, value }: KeyRequest): void {
-    const { meter } = this.#keys.parts;
+    const { meter } = this.#keys.deps;
     const bytes = path.length + value.length;
     this.#usage = clientOf(meter, this.exchange);
     this.#usage.requests++;
@@ -90,74 +90,74 @@ export class KeyCall extends WholeBody implements Write {
   /** The method in the metrics. */
   get #name(): string {
     const { method } = this.exchange.head;
-    return method === 'GET' && this.#asked?.quorum === true ? 'QGET' : method;
+    return method === 'GET' && this.#params?.quorum === true ? 'QGET' : method;
   }
 
-  #list(asked: KeyRequest): void {
-    const { v2, wallMs, taskQueue } = this.#keys.parts;
-    if (asked.recursive) v2.stats.recursiveReads++;
-    const listing = v2.stats.counted('gets', v2.read(asked.path, asked, wallMs()));
-    if (isFault(listing)) return this.#answer(faultResponse(listing));
+  #list(params: KeyRequest): void {
+    const { v2, wallMs, taskQueue } = this.#keys.deps;
+    if (params.recursive) v2.stats.recursiveReads++;
+    const listing = v2.stats.count('gets', v2.read(params.path, params, wallMs()));
+    if (isV2Error(listing)) return this.#respond(v2ErrorResponse(listing));
     const body = listing.take(workSizes.listedNodes);
-    if (listing.isWhole) return this.#reply(200, body);
+    if (listing.isComplete) return this.#reply(200, body);
     const { exchange } = this;
-    if (exchange.ended) return this.#ended(200);
+    if (exchange.ended) return this.#recordEnd(200);
     exchange.begin(200, this.#keys.headers());
     exchange.write(body.slice());
-    this.#rest = sendLargeListing(exchange, listing, {
+    this.#listingTask = sendLargeListing(exchange, listing, {
       listings: v2.listings,
       taskQueue,
       usage: this.#usage,
-      ended: () => this.#ended(200),
+      ended: () => this.#recordEnd(200),
     });
   }
 
   drained(): void {
-    this.#rest?.wake();
+    this.#listingTask?.wake();
   }
 
   /** The write was applied or refused. */
-  answered(answer: Answer): void {
-    if (isFault(answer)) return this.#answer(faultResponse(answer));
-    const { action, line, isCreation } = answer;
-    const isShort = this.#asked?.noValueOnSuccess === true && shortActions.has(action);
+  settled(result: V2Result): void {
+    if (isV2Error(result)) return this.#respond(v2ErrorResponse(result));
+    const { action, line, isCreation } = result;
+    const isShort = this.#params?.noValueOnSuccess === true && shortActions.has(action);
     this.#reply(isCreation ? 201 : 200, isShort ? slab.utf8(`${jsonText({ action })}\n`) : line);
   }
 
   #reply(status: number, body: Bytes): void {
     if (this.#usage !== undefined) this.#usage.sentBytes += body.length;
     this.#keys.reply(this.exchange, status, body);
-    this.#ended(status);
+    this.#recordEnd(status);
   }
 
-  #answer(response: HttpResponse): void {
-    this.exchange.answer(response);
-    this.#ended(response.status);
+  #respond(response: HttpResponse): void {
+    this.exchange.respond(response);
+    this.#recordEnd(response.status);
   }
 
-  #ended(status: number): void {
-    const { member, requests } = this.#keys.parts;
-    requests.ended(this.#name, status, (member.nowMs() - this.#beganMs) / 1000);
+  #recordEnd(status: number): void {
+    const { member, requests } = this.#keys.deps;
+    requests.ended(this.#name, status, (member.nowMs() - this.#startedMs) / 1000);
   }
 }
 
-function writeOf(method: string, asked: KeyRequest, wallMs: number): V2Request {
-  const { ttlSeconds } = asked;
+function writeOf(method: string, params: KeyRequest, wallMs: number): V2Request {
+  const { ttlSeconds } = params;
   const time = BigInt(wallMs) * nsPerMs;
   // Go's durations and times have 64 bits, and wrap around.
-  const lasts = ttlSeconds && BigInt.asIntN(64, ttlSeconds * nsPerSecond);
+  const ttlNs = ttlSeconds && BigInt.asIntN(64, ttlSeconds * nsPerSecond);
   return {
     method,
-    path: asked.path,
-    value: asked.value,
-    isDirectory: asked.dir,
-    recursive: asked.recursive,
-    prevValue: asked.prevValue,
-    prevIndex: asked.prevIndex,
-    prevExist: asked.prevExist,
-    isRefresh: asked.refresh,
-    expiration: lasts === undefined ? 0n : BigInt.asIntN(64, time + lasts),
+    path: params.path,
+    value: params.value,
+    isDirectory: params.dir,
+    recursive: params.recursive,
+    prevValue: params.prevValue,
+    prevIndex: params.prevIndex,
+    prevExist: params.prevExist,
+    isRefresh: params.refresh,
+    expiration: ttlNs === undefined ? 0n : BigInt.asIntN(64, time + ttlNs),
     time,
-    isForeign: false,
+    isFromEtcd: false,
   };
 }

@@ -3,7 +3,7 @@ import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
 import { text, utf8 } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
-import { isFault } from '../../v2/store.js';
+import { isV2Error } from '../../v2/store.js';
 import { readForm } from './form.js';
 import { readKeyRequest } from './key-request.js';
 
@@ -43,23 +43,23 @@ test('a body means the same as a query', () => {
   const shown = (read: ReturnType<typeof form>) =>
     typeof read === 'string' ? read : [read.value && text(read.value), read.get('ttl')];
   forSeeds(3000, (random) => {
-    const given = Array.from({ length: random.below(7) }, () => random.pick(pieces)).join('');
-    deepEqual(shown(form('PUT', '', `value=${given}`)), shown(form('PUT', `value=${given}`)), given);
+    const input = Array.from({ length: random.below(7) }, () => random.pick(pieces)).join('');
+    deepEqual(shown(form('PUT', '', `value=${input}`)), shown(form('PUT', `value=${input}`)), input);
   });
 });
 
 test('the first wrong parameter in the order of etcd decides', () => {
-  const refusal = (method: string, query: string) => {
+  const errorOf = (method: string, query: string) => {
     const read = form(method, query);
     if (typeof read === 'string') return [read];
-    const asked = readKeyRequest(method, '/a', read);
-    return isFault(asked) ? [asked.error, asked.cause] : [];
+    const request = readKeyRequest(method, '/a', read);
+    return isV2Error(request) ? [request.error, request.cause] : [];
   };
-  deepEqual(refusal('PUT', 'ttl=x&recursive=x&prevIndex=x'), ['indexNotANumber', 'invalid value for "prevIndex"']);
-  deepEqual(refusal('PUT', 'ttl=x&recursive=x'), ['invalidField', 'invalid value for "recursive"']);
-  deepEqual(refusal('PUT', 'ttl=x&prevExist=x'), ['ttlNotANumber', 'invalid value for "ttl"']);
-  deepEqual(refusal('PUT', 'prevExist=x'), ['invalidField', 'invalid value for prevExist']);
-  deepEqual(refusal('PUT', 'refresh=true'), ['ttlRequiredOnRefresh', 'No TTL value set']);
-  deepEqual(refusal('DELETE', 'wait=true'), ['invalidField', '"wait" can only be used with GET requests']);
-  deepEqual(refusal('PUT', 'ttl=&recursive=T&prevIndex=18446744073709551615'), []);
+  deepEqual(errorOf('PUT', 'ttl=x&recursive=x&prevIndex=x'), ['indexNotANumber', 'invalid value for "prevIndex"']);
+  deepEqual(errorOf('PUT', 'ttl=x&recursive=x'), ['invalidField', 'invalid value for "recursive"']);
+  deepEqual(errorOf('PUT', 'ttl=x&prevExist=x'), ['ttlNotANumber', 'invalid value for "ttl"']);
+  deepEqual(errorOf('PUT', 'prevExist=x'), ['invalidField', 'invalid value for prevExist']);
+  deepEqual(errorOf('PUT', 'refresh=true'), ['ttlRequiredOnRefresh', 'No TTL value set']);
+  deepEqual(errorOf('DELETE', 'wait=true'), ['invalidField', '"wait" can only be used with GET requests']);
+  deepEqual(errorOf('PUT', 'ttl=&recursive=T&prevIndex=18446744073709551615'), []);
 });

@@ -1,7 +1,7 @@
 /** Reads the parameters of a request to `/v2/keys`. They are checked in etcd's order, which decides on the error. */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { parseBoolean } from '../../base/go-text.js';
-import type { Fault, V2ErrorName } from '../../v2/errors.js';
+import type { V2Error, V2ErrorName } from '../../v2/errors.js';
 import type { Form } from './form.js';
 
 export interface KeyRequest {
@@ -24,21 +24,21 @@ export interface KeyRequest {
 }
 
 /** Thrown within this file alone, because most parameters can be wrong. */
-class Refused {
+class InvalidParam {
   constructor(
     readonly error: V2ErrorName,
     readonly cause: string,
   ) {}
 }
 
-export const requestFault = (error: V2ErrorName, cause: string): Fault => ({ error, cause, index: 0 });
+export const requestError = (error: V2ErrorName, cause: string): V2Error => ({ error, cause, index: 0 });
 
-export function readKeyRequest(method: string, path: string, form: Form): KeyRequest | Fault {
+export function readKeyRequest(method: string, path: string, form: Form): KeyRequest | V2Error {
   try {
     return read(method, path, form);
-  } catch (refused) {
-    if (refused instanceof Refused) return requestFault(refused.error, refused.cause);
-    throw refused;
+  } catch (cause) {
+    if (cause instanceof InvalidParam) return requestError(cause.error, cause.cause);
+    throw cause;
   }
 }
 
@@ -52,16 +52,16 @@ function read(method: string, path: string, form: Form): KeyRequest {
   const dir = flag('dir');
   const quorum = flag('quorum');
   const stream = flag('stream');
-  if (wait && method !== 'GET') throw new Refused('invalidField', '"wait" can only be used with GET requests');
+  if (wait && method !== 'GET') throw new InvalidParam('invalidField', '"wait" can only be used with GET requests');
   const prevValue = form.get('prevValue') ?? '';
-  if (form.get('prevValue') === '') throw new Refused('prevValueRequired', '"prevValue" cannot be empty');
+  if (form.get('prevValue') === '') throw new InvalidParam('prevValueRequired', '"prevValue" cannot be empty');
   const noValueOnSuccess = flag('noValueOnSuccess');
   const ttlSeconds = form.get('ttl') ? number(form, 'ttl', 'ttlNotANumber') : undefined;
   const prevExist = boolean(form, 'prevExist');
   const refresh = boolean(form, 'refresh') ?? false;
   const value = form.value ?? noBytes;
-  if (refresh && value.length > 0) throw new Refused('valueOnRefresh', 'A value was provided on a refresh');
-  if (refresh && ttlSeconds === undefined) throw new Refused('ttlRequiredOnRefresh', 'No TTL value set');
+  if (refresh && value.length > 0) throw new InvalidParam('valueOnRefresh', 'A value was provided on a refresh');
+  if (refresh && ttlSeconds === undefined) throw new InvalidParam('ttlRequiredOnRefresh', 'No TTL value set');
   return {
     path,
     prevIndex,
@@ -84,18 +84,18 @@ function read(method: string, path: string, form: Form): KeyRequest {
 const uint64Max = 2n ** 64n - 1n;
 
 function number(form: Form, name: string, error: V2ErrorName): bigint | undefined {
-  const given = form.get(name);
-  if (given === undefined) return undefined;
-  const value = /^\d+$/.test(given) ? BigInt(given) : -1n;
-  if (value < 0n || value > uint64Max) throw new Refused(error, `invalid value for "${name}"`);
+  const raw = form.get(name);
+  if (raw === undefined) return undefined;
+  const value = /^\d+$/.test(raw) ? BigInt(raw) : -1n;
+  if (value < 0n || value > uint64Max) throw new InvalidParam(error, `invalid value for "${name}"`);
   return value;
 }
 
 /** etcd's text has quotes around some names. */
 function boolean(form: Form, name: string, quote = ''): boolean | undefined {
-  const given = form.get(name);
-  if (given === undefined) return undefined;
-  const value = parseBoolean(given);
-  if (value === undefined) throw new Refused('invalidField', `invalid value for ${quote}${name}${quote}`);
+  const raw = form.get(name);
+  if (raw === undefined) return undefined;
+  const value = parseBoolean(raw);
+  if (value === undefined) throw new InvalidParam('invalidField', `invalid value for ${quote}${name}${quote}`);
   return value;
 }

@@ -8,20 +8,20 @@ import { runTasks } from '../../base/fixtures/run-tasks.js';
 import { TaskQueue } from '../../base/task-queue.js';
 import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
 import { MemoryServers } from '../../server/fixtures/memory-servers.js';
-import { askV2, serveV2 } from '../../server/fixtures/v2-member.js';
-import { keptBytesHigh } from '../../v2/listings.js';
+import { requestV2, serveV2 } from '../../server/fixtures/v2-member.js';
+import { retainedBytesHigh } from '../../v2/listings.js';
 import { Exchange, type Serve } from '../exchange.js';
 
 const count = 5000;
 
 test('a write does not wait for a listing, and is not in it', () => {
   const few = new MemoryCluster(1, { servesV2: true });
-  const member = few.untilLed();
+  const member = few.untilLeader();
   const taskQueue = new TaskQueue();
   const serve = serveV2(member, taskQueue);
   const order: string[] = [];
   const send = (name: string, method: string, target: string) =>
-    askV2(serve, method, `/keys${target}`, { answered: () => order.push(name) });
+    requestV2(serve, method, `/keys${target}`, { onResponse: () => order.push(name) });
   const turn = () => {
     few.turn();
     runTasks(taskQueue, few.nowMs);
@@ -42,7 +42,7 @@ test('a write does not wait for a listing, and is not in it', () => {
 
   deepEqual(order, ['write', 'small', 'first', 'second']);
   ok(turns > 2, `${turns} turns`);
-  equal(JSON.parse(askV2(serve, 'GET', '/stats/store').body).getsSuccess, 3, 'each is counted once');
+  equal(JSON.parse(requestV2(serve, 'GET', '/stats/store').body).getsSuccess, 3, 'each is counted once');
   const keysIn = (body: string) => JSON.parse(body).node.nodes.map(({ key }: { key: string }) => key);
   const directories = ['/d0', '/d1', '/d2', '/d3', '/d4', '/d5', '/d6'];
   deepEqual(keysIn(first.body), directories);
@@ -54,10 +54,12 @@ test('a write does not wait for a listing, and is not in it', () => {
 test('a few large values are listed in slices, too', () => {
   const few = new MemoryCluster(1, { servesV2: true });
   const taskQueue = new TaskQueue();
-  const serve = serveV2(few.untilLed(), taskQueue);
-  const writes = Array.from({ length: 10 }, (_, i) => askV2(serve, 'PUT', `/keys/d/${i}?value=${'<'.repeat(100_000)}`));
+  const serve = serveV2(few.untilLeader(), taskQueue);
+  const writes = Array.from({ length: 10 }, (_, i) =>
+    requestV2(serve, 'PUT', `/keys/d/${i}?value=${'<'.repeat(100_000)}`),
+  );
   few.until(() => writes.every(({ status }) => status === 201), 'all keys');
-  const listing = askV2(serve, 'GET', '/keys/d');
+  const listing = requestV2(serve, 'GET', '/keys/d');
   let turns = 0;
   for (; taskQueue.busy; turns++) runTasks(taskQueue, few.nowMs);
   ok(turns >= writes.length, `${turns} turns`);
@@ -103,15 +105,15 @@ class SlowClient extends Exchange {
 
 function slowlyListed() {
   const few = new MemoryCluster(1, { servesV2: true });
-  const member = few.untilLed();
+  const member = few.untilLeader();
   const taskQueue = new TaskQueue();
   const serve = serveV2(member, taskQueue);
   const send = (method: string, target: string) => {
-    const answer = askV2(serve, method, `/keys${target}`);
-    few.until(() => answer.status !== 0, 'the answer');
+    const response = requestV2(serve, method, `/keys${target}`);
+    few.until(() => response.status !== 0, 'the answer');
   };
   for (let i = 0; i < 3; i++) send('PUT', `/d/${i}?value=${String(i).repeat(300_000)}`);
-  return { client: new SlowClient(serve, '/v2/keys/d'), taskQueue, send, listings: member.parts.v2.listings };
+  return { client: new SlowClient(serve, '/v2/keys/d'), taskQueue, send, listings: member.assembled.v2.listings };
 }
 
 test('a client that does not read gets one piece, and later the rest as it was', () => {
@@ -127,7 +129,7 @@ test('a client that does not read gets one piece, and later the rest as it was',
   }
   const { nodes } = JSON.parse(text(concatBytes(client.pieces))).node;
   ok(['0', '1', '2'].every((digit, at) => nodes[at].value === digit.repeat(300_000)));
-  equal(listings.keptBytes, 0);
+  equal(listings.retainedBytes, 0);
   ok(!taskQueue.busy);
 });
 
@@ -136,12 +138,12 @@ test('a client that has stopped reading is cut off when much is kept, and one th
     const { client, taskQueue, send, listings } = slowlyListed();
     send('PUT', '/d/2?value=new');
     client.ended = hasLeft;
-    listings.keptBytes += keptBytesHigh;
+    listings.retainedBytes += retainedBytesHigh;
     runTasks(taskQueue, 0);
     equal(client.isCutOff, false);
     runTasks(taskQueue, 1000);
     equal(client.isCutOff, !hasLeft);
-    equal(listings.keptBytes, keptBytesHigh);
+    equal(listings.retainedBytes, retainedBytesHigh);
     ok(!taskQueue.busy);
   }
 });
@@ -149,8 +151,8 @@ test('a client that has stopped reading is cut off when much is kept, and one th
 test('a listing is cut off when its client loses the permission', () => {
   const servers = new MemoryServers(1, { servesV2: true });
   const taskQueue = new TaskQueue();
-  const serve = serveV2(servers.untilLed(), taskQueue);
-  const written = askV2(serve, 'PUT', `/keys/a?value=${'x'.repeat(300_000)}`);
+  const serve = serveV2(servers.untilLeader(), taskQueue);
+  const written = requestV2(serve, 'PUT', `/keys/a?value=${'x'.repeat(300_000)}`);
   servers.until(() => written.status === 201, 'the key');
   const client = new SlowClient(serve, '/v2/keys/a');
   servers.enableAuth();

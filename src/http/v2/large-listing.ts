@@ -4,13 +4,13 @@ import type { Slices, Task, TaskQueue } from '../../base/task-queue.js';
 import type { Usage } from '../../base/usage.js';
 import { workSizes } from '../../base/work-sizes.js';
 import type { Listing } from '../../v2/listing.js';
-import { keptBytesHigh, type Listings, type OpenListing } from '../../v2/listings.js';
+import { type Listings, type OpenListing, retainedBytesHigh } from '../../v2/listings.js';
 import type { Exchange } from '../exchange.js';
 
 /** A client that takes nothing for this long has stopped reading. */
 const stalledMs = 1000;
 
-interface LargeListingParts {
+interface LargeListingDeps {
   readonly listings: Listings;
   readonly usage?: Usage | undefined;
   readonly taskQueue: TaskQueue;
@@ -19,8 +19,8 @@ interface LargeListingParts {
 }
 
 /** Sends the rest of a listing that has begun in this turn. The caller wakes the task when the client has read something. */
-export function sendLargeListing(exchange: Exchange, listing: Listing, parts: LargeListingParts): Task {
-  const { listings, taskQueue, usage } = parts;
+export function sendLargeListing(exchange: Exchange, listing: Listing, deps: LargeListingDeps): Task {
+  const { listings, taskQueue, usage } = deps;
   /** The client sees that the response is incomplete. */
   const abort = () => {
     if (!exchange.ended) exchange.abort();
@@ -28,7 +28,7 @@ export function sendLargeListing(exchange: Exchange, listing: Listing, parts: La
   const open: OpenListing = {
     index: listing.index,
     path: listing.path,
-    cutOff() {
+    abort() {
       task.cancel();
       abort();
     },
@@ -36,12 +36,12 @@ export function sendLargeListing(exchange: Exchange, listing: Listing, parts: La
   function* slices(): Slices {
     listings.open(open);
     try {
-      yield* writePieces(exchange, listing, parts);
+      yield* writePieces(exchange, listing, deps);
     } finally {
       listings.close(open);
-      parts.ended();
+      deps.ended();
     }
-    if (listing.isWhole) exchange.end();
+    if (listing.isComplete) exchange.end();
     else abort();
   }
   const task = taskQueue.start(slices(), usage);
@@ -49,14 +49,14 @@ export function sendLargeListing(exchange: Exchange, listing: Listing, parts: La
 }
 
 /** Ends early if the client has left or lost its permission, or if it has stalled while memory is short. */
-function* writePieces(exchange: Exchange, listing: Listing, { listings }: LargeListingParts): Slices {
+function* writePieces(exchange: Exchange, listing: Listing, { listings }: LargeListingDeps): Slices {
   /** Since when the client has had no room; undefined while it has some. */
   let waitingSinceMs: number | undefined;
-  while (!listing.isWhole) {
+  while (!listing.isComplete) {
     const nowMs = yield waitingSinceMs === undefined ? 0 : stalledMs;
     if (exchange.ended || !exchange.isAllowed()) return;
     waitingSinceMs = exchange.writable ? undefined : (waitingSinceMs ?? nowMs);
     if (waitingSinceMs === undefined) exchange.write(listing.take(workSizes.listedNodes).slice());
-    else if (nowMs - waitingSinceMs >= stalledMs && listings.keptBytes > keptBytesHigh) return;
+    else if (nowMs - waitingSinceMs >= stalledMs && listings.retainedBytes > retainedBytesHigh) return;
   }
 }

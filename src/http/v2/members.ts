@@ -4,17 +4,17 @@ import { idFromHex, idToHex, type MemberId, noMember } from '../../base/ids.js';
 import { parseMemberUrls } from '../../base/urls.js';
 import type { Member } from '../../cluster/member.js';
 import type { ErrorName } from '../../wire/errors.js';
-import { bodiless, type Exchange, type Serve, whole } from '../exchange.js';
+import { bodiless, buffered, type Exchange, type Serve } from '../exchange.js';
 import { errorResponse, type HttpRequest, type HttpResponse, textType } from '../message.js';
 import type { Access } from './access.js';
 import { parseBody } from './body-json.js';
-import type { V2Parts } from './parts.js';
-import { jsonAnswer, messageResponse, wrongMethod } from './responses.js';
+import type { V2Deps } from './parts.js';
+import { jsonReply, messageResponse, wrongMethod } from './responses.js';
 
 const prefix = '/v2/members';
 const methods = ['GET', 'POST', 'DELETE', 'PUT'];
 
-export function machinesEndpoint({ members }: Pick<V2Parts, 'members'>, access: Access): Serve {
+export function machinesEndpoint({ members }: Pick<V2Deps, 'members'>, access: Access): Serve {
   return (exchange) =>
     bodiless(({ method }, respond) => {
       if (method !== 'GET' && method !== 'HEAD') return respond(wrongMethod('GET', 'HEAD'));
@@ -25,9 +25,9 @@ export function machinesEndpoint({ members }: Pick<V2Parts, 'members'>, access: 
     })(exchange);
 }
 
-export function membersEndpoint(parts: V2Parts, access: Access): Serve {
+export function membersEndpoint(deps: V2Deps, access: Access): Serve {
   return (exchange) =>
-    whole((request, respond) => {
+    buffered((request, respond) => {
       const { method } = request;
       if (!methods.includes(method)) return respond(wrongMethod(...methods));
       const serve = () => {
@@ -35,61 +35,61 @@ export function membersEndpoint(parts: V2Parts, access: Access): Serve {
           return respond(
             messageResponse(401, 'Insufficient credentials: only a root of the v3 API may change members'),
           );
-        exchange.addHeaders({ 'X-Etcd-Cluster-Id': idToHex(parts.member.clusterId) });
-        answer(parts, request, exchange);
+        exchange.addHeaders({ 'X-Etcd-Cluster-Id': idToHex(deps.member.clusterId) });
+        route(deps, request, exchange);
       };
       access.whenPermitted(exchange, method === 'GET', serve, 'members');
     })(exchange);
 }
 
-function answer(parts: V2Parts, request: HttpRequest, exchange: Exchange): void {
+function route(deps: V2Deps, request: HttpRequest, exchange: Exchange): void {
   const { method, path } = request;
   const name = path.slice(prefix.length).replace(/^\//, '');
-  if (method === 'GET') return exchange.answer(listing(parts, name));
-  if (method === 'POST') return add(parts, request, exchange);
-  if (name === '') return exchange.answer(errorResponse(405, 'Method Not Allowed'));
+  if (method === 'GET') return exchange.respond(listing(deps, name));
+  if (method === 'POST') return add(deps, request, exchange);
+  if (name === '') return exchange.respond(errorResponse(405, 'Method Not Allowed'));
   const id = idFromHex(name) as MemberId | undefined;
-  if (id === undefined) return exchange.answer(messageResponse(404, `No such member: ${name}`));
-  if (method === 'PUT') return update(parts, request, id, exchange);
-  parts.changes.remove(id, waiter(parts, id, exchange));
+  if (id === undefined) return exchange.respond(messageResponse(404, `No such member: ${name}`));
+  if (method === 'PUT') return update(deps, request, id, exchange);
+  deps.changes.remove(id, waiter(deps, id, exchange));
 }
 
 const noContent: HttpResponse = { status: 204, headers: {}, body: '' };
 
-function listing({ members, member }: V2Parts, name: string): HttpResponse {
-  if (name === '') return jsonAnswer({ members: members.list().map(shown) });
+function listing({ members, member }: V2Deps, name: string): HttpResponse {
+  if (name === '') return jsonReply({ members: members.list().map(memberJson) });
   if (name !== 'leader') return messageResponse(404, 'Not found');
   const leader = member.leader === noMember ? undefined : members.member(member.leader);
-  return leader === undefined ? messageResponse(503, 'During election') : jsonAnswer(shown(leader));
+  return leader === undefined ? messageResponse(503, 'During election') : jsonReply(memberJson(leader));
 }
 
-const shown = ({ id, name, peerUrls, clientUrls }: Member) => ({
+const memberJson = ({ id, name, peerUrls, clientUrls }: Member) => ({
   id: idToHex(id),
   name,
   peerURLs: peerUrls,
   clientURLs: clientUrls,
 });
 
-function add(parts: V2Parts, request: HttpRequest, exchange: Exchange): void {
+function add(deps: V2Deps, request: HttpRequest, exchange: Exchange): void {
   const urls = peerUrlsOf(request);
-  if (!Array.isArray(urls)) return exchange.answer(urls as HttpResponse);
-  const added = parts.changes.newMember(urls, false);
-  parts.changes.add(added, waiter(parts, added.id, exchange, jsonAnswer(shown(added), 201)));
+  if (!Array.isArray(urls)) return exchange.respond(urls as HttpResponse);
+  const added = deps.changes.newMember(urls, false);
+  deps.changes.add(added, waiter(deps, added.id, exchange, jsonReply(memberJson(added), 201)));
 }
 
-function update(parts: V2Parts, request: HttpRequest, id: MemberId, exchange: Exchange): void {
+function update(deps: V2Deps, request: HttpRequest, id: MemberId, exchange: Exchange): void {
   const urls = peerUrlsOf(request);
-  if (!Array.isArray(urls)) return exchange.answer(urls as HttpResponse);
-  parts.changes.update(id, urls, waiter(parts, id, exchange));
+  if (!Array.isArray(urls)) return exchange.respond(urls as HttpResponse);
+  deps.changes.update(id, urls, waiter(deps, id, exchange));
 }
 
 /** Reads `{"peerURLs":["http://10.0.0.4:2380"]}`. */
 function peerUrlsOf({ headers, body }: HttpRequest): readonly string[] | HttpResponse {
   const type = (headers['content-type'] ?? '').split(';', 1)[0]?.trim().toLowerCase() ?? '';
   if (type !== 'application/json') return messageResponse(415, `Bad Content-Type ${type}, accept application/json`);
-  const given = peerUrlsIn(text(body));
-  if (given === undefined) return messageResponse(400, 'the body is not JSON like {"peerURLs":["http://host:2380"]}');
-  const urls = parseMemberUrls(given);
+  const rawUrls = peerUrlsIn(text(body));
+  if (rawUrls === undefined) return messageResponse(400, 'the body is not JSON like {"peerURLs":["http://host:2380"]}');
+  const urls = parseMemberUrls(rawUrls);
   return urls.ok ? urls.value : messageResponse(400, urls.why);
 }
 
@@ -105,18 +105,18 @@ function peerUrlsIn(json: string): readonly string[] | undefined {
   }
 }
 
-function waiter({ members }: V2Parts, id: MemberId, context: Exchange, changed = noContent) {
-  const answer = (response: HttpResponse) => context.answer(response);
+function waiter({ members }: V2Deps, id: MemberId, context: Exchange, changed = noContent) {
+  const respond = (response: HttpResponse) => context.respond(response);
   return {
     context,
-    changed: () => answer(changed),
+    changed: () => respond(changed),
     failed(error: ErrorName) {
-      if (error === 'peerUrlExists') answer(messageResponse(409, 'membership: peerURL exists'));
-      else if (error === 'memberExists') answer(messageResponse(409, 'membership: ID exists'));
-      else if (error === 'permissionDenied') answer(messageResponse(401, 'Insufficient credentials'));
-      else if (error !== 'memberNotFound') answer(messageResponse(500, 'Internal Server Error'));
-      else if (members.isRemoved(id)) answer(messageResponse(410, `Member permanently removed: ${idToHex(id)}`));
-      else answer(messageResponse(404, `No such member: ${idToHex(id)}`));
+      if (error === 'peerUrlExists') respond(messageResponse(409, 'membership: peerURL exists'));
+      else if (error === 'memberExists') respond(messageResponse(409, 'membership: ID exists'));
+      else if (error === 'permissionDenied') respond(messageResponse(401, 'Insufficient credentials'));
+      else if (error !== 'memberNotFound') respond(messageResponse(500, 'Internal Server Error'));
+      else if (members.isRemoved(id)) respond(messageResponse(410, `Member permanently removed: ${idToHex(id)}`));
+      else respond(messageResponse(404, `No such member: ${idToHex(id)}`));
     },
   };
 }

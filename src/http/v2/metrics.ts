@@ -1,18 +1,18 @@
 /** The metrics of the v2 store and of the requests for its keys. Names and meanings are those of etcd 3.4. */
-import { doubling, HistogramsBy } from '../../base/histogram.js';
-import type { Counted } from '../../v2/stats.js';
+import { exponentialBuckets, HistogramVec } from '../../base/histogram.js';
+import type { RequestKind } from '../../v2/stats.js';
 import type { V2Store } from '../../v2/store.js';
 import type { Family, Sample } from '../metrics/metrics-text.js';
 
 /** Requests that do not wait for changes. `QGET` is a read with `quorum=true`. */
 export class KeyRequests {
-  readonly begun = new Map<string, number>();
+  readonly started = new Map<string, number>();
   /** By method and status: `PUT 412`. */
   readonly failed = new Map<string, number>();
-  readonly seconds = new HistogramsBy<string>(doubling(0.0005, 13));
+  readonly seconds = new HistogramVec<string>(exponentialBuckets(0.0005, 13));
 
   received(method: string): void {
-    this.begun.set(method, (this.begun.get(method) ?? 0) + 1);
+    this.started.set(method, (this.started.get(method) ?? 0) + 1);
   }
 
   ended(method: string, status: number, seconds: number): void {
@@ -22,7 +22,7 @@ export class KeyRequests {
   }
 }
 
-const writes: readonly (readonly [Counted, action: string])[] = [
+const writes: readonly (readonly [RequestKind, action: string])[] = [
   ['sets', 'set'],
   ['create', 'create'],
   ['update', 'update'],
@@ -42,13 +42,13 @@ export function storeFamilies({ stats, watchers }: Pick<V2Store, 'stats' | 'watc
       name: 'etcd_debugging_store_reads_total',
       help: 'Total number of reads action by (get/getRecursive), local to this member.',
       type: 'counter',
-      samples: () => happened(reads()),
+      samples: () => nonZero(reads()),
     },
     {
       name: 'etcd_debugging_store_writes_total',
       help: 'Total number of writes (e.g. set/compareAndDelete) seen by this member.',
       type: 'counter',
-      samples: () => happened(writes.map(([kind, action]) => [{ action }, stats.total(kind)])),
+      samples: () => nonZero(writes.map(([kind, action]) => [{ action }, stats.total(kind)])),
     },
     {
       name: 'etcd_debugging_store_expires_total',
@@ -71,13 +71,13 @@ export function storeFamilies({ stats, watchers }: Pick<V2Store, 'stats' | 'watc
   ];
 }
 
-export function keyRequestFamilies({ begun, failed, seconds }: KeyRequests): readonly Family[] {
+export function keyRequestFamilies({ started, failed, seconds }: KeyRequests): readonly Family[] {
   return [
     {
       name: 'etcd_http_received_total',
       help: 'Counter of requests received into the system (successfully parsed and authd).',
       type: 'counter',
-      samples: () => [...begun].map(([method, count]) => [{ method }, count]),
+      samples: () => [...started].map(([method, count]) => [{ method }, count]),
     },
     {
       name: 'etcd_http_failed_total',
@@ -99,4 +99,4 @@ export function keyRequestFamilies({ begun, failed, seconds }: KeyRequests): rea
 }
 
 /** Like in etcd, an action is there once it has happened. */
-const happened = (samples: readonly Sample[]): readonly Sample[] => samples.filter(([, count]) => count > 0);
+const nonZero = (samples: readonly Sample[]): readonly Sample[] => samples.filter(([, count]) => count > 0);

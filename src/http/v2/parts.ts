@@ -8,14 +8,14 @@ import type { Reconfiguration } from '../../member/membership/reconfiguration.js
 import type { MemberApi } from '../../member/ports/member-api.js';
 import type { Mode } from '../../member/ports/mode.js';
 import type { Admission } from '../../member/proposals/admission.js';
-import type { Replica } from '../../member/replica/replica.js';
+import type { LocalMember } from '../../member/replica/replica.js';
 import type { Meter } from '../../rpc/clients/meter.js';
 import type { V2Store } from '../../v2/store.js';
 import type { KeyRequests } from './metrics.js';
 
 /** What the v2 API needs of its member. */
-export interface V2Parts {
-  readonly member: MemberApi & Pick<Replica, 'committed' | 'requestTimeoutMs' | 'leaderSinceMs'>;
+export interface V2Deps {
+  readonly member: MemberApi & Pick<LocalMember, 'committed' | 'requestTimeoutMs' | 'leaderSinceMs'>;
   readonly v2: V2Store;
   readonly guard: Guard;
   readonly members: MembershipStore;

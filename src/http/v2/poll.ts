@@ -3,7 +3,7 @@
  * has no timer, and waits as long as the client does.
  */
 import type { Bytes } from '../../base/bytes.js';
-import type { EventFacts } from '../../v2/event.js';
+import type { V2Event } from '../../v2/event.js';
 import type { Watcher, Watchers } from '../../v2/watchers.js';
 import type { Exchange, Receiver } from '../exchange.js';
 
@@ -14,8 +14,8 @@ const unreadBytesMax = 32 << 20;
 
 type Watched = Pick<Watcher, 'path' | 'recursive' | 'stream'>;
 
-export class Poll implements Receiver, Watcher {
-  readonly lasts = true;
+export class LongPoll implements Receiver, Watcher {
+  readonly isLongLived = true;
   readonly #exchange: Exchange;
   readonly #watchers: Watchers;
   readonly path: string;
@@ -34,7 +34,7 @@ export class Poll implements Receiver, Watcher {
     this.stream = stream;
   }
 
-  notify({ line }: EventFacts): void {
+  notify({ line }: V2Event): void {
     const exchange = this.#exchange;
     // The head has been sent already. The client learns the reason when it asks again.
     if (!exchange.isAllowed()) return this.cleared();
@@ -70,7 +70,7 @@ export class Poll implements Receiver, Watcher {
     this.cleared();
   }
 
-  gone(): void {
+  canceled(): void {
     this.#watchers.remove(this);
   }
 }

@@ -7,19 +7,19 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import { Http1Server, http1Limits } from '../../net/http1/server.js';
 import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
 import { serveV2 } from '../../server/fixtures/v2-member.js';
-import type { EventFacts } from '../../v2/event.js';
+import type { V2Event } from '../../v2/event.js';
 import { Watchers } from '../../v2/watchers.js';
 import type { Exchange } from '../exchange.js';
-import { Poll } from './poll.js';
+import { LongPoll } from './poll.js';
 
 /** A member, and connections to it. */
 class Stage {
   readonly few = new MemoryCluster(1, { servesV2: true });
-  readonly #member = this.few.untilLed();
+  readonly #member = this.few.untilLeader();
   readonly #server = new Http1Server(serveV2(this.#member), http1Limits(1_000_000));
 
   get watchers(): number {
-    return this.#member.parts.v2.watchers.size;
+    return this.#member.assembled.v2.watchers.size;
   }
 
   stop(): void {
@@ -123,9 +123,9 @@ test('a client that does not read is given up', async () => {
 test('a client that does not read is given up sooner if the events are large', () => {
   const watchers = new Watchers();
   const exchange = { writable: false, isAllowed: (): boolean => true, end() {} } as Exchange;
-  const poll = new Poll(exchange, watchers, { path: '/a', recursive: false, stream: true });
+  const poll = new LongPoll(exchange, watchers, { path: '/a', recursive: false, stream: true });
   watchers.add(poll);
-  const event = { line: new Uint8Array(4 << 20) } as Partial<EventFacts> as EventFacts;
+  const event = { line: new Uint8Array(4 << 20) } as Partial<V2Event> as V2Event;
   let events = 0;
   for (; watchers.size > 0; events++) poll.notify(event);
   equal(events, 9);

@@ -7,31 +7,31 @@ import type { RawNode } from '../../raft/raw-node.js';
 import { timeText } from '../../v2/time-text.js';
 import type { Handler } from '../message.js';
 import { onlyGet } from '../router.js';
-import type { V2Parts } from './parts.js';
-import { jsonAnswer, messageResponse } from './responses.js';
+import type { V2Deps } from './parts.js';
+import { jsonReply, messageResponse } from './responses.js';
 
-export interface StatsParts extends Pick<V2Parts, 'member' | 'members' | 'v2' | 'wallMs'> {
+export interface StatsDeps extends Pick<V2Deps, 'member' | 'members' | 'v2' | 'wallMs'> {
   readonly node: Pick<RawNode, 'basicStatus'>;
   readonly counters: { readonly server: ServerCounters; readonly peers: PeerCounters };
 }
 
-export function statsRoutes(parts: StatsParts): readonly (readonly [path: string, handler: Handler])[] {
-  const startedMs = parts.wallMs();
-  const { member, v2 } = parts;
-  const answered = (json: () => JsonOut) => onlyGet((_, respond) => respond(jsonAnswer(json(), 200, '')));
+export function statsRoutes(deps: StatsDeps): readonly (readonly [path: string, handler: Handler])[] {
+  const startedMs = deps.wallMs();
+  const { member, v2 } = deps;
+  const jsonHandler = (json: () => JsonOut) => onlyGet((_, respond) => respond(jsonReply(json(), 200, '')));
   return [
-    ['/v2/stats/self', answered(() => selfStats(parts, startedMs))],
-    ['/v2/stats/store', answered(() => v2.stats.json(v2.watchers.size))],
+    ['/v2/stats/self', jsonHandler(() => selfStats(deps, startedMs))],
+    ['/v2/stats/store', jsonHandler(() => v2.stats.json(v2.watchers.size))],
     [
       '/v2/stats/leader',
       onlyGet((_, respond) =>
-        respond(member.isLeader ? jsonAnswer(leaderStats(parts), 200, '') : messageResponse(403, 'not current leader')),
+        respond(member.isLeader ? jsonReply(leaderStats(deps), 200, '') : messageResponse(403, 'not current leader')),
       ),
     ],
   ];
 }
 
-function selfStats({ member, node, members, wallMs, counters }: StatsParts, startedMs: number): JsonOut {
+function selfStats({ member, node, members, wallMs, counters }: StatsDeps, startedMs: number): JsonOut {
   const { role } = node.basicStatus().softState;
   const ledMs = member.nowMs() - member.leaderSinceMs;
   return {
@@ -50,7 +50,7 @@ function selfStats({ member, node, members, wallMs, counters }: StatsParts, star
 }
 
 /** The latencies are round trips of the regular probes. etcd measures how long it takes to write to a connection. */
-function leaderStats({ member, members, counters }: StatsParts): JsonOut {
+function leaderStats({ member, members, counters }: StatsDeps): JsonOut {
   const followers = members.list().filter(({ id }) => id !== member.memberId);
   const described = followers.map(({ id }) => {
     const probes = counters.peers.of(idToHex(id)).probes;

@@ -6,7 +6,7 @@ type Members = Readonly<Record<string, unknown>>;
 type List = readonly string[] | null;
 
 export function readUser(json: string): UserChange | undefined {
-  return reading(json, (members) => ({
+  return tryRead(json, (members) => ({
     user: optionalString(members.user),
     password: optionalString(members.password) || undefined,
     roles: listOf(members.roles),
@@ -16,7 +16,7 @@ export function readUser(json: string): UserChange | undefined {
 }
 
 export function readRole(json: string): RoleChange | undefined {
-  return reading(json, (members) => ({
+  return tryRead(json, (members) => ({
     role: optionalString(members.role),
     permissions: permissionsOf(members.permissions),
     grant: members.grant == null ? undefined : permissionsOf(members.grant),
@@ -25,13 +25,13 @@ export function readRole(json: string): RoleChange | undefined {
 }
 
 /** Thrown within this file alone. */
-class WrongForm {}
+class InvalidShape {}
 
-function reading<Result>(json: string, read: (members: Members) => Result): Result | undefined {
+function tryRead<Result>(json: string, read: (members: Members) => Result): Result | undefined {
   try {
     return read(membersOf(parseBody(json)));
   } catch (cause) {
-    if (cause instanceof WrongForm || cause instanceof SyntaxError) return undefined;
+    if (cause instanceof InvalidShape || cause instanceof SyntaxError) return undefined;
     throw cause;
   }
 }
@@ -39,7 +39,7 @@ function reading<Result>(json: string, read: (members: Members) => Result): Resu
 /** As in Go, names may be written in any case, and null is like nothing. */
 function membersOf(value: unknown): Members {
   if (value === null || value === undefined) return {};
-  if (typeof value !== 'object' || Array.isArray(value)) throw new WrongForm();
+  if (typeof value !== 'object' || Array.isArray(value)) throw new InvalidShape();
   return Object.fromEntries(Object.entries(value).map(([name, member]) => [name.toLowerCase(), member]));
 }
 
@@ -49,12 +49,12 @@ function permissionsOf(value: unknown): Permissions {
 }
 
 function optionalString(value: unknown): string {
-  if (value !== null && value !== undefined && typeof value !== 'string') throw new WrongForm();
+  if (value !== null && value !== undefined && typeof value !== 'string') throw new InvalidShape();
   return value ?? '';
 }
 
 function listOf(value: unknown): List {
   if (value === null || value === undefined) return null;
-  if (!Array.isArray(value)) throw new WrongForm();
+  if (!Array.isArray(value)) throw new InvalidShape();
   return value.map(optionalString);
 }

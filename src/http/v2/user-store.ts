@@ -5,51 +5,51 @@
 import { utf8 } from '../../base/bytes.js';
 import { jsonText } from '../../base/json.js';
 import { privateRoot } from '../../v2/node.js';
-import { type Answer, isFault } from '../../v2/store.js';
+import { isV2Error, type V2Result } from '../../v2/store.js';
 import { enabledPath, isAuthEnabled, type Role, rootName, rootRole, type User, withRootRole } from '../../v2/users.js';
 import { plainV2Request, type V2Request } from '../../wire/messages/v2-request.js';
 import type { Exchange } from '../exchange.js';
-import type { V2Parts } from './parts.js';
+import type { V2Deps } from './parts.js';
 import type { Writes } from './writes.js';
 
 const usersPath = `${privateRoot}/users`;
 const rolesPath = `${privateRoot}/roles`;
 
-type Done = (answer: Answer) => void;
+type Done = (result: V2Result) => void;
 
 export class UserStore {
-  readonly #parts: V2Parts;
+  readonly #deps: V2Deps;
   readonly #writes: Writes;
 
-  constructor(parts: V2Parts, writes: Writes) {
-    this.#parts = parts;
+  constructor(deps: V2Deps, writes: Writes) {
+    this.#deps = deps;
     this.#writes = writes;
   }
 
   get isEnabled(): boolean {
-    return isAuthEnabled(this.#parts.v2);
+    return isAuthEnabled(this.#deps.v2);
   }
 
   user(name: string): User | undefined {
-    const json = this.#parts.v2.valueOf(`${usersPath}/${name}`);
+    const json = this.#deps.v2.valueOf(`${usersPath}/${name}`);
     return json === undefined ? undefined : withRootRole(JSON.parse(json) as User);
   }
 
   role(name: string): Role | undefined {
     if (name === rootName) return rootRole;
-    const json = this.#parts.v2.valueOf(`${rolesPath}/${name}`);
+    const json = this.#deps.v2.valueOf(`${rolesPath}/${name}`);
     return json === undefined ? undefined : (JSON.parse(json) as Role);
   }
 
   get users(): readonly string[] {
-    return [...this.#parts.v2.namesIn(usersPath)].sort();
+    return [...this.#deps.v2.namesIn(usersPath)].sort();
   }
 
   get roles(): readonly string[] {
-    return [rootName, ...this.#parts.v2.namesIn(rolesPath)].sort();
+    return [rootName, ...this.#deps.v2.namesIn(rolesPath)].sort();
   }
 
-  /** `isNew`: it must not exist yet. Otherwise, it must still be as it is now, or the answer `isOutdated`. */
+  /** `isNew`: it must not exist yet. Otherwise, it must still be as it is now, or the answer `isConflict`. */
   putUser({ user, password, roles }: User, isNew: boolean, exchange: Exchange, done: Done): void {
     this.#put(`${usersPath}/${user}`, jsonText({ user, password, roles }), isNew, exchange, done);
   }
@@ -59,25 +59,25 @@ export class UserStore {
   }
 
   enable(isEnabled: boolean, exchange: Exchange, done: Done): void {
-    this.#prepared({ path: enabledPath, value: utf8(String(isEnabled)), prevExist: true }, exchange, done);
+    this.#initAndWrite({ path: enabledPath, value: utf8(String(isEnabled)), prevExist: true }, exchange, done);
   }
 
   deleteUser(name: string, exchange: Exchange, done: Done): void {
-    this.#prepared({ method: 'DELETE', path: `${usersPath}/${name}` }, exchange, done);
+    this.#initAndWrite({ method: 'DELETE', path: `${usersPath}/${name}` }, exchange, done);
   }
 
   deleteRole(name: string, exchange: Exchange, done: Done): void {
-    this.#prepared({ method: 'DELETE', path: `${rolesPath}/${name}` }, exchange, done);
+    this.#initAndWrite({ method: 'DELETE', path: `${rolesPath}/${name}` }, exchange, done);
   }
 
   #put(path: string, value: string, isNew: boolean, exchange: Exchange, done: Done): void {
-    const prevIndex = isNew ? 0n : BigInt(this.#parts.v2.modifiedOf(path));
-    this.#prepared({ path, value: utf8(value), prevExist: !isNew, prevIndex }, exchange, done);
+    const prevIndex = isNew ? 0n : BigInt(this.#deps.v2.modifiedOf(path));
+    this.#initAndWrite({ path, value: utf8(value), prevExist: !isNew, prevIndex }, exchange, done);
   }
 
   /** Creates the directories before the first write. */
-  #prepared(request: Partial<V2Request>, exchange: Exchange, done: Done): void {
-    if (this.#parts.v2.valueOf(enabledPath) !== undefined) return this.#write(request, exchange, done);
+  #initAndWrite(request: Partial<V2Request>, exchange: Exchange, done: Done): void {
+    if (this.#deps.v2.valueOf(enabledPath) !== undefined) return this.#write(request, exchange, done);
     const steps = [
       ...[privateRoot, usersPath, rolesPath].map((path) => ({ path, isDirectory: true, prevExist: false })),
       { path: enabledPath, value: utf8('false'), prevExist: false },
@@ -92,13 +92,13 @@ export class UserStore {
   }
 
   #write(request: Partial<V2Request>, exchange: Exchange, done: Done): void {
-    const { guard, wallMs } = this.#parts;
+    const { guard, wallMs } = this.#deps;
     const time = BigInt(wallMs()) * 1_000_000n;
     exchange.caller = guard.self;
-    this.#writes.add({ context: exchange, request: { ...plainV2Request, ...request, time }, answered: done });
+    this.#writes.add({ context: exchange, request: { ...plainV2Request, ...request, time }, settled: done });
   }
 }
 
-export const isMissing = (answer: Answer): boolean => isFault(answer) && answer.error === 'keyNotFound';
-export const isThere = (answer: Answer): boolean => isFault(answer) && answer.error === 'keyExists';
-export const isOutdated = (answer: Answer): boolean => isFault(answer) && answer.error === 'compareFailed';
+export const isMissing = (result: V2Result): boolean => isV2Error(result) && result.error === 'keyNotFound';
+export const isDuplicate = (result: V2Result): boolean => isV2Error(result) && result.error === 'keyExists';
+export const isConflict = (result: V2Result): boolean => isV2Error(result) && result.error === 'compareFailed';

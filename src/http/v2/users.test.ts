@@ -4,11 +4,11 @@ import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
 import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
 import { MemoryServers } from '../../server/fixtures/memory-servers.js';
-import { askV2, serveV2 } from '../../server/fixtures/v2-member.js';
+import { requestV2, serveV2 } from '../../server/fixtures/v2-member.js';
 import { privateRoot } from '../../v2/node.js';
 
 const few = new MemoryCluster(3, { servesV2: true });
-few.untilLed();
+few.untilLeader();
 let turn = 0;
 
 /** Sends a request to one member after the other. The password of each user is its name. */
@@ -19,12 +19,12 @@ function send(method: string, target: string, { as = '', body = '', authorizatio
     ...(as !== '' && { authorization: `Basic ${btoa(as.includes(':') ? as : `${as}:${as}`)}` }),
     ...(body !== '' && { 'content-type': 'application/json' }),
   };
-  const answer = askV2(serveV2(few.member(1 + (turn++ % 3))), method, target, { headers, body });
-  few.until(() => answer.status > 0, `${method} ${target}`);
-  return `${answer.status} ${answer.body}`;
+  const response = requestV2(serveV2(few.member(1 + (turn++ % 3))), method, target, { headers, body });
+  few.until(() => response.status > 0, `${method} ${target}`);
+  return `${response.status} ${response.body}`;
 }
 
-const status = (answer: string) => answer.slice(0, 3);
+const status = (response: string) => response.slice(0, 3);
 
 test('users and roles decide once they are enabled', () => {
   equal(status(send('PUT', '/keys/app/a?value=1')), '201');
@@ -44,8 +44,8 @@ test('users and roles decide once they are enabled', () => {
     status(send('PUT', '/keys/app/b?value=2', as(who))),
     status(send('GET', '/auth/users', as(who))),
   ]);
-  const refused = ['401', '401', '401', '401'];
-  deepEqual(tried, [refused, ['200', '200', '401', '401'], refused, refused, ['200', '200', '201', '200']]);
+  const rejected = ['401', '401', '401', '401'];
+  deepEqual(tried, [rejected, ['200', '200', '401', '401'], rejected, rejected, ['200', '200', '201', '200']]);
   for (const authorization of ['Basic a', 'Basic', 'Basic YQ==', 'Bearer x'])
     equal(status(send('GET', '/keys/app/a', { authorization })), '401', authorization);
   match(send('GET', '/keys/app/a?wait=true&waitIndex=4'), /^401 .*"errorCode":110/);
@@ -66,13 +66,13 @@ test('their files are no keys', () => {
 test('users of the v3 API alone leave v2 to root', () => {
   const secured = new MemoryServers(1, { servesV2: true });
   secured.enableAuth('ada');
-  const answers = ['', secured.login(1, 'ada'), secured.login(1, 'root')].map((authorization) =>
+  const responses = ['', secured.login(1, 'ada'), secured.login(1, 'root')].map((authorization) =>
     ['/keys', '/members', '/machines', '/auth/enable', '/stats/store'].map((path) => {
       const headers = authorization === '' ? {} : { authorization };
-      return askV2(serveV2(secured.member(1)), 'GET', path, { headers }).status;
+      return requestV2(serveV2(secured.member(1)), 'GET', path, { headers }).status;
     }),
   );
-  deepEqual(answers, [
+  deepEqual(responses, [
     [401, 401, 401, 401, 200],
     [401, 401, 401, 401, 200],
     [200, 200, 200, 200, 200],
@@ -82,11 +82,11 @@ test('users of the v3 API alone leave v2 to root', () => {
 test('changes of one user or role at the same time all take effect', () => {
   const atOnce = (target: string, changes: readonly object[]) => {
     few.settle();
-    const answers = changes.map((change, i) =>
-      askV2(serveV2(few.member(1 + (i % 2))), 'PUT', target, { body: JSON.stringify(change) }),
+    const responses = changes.map((change, i) =>
+      requestV2(serveV2(few.member(1 + (i % 2))), 'PUT', target, { body: JSON.stringify(change) }),
     );
-    few.until(() => answers.every(({ status }) => status > 0), target);
-    for (const answer of answers) equal(answer.status, 200);
+    few.until(() => responses.every(({ status }) => status > 0), target);
+    for (const response of responses) equal(response.status, 200);
     return send('GET', target);
   };
   const names = ['a', 'b', 'c'];
@@ -102,9 +102,9 @@ test('the root of v2 changes members only while v3 has no users', () => {
   const servers = new MemoryServers(1, { servesV2: true });
   const asRoot = (method: string, target: string, body = '') => {
     const headers = { authorization: `Basic ${btoa('root:v2')}` };
-    const answer = askV2(serveV2(servers.member(1)), method, target, { headers, body });
-    servers.until(() => answer.status > 0, target);
-    return answer.status;
+    const response = requestV2(serveV2(servers.member(1)), method, target, { headers, body });
+    servers.until(() => response.status > 0, target);
+    return response.status;
   };
   asRoot('PUT', '/auth/users/root', '{"user":"root","password":"v2"}');
   equal(asRoot('PUT', '/auth/enable'), 200);

@@ -9,55 +9,55 @@ import type { Outcome } from '../../apply/outcome.js';
 import { v2Cost } from '../../apply/v2-requests.js';
 import { type ProposalWaiter, type RequestContext, requestField } from '../../member/ports/member-api.js';
 import { reasons } from '../../member/proposals/admission.js';
-import type { Fault } from '../../v2/errors.js';
-import { writeRefusal } from '../../v2/marker-leases.js';
-import type { Answer } from '../../v2/store.js';
+import type { V2Error } from '../../v2/errors.js';
+import { checkWritable } from '../../v2/marker-leases.js';
+import type { V2Result } from '../../v2/store.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import { type V2Request, writeV2Request } from '../../wire/messages/v2-request.js';
 import { Writer } from '../../wire/proto/writer.js';
-import type { V2Parts } from './parts.js';
+import type { V2Deps } from './parts.js';
 
 export interface Write {
   readonly context: RequestContext;
   readonly request: V2Request;
-  answered(answer: Answer): void;
+  settled(result: V2Result): void;
 }
 
 export class Writes {
-  readonly #parts: V2Parts;
+  readonly #deps: V2Deps;
   readonly #writer = new Writer();
   #waiting: { readonly write: Write; readonly untilMs: number }[] = [];
 
-  constructor(parts: V2Parts) {
-    this.#parts = parts;
+  constructor(deps: V2Deps) {
+    this.#deps = deps;
   }
 
   add(write: Write): void {
-    const { member, v2 } = this.#parts;
-    if (v2.state === 'lost' || writeRefusal(this.#parts) === undefined) this.#propose(write);
+    const { member, v2 } = this.#deps;
+    if (v2.state === 'lost' || checkWritable(this.#deps) === undefined) this.#propose(write);
     else this.#waiting.push({ write, untilMs: member.nowMs() + member.requestTimeoutMs });
   }
 
   tick(nowMs: number): void {
     if (this.#waiting.length === 0) return;
-    const refusal = writeRefusal(this.#parts);
+    const reason = checkWritable(this.#deps);
     const waiting = this.#waiting;
     this.#waiting = [];
     for (const each of waiting) {
       const { write, untilMs } = each;
       if (write.context.canceled) continue;
-      if (refusal === undefined) this.#propose(write);
+      if (reason === undefined) this.#propose(write);
       else if (nowMs < untilMs) this.#waiting.push(each);
-      else write.answered(internalFault(refusal));
+      else write.settled(internalError(reason));
     }
   }
 
   #propose(write: Write): void {
     const { request } = write;
-    const { member, admission, v2 } = this.#parts;
+    const { member, admission, v2 } = this.#deps;
     const kind = request.method === 'PUT' && v2.has(request.path) ? 'update' : 'new';
     const reason = admission.admit(kind, v2Cost(request), write.context.caller.usage);
-    if (reason !== undefined) return write.answered(failure(reasons[reason]));
+    if (reason !== undefined) return write.settled(toV2Error(reasons[reason]));
     const writer = this.#writer;
     writeV2Request(writer, request);
     // Before this returns, the request is copied.
@@ -73,22 +73,22 @@ class ProposedWrite implements ProposalWaiter {
   }
 
   applied(outcome: Outcome): void {
-    if (outcome.kind === 'v2' && outcome.answer !== undefined) this.write.answered(outcome.answer);
-    else if (outcome.kind === 'refused') this.failed(outcome.error);
+    if (outcome.kind === 'v2' && outcome.result !== undefined) this.write.settled(outcome.result);
+    else if (outcome.kind === 'rejected') this.failed(outcome.error);
   }
 
   failed(error: ErrorName): void {
     const { usage } = this.context.caller;
     if (error === 'tooManyRequests' && usage !== undefined) usage.refused++;
-    this.write.answered(failure(error));
+    this.write.settled(toV2Error(error));
   }
 }
 
-export const internalFault = (cause: string): Fault => ({ error: 'raftInternal', cause, index: 0 });
-export const insufficient: Fault = { error: 'unauthorized', cause: 'Insufficient credentials', index: 0 };
+export const internalError = (cause: string): V2Error => ({ error: 'raftInternal', cause, index: 0 });
+export const unauthorized: V2Error = { error: 'unauthorized', cause: 'Insufficient credentials', index: 0 };
 
 /** An error of the member as one of the v2 API. */
-export function failure(error: ErrorName): Fault {
-  if (error === 'contextDeadlineExceeded') return failure('timeout');
-  return error === 'permissionDenied' ? insufficient : internalFault(errors[error].text);
+export function toV2Error(error: ErrorName): V2Error {
+  if (error === 'contextDeadlineExceeded') return toV2Error('timeout');
+  return error === 'permissionDenied' ? unauthorized : internalError(errors[error].text);
 }

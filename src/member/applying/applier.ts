@@ -34,14 +34,14 @@ import { encodeConfState } from '../records/conf-state-record.js';
 import type { ClusterEvents } from '../state/cluster-events.js';
 import type { CommittedState } from '../state/state-committer.js';
 import { recordAppliedRevision } from './applied-revision.js';
-import { entryMark } from './entry-mark.js';
+import { entryRef } from './entry-mark.js';
 import type { SkippedEntries } from './skipped-entries.js';
 
 /** More than a busy member applies within two heartbeats. */
-const keptRevisions = 8192;
+const recentEntries = 8192;
 
 export class Applier implements CommittedState {
-  readonly #revisions = new Float64Array(keptRevisions);
+  readonly #revisions = new Float64Array(recentEntries);
   readonly #machine: StateMachine;
   readonly #members: MembershipStore;
   readonly #values: ValueStore;
@@ -64,7 +64,7 @@ export class Applier implements CommittedState {
   field = 0;
 
   constructor(
-    parts: {
+    deps: {
       readonly machine: StateMachine;
       readonly members: MembershipStore;
       readonly values: ValueStore;
@@ -75,12 +75,12 @@ export class Applier implements CommittedState {
     },
     from: AppliedPosition,
   ) {
-    this.#machine = parts.machine;
-    this.#members = parts.members;
-    this.#values = parts.values;
-    this.#events = parts.events;
-    this.#log = parts.log;
-    this.#skipped = parts.skipped;
+    this.#machine = deps.machine;
+    this.#members = deps.members;
+    this.#values = deps.values;
+    this.#events = deps.events;
+    this.#log = deps.log;
+    this.#skipped = deps.skipped;
     this.applied = from.index;
     this.appliedTerm = from.term;
     this.confState = from.confState;
@@ -100,8 +100,8 @@ export class Applier implements CommittedState {
 
   /** The revision after the entry at `index`, if that is one of the last that were applied. */
   revisionAt(index: number): number | undefined {
-    const isKept = index <= this.applied && index > this.applied - keptRevisions;
-    return (isKept && this.#revisions[index % keptRevisions]) || undefined;
+    const isRecent = index <= this.applied && index > this.applied - recentEntries;
+    return (isRecent && this.#revisions[index % recentEntries]) || undefined;
   }
 
   /** True if `id` is the only member, so that no other member can have applied an entry before it. */
@@ -119,7 +119,7 @@ export class Applier implements CommittedState {
   /** Continues from the position of a snapshot that has replaced the state. */
   restored({ index, term, confState }: AppliedPosition): void {
     this.applied = index;
-    this.#revisions.fill(0)[index % keptRevisions] = this.revision;
+    this.#revisions.fill(0)[index % recentEntries] = this.revision;
     this.appliedTerm = term;
     this.confState = confState;
     this.#recordedConfState = undefined;
@@ -131,19 +131,19 @@ export class Applier implements CommittedState {
   }
 
   /**
-   * Returns undefined if the entry needs more turns. `resume` must then be called until it returns an outcome, before any
-   * other entry is applied. `awaited` says whether a waiter on this member expects the outcome of a request id.
+   * Returns undefined if the entry needs more turns. `resume` must then be called until it returns an outcome, before
+   * any other entry is applied. `hasWaiter` says whether a waiter on this member expects the outcome of a request id.
    */
-  apply(entry: Entry, node: RawNode, awaited: (idHi: number, idLo: number) => boolean): Outcome | undefined {
+  apply(entry: Entry, node: RawNode, hasWaiter: (idHi: number, idLo: number) => boolean): Outcome | undefined {
     check(this.#unfinished === undefined, 'an entry is finished before the next one is begun');
     check(entry.index === this.applied + 1, 'entries are applied in order, exactly once');
     this.field = 0;
-    if (entry.type !== entryType.normal) return this.#settle(entry, this.#applyConfChange(entry, node));
+    if (entry.type !== entryType.normal) return this.#recordOutcome(entry, this.#applyConfChange(entry, node));
     try {
-      if (this.#skipped.names(entry)) return this.#settle(entry, this.#leaveOut(entry));
-      return this.#settle(entry, this.#applyRequest(entry, awaited));
+      if (this.#skipped.shouldSkip(entry)) return this.#recordOutcome(entry, this.#skipRequest(entry));
+      return this.#recordOutcome(entry, this.#applyRequest(entry, hasWaiter));
     } catch (cause) {
-      this.#logFault(entry, cause);
+      this.#logBug(entry, cause);
       throw cause;
     }
   }
@@ -153,9 +153,9 @@ export class Applier implements CommittedState {
     const entry = this.#unfinished;
     check(entry !== undefined, 'there is an unfinished entry');
     try {
-      return this.#settle(entry, this.#machine.resume());
+      return this.#recordOutcome(entry, this.#machine.resume());
     } catch (cause) {
-      this.#logFault(entry, cause);
+      this.#logBug(entry, cause);
       throw cause;
     }
   }
@@ -170,13 +170,13 @@ export class Applier implements CommittedState {
     return this.#machine.budget;
   }
 
-  #settle(entry: Entry, outcome: Outcome | undefined): Outcome | undefined {
+  #recordOutcome(entry: Entry, outcome: Outcome | undefined): Outcome | undefined {
     this.#unfinished = outcome === undefined ? entry : undefined;
     if (outcome !== undefined) this.#advance(entry);
     return outcome;
   }
 
-  #applyRequest(entry: Entry, awaited: (idHi: number, idLo: number) => boolean): Outcome | undefined {
+  #applyRequest(entry: Entry, hasWaiter: (idHi: number, idLo: number) => boolean): Outcome | undefined {
     const request = this.request;
     const failure = request.decode(entry.data, 0, entry.data.length);
     check(failure === decodeFailure.none, 'a committed entry holds a valid request');
@@ -186,15 +186,15 @@ export class Applier implements CommittedState {
     if (request.field === requestField.clusterVersionSet) return this.#setVersion(request, entry.index);
     // A put's outcome costs nothing. Others may take as long to build as the request takes to apply, so they are built
     // only for a waiter.
-    const wanted = request.field === requestField.put || awaited(this.idHi, this.idLo);
+    const needsOutcome = request.field === requestField.put || hasWaiter(this.idHi, this.idLo);
     const version = this.#members.version;
-    const outcome = this.#machine.apply(request, wanted, entry.index);
+    const outcome = this.#machine.apply(request, needsOutcome, entry.index);
     // An etcd 3.5 sets the version by a request of the v2 API.
     if (this.#members.version !== version) this.#events.versionSet(version);
     return outcome;
   }
 
-  #leaveOut(entry: Entry): Outcome {
+  #skipRequest(entry: Entry): Outcome {
     this.#skipped.record(entry);
     this.idHi = 0;
     this.idLo = 0;
@@ -202,11 +202,11 @@ export class Applier implements CommittedState {
   }
 
   /** This error ends the process, now and at every later start. The log therefore tells the operator what to do. */
-  #logFault(entry: Entry, cause: unknown): void {
+  #logBug(entry: Entry, cause: unknown): void {
     if (!isBug(cause)) return;
     const { field, bytes, start, end } = this.request;
     this.#log.error('a committed request cannot be applied: this is a fault of the server', {
-      entry: entryMark(entry),
+      entry: entryRef(entry),
       request: entryText(field, bytes, start, end),
       error: cause.message,
       'what-to-do': `start with --plain-index; if that does not help, start all members with ${this.#skipped.flagWith(entry)}; see docs/how-to/recovery.md`,
@@ -225,7 +225,7 @@ export class Applier implements CommittedState {
   #advance(entry: Entry): void {
     check(entry.index === this.applied + 1, 'entries are applied in order, exactly once');
     this.applied = entry.index;
-    this.#revisions[entry.index % keptRevisions] = this.revision;
+    this.#revisions[entry.index % recentEntries] = this.revision;
     this.appliedTerm = entry.term;
   }
 
@@ -235,12 +235,12 @@ export class Applier implements CommittedState {
     this.idHi = Number((change.id >> 32n) & 0xffffffffn);
     this.idLo = Number(change.id & 0xffffffffn);
     const { revision } = this;
-    const error = this.#members.refusal(change);
+    const error = this.#members.validate(change);
     if (error !== undefined) {
-      this.#events.refused(errors[error].text);
+      this.#events.rejected(errors[error].text);
       // Raft must see every membership change. A change without a node id has no effect.
       node.applyConfChange({ ...change, nodeId: noMember });
-      return { kind: 'refused', error, revision };
+      return { kind: 'rejected', error, revision };
     }
     // Raft takes a snapshot's configuration at once, while earlier entries may still wait here. They must not undo it.
     const isInSnapshot = entry.index < node.raft.log.firstIndex();

@@ -16,26 +16,26 @@ const entry = new InternalRaftRequest();
 Object.assign(entry, { bytes: put, start: 0, end: put.length });
 const request = 'put:<key:"k" value_size:6>';
 
-function told(tookMs: number, outcome: Outcome): unknown[] {
+function logsOf(tookMs: number, outcome: Outcome): unknown[] {
   const lines: unknown[] = [];
   const log: Logger = { ...silentLogger, debugEnabled: false, warn: (msg, fields) => lines.push([msg, fields]) };
   let nowMs = 0;
   const times = new ApplyTimes({ log, counters: new ServerCounters(), nowMs: () => nowMs, warningApplyMs: 100 });
-  times.begin();
+  times.start();
   nowMs = tookMs;
-  times.applied(requestField.put, outcome.kind !== 'refused', entry, outcome);
+  times.applied(requestField.put, outcome.kind !== 'rejected', entry, outcome);
   return lines;
 }
 
 test('slow and refused requests', () => {
   const done: Outcome = { kind: 'put', revision: 7, prevKv: undefined };
-  deepEqual(told(100, done), []);
+  deepEqual(logsOf(100, done), []);
   const expected = { 'expected-duration': '100ms', prefix: '' };
-  deepEqual(told(200, done), [
+  deepEqual(logsOf(200, done), [
     ['apply request took too long', { took: '200ms', ...expected, request, response: 'size:4', error: undefined }],
   ]);
   const error = 'etcdserver: requested lease not found';
-  deepEqual(told(1, { kind: 'refused', error: 'leaseNotFound', revision: 7 }), [
+  deepEqual(logsOf(1, { kind: 'rejected', error: 'leaseNotFound', revision: 7 }), [
     ['failed to apply request', { took: '1ms', request, response: '', error }],
   ]);
 });

@@ -5,9 +5,9 @@ import { requestField } from '../../apply/request-field.js';
 import { metricName } from '../../apply/request-table.js';
 import { entryText } from '../../apply/request-text.js';
 import type { Bytes } from '../../base/bytes.js';
-import type { Done, ServerCounters } from '../../base/counters.js';
+import type { RequestOutcome, ServerCounters } from '../../base/counters.js';
 import { printDuration } from '../../base/go-text.js';
-import type { Histogram, HistogramsBy } from '../../base/histogram.js';
+import type { Histogram, HistogramVec } from '../../base/histogram.js';
 import type { Fields, Logger } from '../../base/logger.js';
 import { errors } from '../../wire/errors.js';
 import type { InternalRaftRequest } from '../../wire/messages/raft-request.js';
@@ -16,7 +16,7 @@ import { varintSize } from '../../wire/proto/writer.js';
 const { put, deleteRange, txn } = requestField;
 const isWrite = (field: number): boolean => field === put || field === deleteRange || field === txn;
 
-export interface ApplyTimesParts {
+export interface ApplyTimesDeps {
   readonly log: Logger;
   readonly counters: ServerCounters;
   readonly nowMs: () => number;
@@ -25,23 +25,23 @@ export interface ApplyTimesParts {
 }
 
 export class ApplyTimes {
-  readonly #parts: ApplyTimesParts;
-  readonly #applySeconds: KindSeconds;
-  readonly #requestSeconds: KindSeconds;
+  readonly #deps: ApplyTimesDeps;
+  readonly #applySeconds: DurationsByKind;
+  readonly #requestSeconds: DurationsByKind;
   /** When the previous entry was applied. The clock is read only once per entry. */
   #clockMs = 0;
   /** How long the last entry took to apply. */
   tookMs = 0;
 
-  constructor(parts: ApplyTimesParts) {
-    this.#parts = parts;
-    this.#applySeconds = new KindSeconds(parts.counters.applySeconds);
-    this.#requestSeconds = new KindSeconds(parts.counters.requestSeconds);
+  constructor(deps: ApplyTimesDeps) {
+    this.#deps = deps;
+    this.#applySeconds = new DurationsByKind(deps.counters.applySeconds);
+    this.#requestSeconds = new DurationsByKind(deps.counters.requestSeconds);
   }
 
   /** Called before a series of entries is applied. */
-  begin(): void {
-    this.#clockMs = this.#parts.nowMs();
+  start(): void {
+    this.#clockMs = this.#deps.nowMs();
   }
 
   /**
@@ -49,28 +49,28 @@ export class ApplyTimes {
    * look at the clock is not worth its cost.
    */
   applied(field: number, success: boolean, request: InternalRaftRequest, outcome: Outcome): void {
-    const nowMs = this.#parts.nowMs();
+    const nowMs = this.#deps.nowMs();
     const tookMs = nowMs - this.#clockMs;
     this.#clockMs = nowMs;
     this.tookMs = tookMs;
     this.#applySeconds.observe(field, success, tookMs / 1000);
-    if (tookMs > this.#parts.warningApplyMs) this.#warnOfSlow(tookMs, detailsOf(field, request, outcome));
+    if (tookMs > this.#deps.warningApplyMs) this.#warnSlow(tookMs, detailsOf(field, request, outcome));
     if (success) return;
-    this.#parts.log.warn('failed to apply request', {
+    this.#deps.log.warn('failed to apply request', {
       took: printDuration(tookMs),
       ...detailsOf(field, request, outcome),
     });
   }
 
   /** Records the duration of a request that began at `startedMs` and has now been answered. */
-  answered(field: number, success: boolean, startedMs: number): void {
+  responded(field: number, success: boolean, startedMs: number): void {
     const tookMs = this.#clockMs - startedMs;
     this.#requestSeconds.observe(field, success, tookMs / 1000);
-    if (success && isWrite(field)) this.#parts.counters.recentWrites.observe(tookMs);
+    if (success && isWrite(field)) this.#deps.counters.recentWrites.observe(tookMs);
   }
 
-  #warnOfSlow(tookMs: number, details: Fields): void {
-    const { log, counters, warningApplyMs } = this.#parts;
+  #warnSlow(tookMs: number, details: Fields): void {
+    const { log, counters, warningApplyMs } = this.#deps;
     counters.slowApplies++;
     log.warn('apply request took too long', {
       took: printDuration(tookMs),
@@ -82,20 +82,20 @@ export class ApplyTimes {
 }
 
 /** Durations of requests by kind, under etcd's names for the kinds. Each name is made only once. */
-class KindSeconds {
-  readonly #by: HistogramsBy<Done>;
-  readonly #done = new Map<number, Histogram>();
+class DurationsByKind {
+  readonly #histograms: HistogramVec<RequestOutcome>;
+  readonly #succeeded = new Map<number, Histogram>();
   readonly #failed = new Map<number, Histogram>();
 
-  constructor(by: HistogramsBy<Done>) {
-    this.#by = by;
+  constructor(histograms: HistogramVec<RequestOutcome>) {
+    this.#histograms = histograms;
   }
 
   observe(field: number, success: boolean, seconds: number): void {
-    const row = success ? this.#done : this.#failed;
+    const row = success ? this.#succeeded : this.#failed;
     let histogram = row.get(field);
     if (histogram === undefined) {
-      histogram = this.#by.of(`${metricName(field)} ${success}`);
+      histogram = this.#histograms.of(`${metricName(field)} ${success}`);
       row.set(field, histogram);
     }
     histogram.observe(seconds);
@@ -106,7 +106,7 @@ function detailsOf(field: number, { bytes, start, end }: InternalRaftRequest, ou
   return {
     request: entryText(field, bytes, start, end) || metricName(field),
     response: responseText(outcome),
-    error: outcome.kind === 'refused' ? errors[outcome.error].text : undefined,
+    error: outcome.kind === 'rejected' ? errors[outcome.error].text : undefined,
   };
 }
 

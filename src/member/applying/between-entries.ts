@@ -10,14 +10,16 @@ export class BetweenEntries {
     this.#applier = applier;
   }
 
-  /** Calls `then` now, or when the partly applied entry is complete. A halt calls it too, so it must check for that. */
-  run(then: () => void): void {
-    if (this.#applier.isPartlyApplied) this.#waiting.push(then);
-    else then();
+  /**
+   * Calls `callback` now, or when the partly applied entry is complete. A halt calls it too, so it must check for that.
+   */
+  run(callback: () => void): void {
+    if (this.#applier.isPartlyApplied) this.#waiting.push(callback);
+    else callback();
   }
 
   /** Called when an entry of several slices is complete, before the next one begins. */
   readonly release = (): void => {
-    for (const then of this.#waiting.splice(0)) then();
+    for (const callback of this.#waiting.splice(0)) callback();
   };
 }

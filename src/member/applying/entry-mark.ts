@@ -8,8 +8,8 @@
 import { crc32c } from '../../base/crc32c.js';
 import type { Entry } from '../../wire/raftpb/types.js';
 
-export function entryMark({ index, data }: Entry): string {
+export function entryRef({ index, data }: Entry): string {
   return `${index}:${(crc32c(data) >>> 0).toString(16).padStart(8, '0')}`;
 }
 
-export const isEntryMark = (text: string): boolean => /^[1-9]\d{0,14}:[0-9a-f]{8}$/.test(text);
+export const isEntryRef = (text: string): boolean => /^[1-9]\d{0,14}:[0-9a-f]{8}$/.test(text);

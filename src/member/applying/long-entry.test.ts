@@ -21,39 +21,40 @@ function deletion(key = 'k', end = 'l'): Bytes {
 }
 
 test('the cluster keeps working during a large deletion', () => {
-  const few = new MemoryCluster(3, { sliceCost: 40 });
-  const leader = few.untilLed();
+  const cluster = new MemoryCluster(3, { sliceCost: 40 });
+  const leader = cluster.untilLeader();
   for (let i = 0; i < keyCount; i++) leader.put(`k${i}`);
-  few.settle();
-  const { term } = leader.replica;
+  cluster.settle();
+  const { term } = leader.localMember;
   const deleted = leader.propose(requestField.deleteRange, deletion());
-  few.until(() => leader.replica.isApplying, 'a deletion in progress');
-  const { applied } = leader.replica;
+  cluster.until(() => leader.localMember.isApplying, 'a deletion in progress');
+  const { applied } = leader.localMember;
   const later = leader.put('later');
   const read = leader.read('k7');
   let turns = 0;
-  for (; leader.replica.applied === applied; turns++) {
+  for (; leader.localMember.applied === applied; turns++) {
     deepEqual([leader.get('k7'), leader.get(`k${keyCount - 1}`), deleted, later, read], ['v', 'v', [], [], []]);
-    equal(leader.parts.store.revision, keyCount + 1);
-    few.turn();
+    equal(leader.assembled.store.revision, keyCount + 1);
+    cluster.turn();
   }
   ok(turns > 50, `${turns} turns`);
-  few.settle();
+  cluster.settle();
   deepEqual([deleted, later, read], [['deleteRange'], ['put'], ['']]);
-  deepEqual([leader.replica.isLeader, leader.replica.term], [true, term]);
-  for (const { parts } of few.members) deepEqual([parts.store.revision, parts.store.index.liveKeys], [keyCount + 3, 1]);
+  deepEqual([leader.localMember.isLeader, leader.localMember.term], [true, term]);
+  for (const { assembled } of cluster.members)
+    deepEqual([assembled.store.revision, assembled.store.index.liveKeys], [keyCount + 3, 1]);
 });
 
 test('the values are committed although every turn ends inside an entry', () => {
-  const few = new MemoryCluster(1, { sliceCost: 40 });
-  const leader = few.untilLed();
+  const cluster = new MemoryCluster(1, { sliceCost: 40 });
+  const leader = cluster.untilLeader();
   const folders = ['a', 'b', 'c', 'd', 'e', 'f'];
   for (const folder of folders) for (let i = 0; i < keyCount; i++) leader.put(`${folder}/${i}`);
-  few.until(() => leader.parts.store.index.liveKeys === keyCount * folders.length, 'all puts');
-  const { applied } = leader.replica;
+  cluster.until(() => leader.assembled.store.index.liveKeys === keyCount * folders.length, 'all puts');
+  const { applied } = leader.localMember;
   for (const folder of folders) leader.propose(requestField.deleteRange, deletion(`${folder}/`, `${folder}0`));
-  few.until(() => leader.replica.applied === applied + folders.length - 1, 'all deletions but the last');
-  const lag = leader.replica.applied - leader.parts.committer.durable;
+  cluster.until(() => leader.localMember.applied === applied + folders.length - 1, 'all deletions but the last');
+  const lag = leader.localMember.applied - leader.assembled.committer.durable;
   ok(lag <= 2, `${lag} entries are not durable`);
 });
 
@@ -65,13 +66,13 @@ test('backups, defragmentation and a follower get their turn although every turn
   servers.pass(2500);
   const folders = Array.from({ length: 12 }, (_, i) => `${i}/`);
   for (const folder of folders) for (let i = 0; i < 100; i++) leader.put(`${folder}${i}`);
-  servers.until(() => leader.replica.revision > 1200, 'all puts');
+  servers.until(() => leader.localMember.revision > 1200, 'all puts');
   servers.pass(300);
   for (const folder of folders) leader.propose(requestField.deleteRange, deletion(folder, `${folder}a`));
-  servers.until(() => leader.replica.isApplying, 'a deletion in progress');
+  servers.until(() => leader.localMember.isApplying, 'a deletion in progress');
   const { snapshot, defragment } = Maintenance.method;
   const calls = [servers.call(Number(leader.id), snapshot, {}), servers.call(Number(leader.id), defragment, {})];
   servers.heal();
-  servers.until(() => away.received.size > 0 && calls.every(({ refusal }) => refusal === ''), 'all three');
-  ok(leader.parts.store.index.liveKeys > 600, 'most deletions are still to be applied');
+  servers.until(() => away.received.size > 0 && calls.every(({ error }) => error === ''), 'all three');
+  ok(leader.assembled.store.index.liveKeys > 600, 'most deletions are still to be applied');
 });

@@ -10,52 +10,52 @@ import type { Logger } from '../../base/logger.js';
 import { buckets, skippedEntriesKey } from '../../mvcc/buckets.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import type { Entry } from '../../wire/raftpb/types.js';
-import { entryMark } from './entry-mark.js';
+import { entryRef } from './entry-mark.js';
 
 export class SkippedEntries {
-  readonly #marks: readonly string[];
+  readonly #refs: readonly string[];
   readonly #indexes: ReadonlySet<number>;
   readonly #values: ValueStore;
   readonly #log: Logger;
 
-  constructor(marks: readonly string[], parts: { readonly values: ValueStore; readonly log: Logger }) {
-    this.#marks = marks;
-    this.#indexes = new Set(marks.map(indexOf));
-    this.#values = parts.values;
-    this.#log = parts.log;
+  constructor(refs: readonly string[], deps: { readonly values: ValueStore; readonly log: Logger }) {
+    this.#refs = refs;
+    this.#indexes = new Set(refs.map(indexOf));
+    this.#values = deps.values;
+    this.#log = deps.log;
   }
 
   /** Warns about named requests that are already part of the state, because it is too late to skip them. */
-  begin(applied: number): void {
-    const left = this.#recorded();
-    for (const entry of this.#marks) {
-      if (indexOf(entry) > applied || left.includes(entry)) continue;
+  warnIfApplied(applied: number): void {
+    const skipped = this.#recorded();
+    for (const entry of this.#refs) {
+      if (indexOf(entry) > applied || skipped.includes(entry)) continue;
       this.#log.warn('--skip-entries names a request that is part of the data already', {
         entry,
-        'what-to-do': compare,
+        'what-to-do': hashKvAdvice,
       });
     }
   }
 
   /** Whether `entry` must be skipped. */
-  names(entry: Entry): boolean {
+  shouldSkip(entry: Entry): boolean {
     if (!this.#indexes.has(entry.index)) return false;
-    const mark = entryMark(entry);
-    if (this.#marks.includes(mark)) return true;
-    this.#log.warn('--skip-entries names another request at this place, so this one is applied', { entry: mark });
+    const ref = entryRef(entry);
+    if (this.#refs.includes(ref)) return true;
+    this.#log.warn('--skip-entries names another request at this place, so this one is applied', { entry: ref });
     return false;
   }
 
   /** Records that `entry` is skipped. */
   record(entry: Entry): void {
-    const mark = entryMark(entry);
-    this.#values.setRecord(buckets.local, skippedEntriesKey, utf8([...this.#recorded(), mark].join()));
-    this.#log.warn('left out a committed request, as --skip-entries says', { entry: mark });
+    const ref = entryRef(entry);
+    this.#values.setRecord(buckets.local, skippedEntriesKey, utf8([...this.#recorded(), ref].join()));
+    this.#log.warn('left out a committed request, as --skip-entries says', { entry: ref });
   }
 
   /** The flag that also skips `entry`. */
   flagWith(entry: Entry): string {
-    return `--skip-entries=${[...this.#marks, entryMark(entry)].join()}`;
+    return `--skip-entries=${[...this.#refs, entryRef(entry)].join()}`;
   }
 
   #recorded(): readonly string[] {
@@ -64,7 +64,7 @@ export class SkippedEntries {
   }
 }
 
-const compare =
+const hashKvAdvice =
   'compare "etcdctl endpoint hashkv" of all members: where one has applied the request, none may leave it out; see docs/how-to/recovery.md';
 
-const indexOf = (mark: string): number => Number(mark.slice(0, mark.indexOf(':')));
+const indexOf = (ref: string): number => Number(ref.slice(0, ref.indexOf(':')));

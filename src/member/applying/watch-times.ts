@@ -29,11 +29,11 @@ export class WatchTimes implements ChangeListener {
     // Without watchers, there is nothing to measure.
     if (hub.watchers === 0) return hub.committed(main);
     const before = hub.eventsSent;
-    const beganMs = this.#nowMs();
+    const startedMs = this.#nowMs();
     hub.committed(main);
     const events = hub.eventsSent - before;
     if (events === 0) return;
-    const seconds = (this.#nowMs() - beganMs) / 1000;
+    const seconds = (this.#nowMs() - startedMs) / 1000;
     this.#counters.watchEventsSeconds.observe(seconds);
     this.#counters.watchEventSeconds.observe(seconds / events);
   }

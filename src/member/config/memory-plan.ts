@@ -9,7 +9,7 @@ const mib = 2 ** 20;
 /** Node, the code and the smallest buffers. */
 const baseBytes = 96 * mib;
 /** The lowest recommended memory limit. Node itself uses about half of it. */
-export const advisedBytesMin = 256 * mib;
+export const recommendedBytesMin = 256 * mib;
 /** Buffers reach their full size at this memory limit. They total over 1 GiB, and requests are also copied. */
 export const fullBuffersBytes = 4096 * mib;
 /** Caches reach their full size at this limit. A leader keeps up to 16 times its log cache for a lagging follower. */
@@ -45,7 +45,7 @@ export function memoryPlanOf({ memoryLimitBytes: limitBytes = Number.POSITIVE_IN
     /** One response that has to be built whole, such as the events of one revision. */
     responseBytes: limitBytes / 8,
     /** The part of a write's response that is built at once. Further values are read as it is sent. */
-    heldResponseBytes: limitBytes / 4096,
+    bufferedBytesMax: limitBytes / 4096,
     /** Values that wait for a commit. */
     unwrittenBytes: limitBytes / 16,
     /** Applied entries that a start loads for followers. */
@@ -93,7 +93,7 @@ export const connectionBytesOf = ({ ownConnectionBytes, stateBytes }: MemoryPlan
 
 /** The options that fit buffers and caches into `limitBytes`. */
 export function sizesFor(limitBytes: number, maxRequestBytes: number) {
-  const bytes = Math.max(limitBytes, advisedBytesMin);
+  const bytes = Math.max(limitBytes, recommendedBytesMin);
   const cache = (fullBytes: number) => Math.floor(fullBytes * Math.min(1, bytes / fullCachesBytes));
   return {
     bufferScale: Math.min(1, Math.max(bytes / fullBuffersBytes, (2 * maxRequestBytes) / smallestBufferBytes)),

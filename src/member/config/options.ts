@@ -140,11 +140,11 @@ export const memberDefaults = {
 export const stallElections = 2;
 
 /** Nobody else checks a replica, and it raises no alarm. So it must find wrong data and repair it by itself. */
-export function* replicaFaults(
+export function* replicaOptionErrors(
   options: Pick<MemberOptions, 'readReplica' | 'autoRepair' | 'hashCheckMs'>,
 ): Generator<string, undefined> {
   if (!options.readReplica) return;
-  const why = 'because a replica with wrong data would go on serving it';
-  if (!options.autoRepair) yield `--replica cannot be used with --auto-repair=false, ${why}`;
-  if (options.hashCheckMs <= 0) yield `--replica cannot be used with --hash-check-interval=0, ${why}`;
+  const reason = 'because a replica with wrong data would go on serving it';
+  if (!options.autoRepair) yield `--replica cannot be used with --auto-repair=false, ${reason}`;
+  if (options.hashCheckMs <= 0) yield `--replica cannot be used with --hash-check-interval=0, ${reason}`;
 }

@@ -4,22 +4,22 @@ import { crc32c } from '../../base/crc32c.js';
 import { type JsonOut, jsonText, parseJson } from '../../base/json.js';
 import { type Disk, DiskFailure } from '../../wire/wal/disk.js';
 
-const sumLength = 8;
+const crcLength = 8;
 const newline = 0x0a;
 
-const sumOf = (bytes: Bytes): string => crc32c(bytes).toString(16).padStart(sumLength, '0');
+const crcOf = (bytes: Bytes): string => crc32c(bytes).toString(16).padStart(crcLength, '0');
 
 export function encodeLine(value: JsonOut): Bytes {
   const json = jsonText(value);
-  return utf8(`${sumOf(utf8(json))} ${json}\n`);
+  return utf8(`${crcOf(utf8(json))} ${json}\n`);
 }
 
 /** Ignores what follows the line. Returns undefined if the line is damaged. */
 export function decodeLine(bytes: Bytes): unknown {
   const end = bytes.indexOf(newline);
-  if (end <= sumLength) return undefined;
-  const json = bytes.subarray(sumLength + 1, end);
-  return text(bytes.subarray(0, sumLength)) === sumOf(json) ? parseJson(text(json)) : undefined;
+  if (end <= crcLength) return undefined;
+  const json = bytes.subarray(crcLength + 1, end);
+  return text(bytes.subarray(0, crcLength)) === crcOf(json) ? parseJson(text(json)) : undefined;
 }
 
 /** Returns undefined if the file does not exist, and no bytes if the disk cannot read it. */

@@ -10,7 +10,7 @@ import { Random } from '../../base/random.js';
 import { SimCrash, SimDisk } from '../../sim/machine/disk.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
 import { openWal } from '../../wire/wal/open.js';
-import { RepairDirectory, refuseIncomplete } from './directory.js';
+import { RepairDirectory, rejectIncomplete } from './directory.js';
 import { readIdentity } from './identity-file.js';
 import { RepairProgress } from './progress.js';
 import { replaceFiles } from './replacement.js';
@@ -42,7 +42,7 @@ function directoryOn(disk: SimDisk, walDir = ''): RepairDirectory {
     walDir,
     isEnabled: true,
     log: silentLogger,
-    keepEtcdOut() {},
+    lockOutEtcd() {},
   });
 }
 
@@ -68,7 +68,7 @@ function usedDisk(seed = 1): SimDisk {
 
 function startOver(disk: SimDisk, isRedundant = true): void {
   const directory = directoryOn(disk);
-  directory.begin(damage);
+  directory.startRepair(damage);
   directory.replace({ log: emptied, losesEntries: true, isRedundant });
 }
 
@@ -129,13 +129,13 @@ test('the old log stays until the new one is durable, whatever a power failure k
 for (const name of ['identity', 'repair']) {
   test(`a member still abstains if member/${name} is damaged or lost`, () => {
     for (const harm of [
-      (disk: SimDisk) => disk.rot(`/member/${name}`, 20, 1),
+      (disk: SimDisk) => disk.corrupt(`/member/${name}`, 20, 1),
       (disk: SimDisk) => disk.removeNow(`/member/${name}`),
     ]) {
       const disk = usedDisk();
       startOver(disk);
       harm(disk);
-      throws(() => refuseIncomplete(disk, '/member'), /in the middle of a repair/);
+      throws(() => rejectIncomplete(disk, '/member'), /in the middle of a repair/);
       const { directory } = start(disk);
       ok(directory.abstains);
       directory.finish();
@@ -196,7 +196,7 @@ test('repairs slow down while the member is damaged again at once', () => {
   const progress = new RepairProgress(silentLogger, { nowMs: () => nowMs, wallMs: () => nowMs });
   const delayAfter = (servedMs: number) => {
     nowMs += servedMs;
-    progress.begin(damage, nowMs, true);
+    progress.start(damage, nowMs, true);
     const delayMs = Math.max(0, progress.notBeforeMs - nowMs);
     nowMs += delayMs;
     progress.end();
@@ -209,7 +209,7 @@ test('data that differed stays marked where it is, through restarts and later re
   const disk = usedDisk();
   const directory = directoryOn(disk);
   equal(directory.hasDifferingFiles, false);
-  directory.begin({ ...damage, cause: 'hash' });
+  directory.startRepair({ ...damage, cause: 'hash' });
   directory.replace({ log: emptied, losesEntries: true, isRedundant: false });
   directory.finish();
   equal(directory.hasDifferingFiles, true);
@@ -225,7 +225,7 @@ test('data that differed stays marked where it is, through restarts and later re
 test('wherever the power fails, no folder has files of data that differed without the mark', () => {
   const differing = (disk: SimDisk) => {
     const directory = directoryOn(disk);
-    directory.begin({ ...damage, cause: 'hash' });
+    directory.startRepair({ ...damage, cause: 'hash' });
     directory.replace({ log: emptied, losesEntries: true, isRedundant: false });
   };
   for (let call = 1, isOver = false; !isOver; call++) {

@@ -20,18 +20,18 @@ import type { WalMetadata } from '../../wire/wal/records.js';
 import { isFromBackup, type RecoveredLog } from '../log/recovered-log.js';
 import type { Conflict } from './history.js';
 import { readIdentity, removeIdentity, type StoredIdentity, writeIdentity } from './identity-file.js';
-import { type Marker, readConflict, readMarker, removeMarker, writeConflict, writeMarker } from './marker.js';
+import { type RepairMarker, readConflict, readMarker, removeMarker, writeConflict, writeMarker } from './marker.js';
 import { type Clocks, RepairProgress } from './progress.js';
 import {
-  asideFolderIn,
   blocksFolderIn,
-  clearAside,
+  clearQuarantine,
   isMarkedDiffering,
   type MemberFiles,
   markDiffering,
   markRedundant,
   moveReplacedSegments,
   type NewLog,
+  quarantineIn,
   replaceFiles,
 } from './replacement.js';
 import type { Damage } from './status.js';
@@ -45,7 +45,7 @@ export interface RepairDirectoryOptions extends MemberFiles, Clocks {
   readonly walDir: string;
   readonly log: Logger;
   /** Makes the directory unusable for etcd, which would vote with a log that lacks entries. */
-  keepEtcdOut(): void;
+  lockOutEtcd(): void;
 }
 
 export interface Replacement {
@@ -65,7 +65,7 @@ export class RepairDirectory {
   #identity: StoredIdentity | undefined;
   /** Whether the file exists. It is created when the member first has a peer. */
   #isStored: boolean;
-  #marker: Marker | undefined;
+  #marker: RepairMarker | undefined;
   #conflict: Conflict | undefined;
   #hasDifferingFiles: boolean;
 
@@ -128,11 +128,11 @@ export class RepairDirectory {
   /** Called when the log has been read. Returns it with the latest term and vote that the member is known to have had. */
   opened(own: WalMetadata, recovered: RecoveredLog): RecoveredLog {
     const stored = this.#identity;
-    const isAnother = stored !== undefined && (stored.memberId !== own.memberId || stored.clusterId !== own.clusterId);
+    const isForeign = stored !== undefined && (stored.memberId !== own.memberId || stored.clusterId !== own.clusterId);
     const isFresh = recovered.hardState === undefined && !this.abstains;
-    if (isAnother || isFresh || isFromBackup(recovered)) this.#forget();
+    if (isForeign || isFresh || isFromBackup(recovered)) this.#reset();
     const logged = recovered.hardState ?? { term: this.abstains ? 1 : 0, vote: noMember, commit: 0 };
-    const hardState = { ...logged, ...later(logged, this.#identity) };
+    const hardState = { ...logged, ...laterVote(logged, this.#identity) };
     const { term, vote } = hardState;
     // Without the file, nothing says where values came from that the log does not cover.
     const isCopy = recovered.snapshot.index > 0 && !isFromBackup(recovered) && this.options.wasEtcd !== true;
@@ -140,15 +140,15 @@ export class RepairDirectory {
     const marker = this.#marker;
     // A verdict that the files have not borne out is no repair.
     const continues = marker !== undefined && (!isUnchanged(marker) || marker.cause === 'hash');
-    if (continues && !this.progress.isActive) this.progress.begin(marker, marker.beganAtMs, !this.abstains);
-    if (marker !== undefined && marker.aside !== 'none') this.progress.update({ setAside: this.#aside });
+    if (continues && !this.progress.isActive) this.progress.start(marker, marker.beganAtMs, !this.abstains);
+    if (marker !== undefined && marker.aside !== 'none') this.progress.update({ setAside: this.#quarantineFolder });
     return term === 0 ? recovered : { ...recovered, hardState };
   }
 
   /** `--force-new-cluster`: the member goes on with what it has, unless that is only what it has caught up with so far. */
-  forceAlone(): void {
-    refuseIncomplete(this.options.disk, this.options.memberFolder);
-    this.forgetConflict();
+  forceNewCluster(): void {
+    rejectIncomplete(this.options.disk, this.options.memberFolder);
+    this.clearConflict();
     this.#end();
   }
 
@@ -174,7 +174,7 @@ export class RepairDirectory {
     this.#recordIfPossible(() => writeConflict(this.options.disk, this.options.memberFolder, conflict));
   }
 
-  forgetConflict(): void {
+  clearConflict(): void {
     if (this.#conflict !== undefined) writeConflict(this.options.disk, this.options.memberFolder, undefined);
     this.#conflict = undefined;
   }
@@ -185,7 +185,7 @@ export class RepairDirectory {
   }
 
   /** Begins a repair of proven damage. Returns false if it has begun before. */
-  begin({ cause, path, error }: Damage): boolean {
+  startRepair({ cause, path, error }: Damage): boolean {
     const { abstains = false, aside = 'none', beganAtMs = 0, isPending = false } = this.#marker ?? {};
     if (isPending && this.progress.isActive && this.progress.status?.cause === cause) return false;
     const marker = {
@@ -198,27 +198,27 @@ export class RepairDirectory {
       aside,
     };
     this.#marker = marker;
-    this.progress.begin(marker, marker.beganAtMs, !abstains && cause !== 'log');
-    this.#recordIfPossible(() => this.#mark({}));
+    this.progress.start(marker, marker.beganAtMs, !abstains && cause !== 'log');
+    this.#recordIfPossible(() => this.#updateMarker({}));
     return true;
   }
 
   /** The log is intact, but lacks entries. It stays, and a leader fills it up. */
   abstain(damage: Damage): void {
-    this.begin(damage);
-    this.#mark({ isPending: false, abstains: true });
+    this.startRepair(damage);
+    this.#updateMarker({ isPending: false, abstains: true });
     this.progress.update({ votes: false });
   }
 
   /** All damaged blocks have their bytes again. */
-  rewritten(): void {
-    this.#recordIfPossible(() => this.#mark({ isPending: false }));
+  blocksRewritten(): void {
+    this.#recordIfPossible(() => this.#updateMarker({ isPending: false }));
     this.progress.update({ setAside: blocksFolderIn(this.options.memberFolder) });
   }
 
   /** Frees the space of an earlier repair, if a quorum had its data then and has this member's now. */
-  makeRoom(isRedundant: boolean): void {
-    if (isRedundant && this.#marker?.aside === 'none') clearAside(this.options, true);
+  freeQuarantine(isRedundant: boolean): void {
+    if (isRedundant && this.#marker?.aside === 'none') clearQuarantine(this.options, true);
   }
 
   replace({ log, losesEntries, isRedundant }: Replacement): void {
@@ -227,27 +227,27 @@ export class RepairDirectory {
     const { aside } = this.#marker;
     // The later files of a repair have nothing but what the peers have sent.
     const keepsOld = aside !== 'done' || !isRedundant;
-    if (keepsOld && (aside !== 'begun' || !isRedundant)) clearAside(this.options, isRedundant);
-    this.#mark({ abstains: this.abstains || losesEntries, aside: keepsOld ? 'begun' : 'done' });
-    if (this.#marker.cause === 'hash') this.#noteDiffering();
+    if (keepsOld && (aside !== 'begun' || !isRedundant)) clearQuarantine(this.options, isRedundant);
+    this.#updateMarker({ abstains: this.abstains || losesEntries, aside: keepsOld ? 'begun' : 'done' });
+    if (this.#marker.cause === 'hash') this.#markDiffering();
     if (log?.snapshot !== undefined) this.recordCopy(true);
-    this.options.keepEtcdOut();
-    const hardState = log && { ...log.hardState, ...later(log.hardState, identity) };
+    this.options.lockOutEtcd();
+    const hardState = log && { ...log.hardState, ...laterVote(log.hardState, identity) };
     replaceFiles(this.options, identity, log && hardState && { ...log, hardState }, keepsOld);
     if (log?.snapshot === undefined) this.recordCopy(false);
     // After an interruption, nobody knows what the first attempt has moved.
     if (aside === 'none' && isRedundant) markRedundant(this.options);
-    this.#mark({ isPending: false, aside: 'done' });
-    this.progress.update({ setAside: this.#aside, votes: !this.abstains });
+    this.#updateMarker({ isPending: false, aside: 'done' });
+    this.progress.update({ setAside: this.#quarantineFolder, votes: !this.abstains });
   }
 
   /** This comes before any file is moved, so that no crash leaves one without the mark. */
-  #noteDiffering(): void {
+  #markDiffering(): void {
     markDiffering(this.options);
     this.#hasDifferingFiles = true;
-    const save = `quorateutl snapshot save old.db --data-dir ${shellWord(this.#aside)} --despite-damage`;
+    const save = `quorateutl snapshot save old.db --data-dir ${shellWord(this.#quarantineFolder)} --despite-damage`;
     this.options.log.warn('the quarantined files may have acknowledged writes that the other members lack', {
-      path: this.#aside,
+      path: this.#quarantineFolder,
       'what-to-do': `run \`${save}\`, and restore that file elsewhere to read them; see docs/how-to/repair.md`,
     });
   }
@@ -276,8 +276,8 @@ export class RepairDirectory {
     }
   }
 
-  get #aside(): string {
-    return asideFolderIn(this.options.memberFolder);
+  get #quarantineFolder(): string {
+    return quarantineIn(this.options.memberFolder);
   }
 
   #end(): void {
@@ -288,23 +288,23 @@ export class RepairDirectory {
   }
 
   /** The log is a new one, so what the files say of an earlier one is void. */
-  #forget(): void {
+  #reset(): void {
     if (this.#isStored) removeIdentity(this.options.disk, this.options.memberFolder);
     this.#identity = undefined;
     this.#isStored = false;
     this.#end();
   }
 
-  #mark(change: Partial<Marker>): void {
+  #updateMarker(change: Partial<RepairMarker>): void {
     check(this.#marker !== undefined, 'a repair has begun');
     this.#marker = { ...this.#marker, ...change };
     writeMarker(this.options.disk, this.options.memberFolder, this.#marker);
     if (this.#identity !== undefined) this.#store(this.#identity);
   }
 
-  #store(given: Omit<StoredIdentity, 'abstains'>): void {
+  #store(fields: Omit<StoredIdentity, 'abstains'>): void {
     const before = this.#identity;
-    const identity = { ...given, abstains: this.abstains };
+    const identity = { ...fields, abstains: this.abstains };
     this.#identity = identity;
     if (this.#isStored ? before === undefined || differs(before, identity) : identity.members.length > 1)
       this.#write(identity);
@@ -319,17 +319,21 @@ export class RepairDirectory {
 }
 
 /** Throws if the directory has only what a repair has fetched so far, so that no tool takes it for the member's data. */
-export function refuseIncomplete(disk: Disk, memberFolder: string): void {
+export function rejectIncomplete(disk: Disk, memberFolder: string): void {
   const marker = unfinishedRepair(disk, memberFolder, readIdentity(disk, memberFolder));
   if (marker === undefined || !marker.abstains || marker.aside === 'none') return;
   throw new Unservable(
     `${memberFolder} is in the middle of a repair, and lacks data that the member had`,
-    `start the member among the others, or use another member; the files from before the repair are in ${asideFolderIn(memberFolder)}, see docs/how-to/recovery.md`,
+    `start the member among the others, or use another member; the files from before the repair are in ${quarantineIn(memberFolder)}, see docs/how-to/recovery.md`,
   );
 }
 
 /** In doubt, the member abstains. */
-function unfinishedRepair(disk: Disk, memberFolder: string, identity: StoredIdentity | undefined): Marker | undefined {
+function unfinishedRepair(
+  disk: Disk,
+  memberFolder: string,
+  identity: StoredIdentity | undefined,
+): RepairMarker | undefined {
   const marker = readMarker(disk, memberFolder);
   const abstains = identity?.abstains === true;
   if (typeof marker === 'object') return { ...marker, abstains: marker.abstains || abstains };
@@ -338,9 +342,10 @@ function unfinishedRepair(disk: Disk, memberFolder: string, identity: StoredIden
   return { ...damage, beganAtMs: 0, isPending: true, abstains: abstains || identity === undefined, aside: 'begun' };
 }
 
-const isUnchanged = ({ isPending, abstains, aside }: Marker): boolean => isPending && !abstains && aside === 'none';
+const isUnchanged = ({ isPending, abstains, aside }: RepairMarker): boolean =>
+  isPending && !abstains && aside === 'none';
 
-function later(one: Vote, other: Vote | undefined): Vote {
+function laterVote(one: Vote, other: Vote | undefined): Vote {
   const isOther = other !== undefined && (other.term > one.term || (other.term === one.term && one.vote === noMember));
   const { term, vote } = isOther ? other : one;
   return { term, vote };

@@ -5,7 +5,7 @@ import { test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { noMember } from '../../base/ids.js';
 import { markOfFiles } from '../repair/examination.js';
-import { judgeHistory } from './history.js';
+import { compareHistory } from './history.js';
 
 /** Each letter is an entry that has made a revision. */
 const entriesOf = (history: string) =>
@@ -15,11 +15,7 @@ const newestOf = (history: string) => ({
   value: utf8(history.slice(-1)),
 });
 
-function verdictOf(
-  mark: ReturnType<typeof markOfFiles>,
-  history: string,
-  { first = 1, applied = history.length } = {},
-) {
+function matchOf(mark: ReturnType<typeof markOfFiles>, history: string, { first = 1, applied = history.length } = {}) {
   const entries = entriesOf(history);
   const log = {
     committed: history.length,
@@ -33,23 +29,23 @@ function verdictOf(
     revision: applied,
     valueAt: (at: number) => (at > applied ? undefined : entries[at - 1]?.data),
   };
-  return judgeHistory({ ...mark, currentTerm: 2 }, { log, term: 2, isLeader: true, store });
+  return compareHistory({ ...mark, currentTerm: 2 }, { log, term: 2, isLeader: true, store });
 }
 
 test('without a catalog, an entry that was applied after the recorded commit index counts', () => {
   const snapshot = { index: 0, term: 0, confState: undefined };
   const wal = { snapshot, entries: entriesOf('abc'), hardState: { term: 2, vote: noMember, commit: 2 } };
   const mark = markOfFiles(wal, { applied: 0, newest: newestOf('abc') });
-  equal(verdictOf(mark, 'abcd'), 'same');
-  equal(verdictOf(mark, 'abxy'), 'conflict');
+  equal(matchOf(mark, 'abcd'), 'same');
+  equal(matchOf(mark, 'abxy'), 'conflict');
 });
 
 test('an index alone proves nothing', () => {
-  equal(verdictOf(markOfFiles(undefined, { applied: 2, newest: undefined }), 'abcd', { first: 4 }), 'unknown');
+  equal(matchOf(markOfFiles(undefined, { applied: 2, newest: undefined }), 'abcd', { first: 4 }), 'unknown');
 });
 
 test('a leader that is still applying lacks nothing', () => {
   const mark = markOfFiles(undefined, { applied: 0, newest: newestOf('abc') });
-  equal(verdictOf(mark, 'abc', { applied: 2 }), 'behind');
-  equal(verdictOf(mark, 'ab'), 'conflict');
+  equal(matchOf(mark, 'abc', { applied: 2 }), 'behind');
+  equal(matchOf(mark, 'ab'), 'conflict');
 });

@@ -7,7 +7,7 @@ import { type Bytes, equalBytes } from '../../base/bytes.js';
 import { crc32c } from '../../base/crc32c.js';
 import type { RaftLog } from '../../raft/raft-log.js';
 import { type Entry, entryType, type Message, messageType } from '../../wire/raftpb/types.js';
-import { countOf } from './status.js';
+import { countField } from './status.js';
 
 const lookBackEntries = 64;
 
@@ -28,12 +28,12 @@ export type HistoryMark = {
 export type Conflict = { readonly error: string; readonly mark: HistoryMark };
 
 /** `unknown`: the peer is past the mark, and has compacted whatever could be compared. */
-export const historyVerdicts = ['same', 'conflict', 'behind', 'unknown'] as const;
-export type HistoryVerdict = (typeof historyVerdicts)[number];
+export const historyMatches = ['same', 'conflict', 'behind', 'unknown'] as const;
+export type HistoryMatch = (typeof historyMatches)[number];
 
 export type CommittedLog = Pick<RaftLog, 'committed' | 'firstIndex' | 'lastIndex' | 'termOrZero' | 'slice'>;
 
-export interface OwnHistory {
+export interface LocalHistory {
   readonly log: CommittedLog;
   readonly term: number;
   readonly isLeader: boolean;
@@ -67,25 +67,25 @@ function entryAt(log: CommittedLog, index: number): Entry | undefined {
   return typeof entries === 'string' ? undefined : entries[0];
 }
 
-export function markOf({ log, term: currentTerm, store }: OwnHistory): HistoryMark {
+export function historyMarkOf({ log, term: currentTerm, store }: LocalHistory): HistoryMark {
   const index = log.committed;
   const valueSum = valueSumOf(store?.valueAt(store.revision));
   const request = lastRequestOf(index, (at) => entryAt(log, at));
   return { index, term: log.termOrZero(index), ...request, revision: store?.revision ?? 0, valueSum, currentTerm };
 }
 
-export const markIn = (json: unknown): HistoryMark => ({
-  index: countOf(json, 'index'),
-  term: countOf(json, 'term'),
-  entryIndex: countOf(json, 'entryIndex'),
-  entrySum: countOf(json, 'entrySum'),
-  revision: countOf(json, 'revision'),
-  valueSum: countOf(json, 'valueSum'),
-  currentTerm: countOf(json, 'currentTerm'),
+export const parseHistoryMark = (json: unknown): HistoryMark => ({
+  index: countField(json, 'index'),
+  term: countField(json, 'term'),
+  entryIndex: countField(json, 'entryIndex'),
+  entrySum: countField(json, 'entrySum'),
+  revision: countField(json, 'revision'),
+  valueSum: countField(json, 'valueSum'),
+  currentTerm: countField(json, 'currentTerm'),
 });
 
 /** Whether no log that continues the committed entries can have this term at this index. Terms never fall in a log. */
-function excludes(log: CommittedLog, index: number, term: number): boolean {
+function contradicts(log: CommittedLog, index: number, term: number): boolean {
   if (index === 0 || term === 0) return false;
   if (index > log.committed) return term < log.termOrZero(log.committed);
   const start = log.firstIndex() - 1;
@@ -97,27 +97,27 @@ function excludes(log: CommittedLog, index: number, term: number): boolean {
 export function contradictionIn(message: Message, log: CommittedLog): number | undefined {
   if (message.type === messageType.snap) {
     const { index = 0, term = 0 } = message.snapshot?.metadata ?? {};
-    return excludes(log, index, term) ? index : undefined;
+    return contradicts(log, index, term) ? index : undefined;
   }
-  if (excludes(log, message.index, message.logTerm)) return message.index;
+  if (contradicts(log, message.index, message.logTerm)) return message.index;
   for (const entry of message.entries) {
     if (entry.index > log.committed) break;
     const own = entryAt(log, entry.index);
     const differs = isComparable(own) && isComparable(entry) && !equalBytes(own.data, entry.data);
-    if (differs || excludes(log, entry.index, entry.term)) return entry.index;
+    if (differs || contradicts(log, entry.index, entry.term)) return entry.index;
   }
   return undefined;
 }
 
 /** Says whether this member's history contains that of a peer. */
-export function judgeHistory(mark: HistoryMark, { log, term, isLeader, store }: OwnHistory): HistoryVerdict {
+export function compareHistory(mark: HistoryMark, { log, term, isLeader, store }: LocalHistory): HistoryMatch {
   const { index } = mark;
-  if (excludes(log, index, mark.term)) return 'conflict';
+  if (contradicts(log, index, mark.term)) return 'conflict';
   const mustHave = isLeader && term >= mark.currentTerm;
-  const lacking = mustHave || index <= log.committed ? 'conflict' : 'behind';
+  const ifMissing = mustHave || index <= log.committed ? 'conflict' : 'behind';
   const differ = (one: number, other: number) => one !== 0 && other !== 0 && one !== other;
   const [entryTerm, entrySum] = [log.termOrZero(index), entrySumOf(entryAt(log, mark.entryIndex))];
-  if (index > log.lastIndex() || differ(entryTerm, mark.term) || differ(entrySum, mark.entrySum)) return lacking;
+  if (index > log.lastIndex() || differ(entryTerm, mark.term) || differ(entrySum, mark.entrySum)) return ifMissing;
   // The entry has the id of a request, which no other history has.
   if (entrySum !== 0 && entrySum === mark.entrySum) return 'same';
   if (store === undefined || store.applied < index) return mustHave ? 'behind' : 'unknown';

@@ -18,7 +18,7 @@ import { type Member, memberJson, membersOfJson } from '../../cluster/member.js'
 import { type Disk, DiskFailure } from '../../wire/wal/disk.js';
 import { sectorBytes } from '../../wire/wal/format.js';
 import { decodeLine, encodeLine, readSmallFile } from './checked-line.js';
-import { countOf, stringField } from './status.js';
+import { countField, stringField } from './status.js';
 
 export interface StoredIdentity {
   readonly memberId: MemberId;
@@ -46,12 +46,12 @@ export function decodeIdentity(bytes: Bytes): StoredIdentity | undefined {
   const [memberId, clusterId, vote] = ['member', 'cluster', 'vote'].map((name) => idFromHex(stringField(head, name)));
   if (memberId === undefined || clusterId === undefined || vote === undefined) return undefined;
   // With term 0 instead, the member could vote twice.
-  if (countOf(head, 'term') !== fieldOf(head, 'term')) return undefined;
+  if (countField(head, 'term') !== fieldOf(head, 'term')) return undefined;
   const rest = decodeLine(bytes.subarray(sectorBytes));
   return {
     memberId: memberId as MemberId,
     clusterId: clusterId as ClusterId,
-    term: countOf(head, 'term'),
+    term: countField(head, 'term'),
     vote: vote as MemberId,
     abstains: fieldOf(head, 'abstains') === true,
     isCopy: fieldOf(head, 'isCopy') === true,

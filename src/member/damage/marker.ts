@@ -6,12 +6,12 @@
 import { fieldOf } from '../../base/json.js';
 import type { Disk } from '../../wire/wal/disk.js';
 import { decodeLine, encodeLine, readSmallFile } from './checked-line.js';
-import { type Conflict, markIn } from './history.js';
-import { countOf, type Damage, damageOf, stringField } from './status.js';
+import { type Conflict, parseHistoryMark } from './history.js';
+import { countField, type Damage, damageOf, stringField } from './status.js';
 
 const asideStages = ['none', 'begun', 'done'] as const;
 
-export type Marker = Damage & {
+export type RepairMarker = Damage & {
   readonly beganAtMs: number;
   /** The damaged files have not been replaced yet. */
   readonly isPending: boolean;
@@ -21,10 +21,10 @@ export type Marker = Damage & {
   readonly aside: (typeof asideStages)[number];
 };
 
-const nameIn = (memberFolder: string): string => `${memberFolder}/repair`;
+const markerPathIn = (memberFolder: string): string => `${memberFolder}/repair`;
 
-export function readMarker(disk: Disk, memberFolder: string): Marker | 'damaged' | undefined {
-  const bytes = readSmallFile(disk, nameIn(memberFolder));
+export function readMarker(disk: Disk, memberFolder: string): RepairMarker | 'damaged' | undefined {
+  const bytes = readSmallFile(disk, markerPathIn(memberFolder));
   if (bytes === undefined) return undefined;
   const json = decodeLine(bytes);
   const damage = damageOf(json);
@@ -33,52 +33,54 @@ export function readMarker(disk: Disk, memberFolder: string): Marker | 'damaged'
   const isPending = fieldOf(json, 'isPending') === true;
   return {
     ...damage,
-    beganAtMs: countOf(json, 'beganAtMs'),
+    beganAtMs: countField(json, 'beganAtMs'),
     isPending,
     abstains: fieldOf(json, 'abstains') !== false,
     aside,
   };
 }
 
-export function writeMarker(disk: Disk, memberFolder: string, marker: Marker): void {
-  const path = nameIn(memberFolder);
-  writeFileNow(disk, { path, unfinished: `${path}.tmp` }, encodeLine(marker));
+export function writeMarker(disk: Disk, memberFolder: string, marker: RepairMarker): void {
+  const path = markerPathIn(memberFolder);
+  writeFileNow(disk, { path, tempPath: `${path}.tmp` }, encodeLine(marker));
   disk.syncDirectoryNow(memberFolder);
 }
 
 export function removeMarker(disk: Disk, memberFolder: string): void {
-  disk.removeNow(nameIn(memberFolder));
+  disk.removeNow(markerPathIn(memberFolder));
   disk.syncDirectoryNow(memberFolder);
 }
 
-const conflictIn = (memberFolder: string): string => `${memberFolder}/conflict`;
+const conflictPathIn = (memberFolder: string): string => `${memberFolder}/conflict`;
 
 /** A damaged record counts as none, because the member finds the conflict again when it meets the leader. */
 export function readConflict(disk: Disk, memberFolder: string): Conflict | undefined {
-  const bytes = readSmallFile(disk, conflictIn(memberFolder));
+  const bytes = readSmallFile(disk, conflictPathIn(memberFolder));
   const json = bytes && decodeLine(bytes);
-  return json === undefined ? undefined : { error: stringField(json, 'error'), mark: markIn(fieldOf(json, 'mark')) };
+  return json === undefined
+    ? undefined
+    : { error: stringField(json, 'error'), mark: parseHistoryMark(fieldOf(json, 'mark')) };
 }
 
 /** Without a conflict, the record is removed. */
 export function writeConflict(disk: Disk, memberFolder: string, conflict: Conflict | undefined): void {
-  const path = conflictIn(memberFolder);
+  const path = conflictPathIn(memberFolder);
   if (conflict === undefined) disk.removeNow(path);
-  else writeFileNow(disk, { path, unfinished: `${path}.tmp` }, encodeLine(conflict));
+  else writeFileNow(disk, { path, tempPath: `${path}.tmp` }, encodeLine(conflict));
   disk.syncDirectoryNow(memberFolder);
 }
 
 interface NewFile {
   readonly path: string;
-  readonly unfinished: string;
+  readonly tempPath: string;
   /** The file is filled with zeroes up to this length. */
   readonly sizeBytes?: number;
 }
 
 /** The file gets its name when its content is durable. The caller syncs the folder. */
-export function writeFileNow(disk: Disk, { path, unfinished, sizeBytes = 0 }: NewFile, bytes: Uint8Array): void {
-  disk.removeNow(unfinished);
-  const file = disk.open(unfinished);
+export function writeFileNow(disk: Disk, { path, tempPath, sizeBytes = 0 }: NewFile, bytes: Uint8Array): void {
+  disk.removeNow(tempPath);
+  const file = disk.open(tempPath);
   try {
     if (sizeBytes > bytes.length) file.truncateNow(sizeBytes);
     file.writeNow(bytes, bytes.length, 0);
@@ -86,5 +88,5 @@ export function writeFileNow(disk: Disk, { path, unfinished, sizeBytes = 0 }: Ne
   } finally {
     file.close();
   }
-  disk.renameNow(unfinished, path);
+  disk.renameNow(tempPath, path);
 }

@@ -16,7 +16,7 @@ import {
 const repeatWindowMs = 60_000;
 /** After this many repeats in a row, each repair waits twice as long as the one before. */
 const undelayedRepeats = 3;
-const reminderMs = 30_000;
+const warnIntervalMs = 30_000;
 const delayMsMax = 600_000;
 const spaceAdvice =
   'make room on the disk, or delete keys and compact through the other members; the repair then goes on; see docs/how-to/recovery.md';
@@ -35,7 +35,7 @@ export class RepairProgress {
   readonly #log: Logger;
   readonly #clocks: Clocks;
   #repeats = 0;
-  #remindedMs = 0;
+  #warnedMs = 0;
   #endedMs = Number.NEGATIVE_INFINITY;
 
   constructor(log: Logger, clocks: Clocks) {
@@ -47,11 +47,11 @@ export class RepairProgress {
     return this.status !== undefined && this.status.phase !== 'done';
   }
 
-  begin({ cause, path, error }: Damage, beganAtMs: number, votes: boolean): void {
+  start({ cause, path, error }: Damage, beganAtMs: number, votes: boolean): void {
     const nowMs = this.#clocks.nowMs();
     this.#repeats = this.isActive || nowMs - this.#endedMs < repeatWindowMs ? this.#repeats + 1 : 0;
     this.counts[cause]++;
-    this.#remindedMs = nowMs;
+    this.#warnedMs = nowMs;
     this.status = { ...waitingStatus({ cause, path, error }, votes), beganAtMs };
     this.#log.warn('repairing this member', { cause, path, error });
     if (this.#repeats < undelayedRepeats) return;
@@ -74,8 +74,8 @@ export class RepairProgress {
   wait(detail: string): void {
     this.advance('waiting', detail);
     const nowMs = this.#clocks.nowMs();
-    if (nowMs - this.#remindedMs < reminderMs) return;
-    this.#remindedMs = nowMs;
+    if (nowMs - this.#warnedMs < warnIntervalMs) return;
+    this.#warnedMs = nowMs;
     const { path, error } = this.status ?? {};
     const advice =
       'keep its files, and start the other members; if they are lost or damaged, see docs/how-to/recovery.md';

@@ -38,45 +38,45 @@ export interface NewLog {
   readonly hardState: HardState;
 }
 
-const asideName = 'damaged';
+const quarantineName = 'damaged';
 const redundantName = 'redundant';
 const differsName = 'differs';
 const blocksName = 'blocks';
 const earlierPrefix = 'earlier-';
 /** The text that keeps etcd out, and what a file system keeps at its root. */
-const staying = [asideName, 'db', 'lost+found'];
+const preservedNames = [quarantineName, 'db', 'lost+found'];
 
 export const snapFolderIn = ({ memberFolder }: MemberFiles): string => `${memberFolder}/snap`;
-export const asideFolderIn = (memberFolder: string): string => `${memberFolder}/${asideName}`;
+export const quarantineIn = (memberFolder: string): string => `${memberFolder}/${quarantineName}`;
 
-export const blocksFolderIn = (memberFolder: string): string => `${asideFolderIn(memberFolder)}/${blocksName}`;
+export const blocksFolderIn = (memberFolder: string): string => `${quarantineIn(memberFolder)}/${blocksName}`;
 
-export const markRedundant = (files: MemberFiles): void => mark(files, redundantName);
-export const markDiffering = (files: MemberFiles): void => mark(files, differsName);
+export const markRedundant = (files: MemberFiles): void => createMarker(files, redundantName);
+export const markDiffering = (files: MemberFiles): void => createMarker(files, differsName);
 
 /** The mark moves with its files. */
 export function isMarkedDiffering({ disk, memberFolder }: MemberFiles): boolean {
-  const folder = asideFolderIn(memberFolder);
+  const folder = quarantineIn(memberFolder);
   const names = disk.list(folder) ?? [];
   const earlier = names.filter((name) => name.startsWith(earlierPrefix));
   return [...names, ...earlier.flatMap((name) => disk.list(`${folder}/${name}`) ?? [])].includes(differsName);
 }
 
-function mark({ disk, memberFolder }: MemberFiles, name: string): void {
-  const folder = asideFolderIn(memberFolder);
+function createMarker({ disk, memberFolder }: MemberFiles, name: string): void {
+  const folder = quarantineIn(memberFolder);
   disk.makeDirectoryNow(folder);
   disk.open(`${folder}/${name}`).close();
   disk.syncDirectoryNow(folder);
 }
 
 /** Makes way for the files of a new repair. Those of the last one are deleted only if they are marked, and `mayDelete`. */
-export function clearAside(files: MemberFiles, mayDelete: boolean): void {
+export function clearQuarantine(files: MemberFiles, mayDelete: boolean): void {
   const { disk, memberFolder, logFolder } = files;
-  const folders = [logFolder, snapFolderIn(files), memberFolder].map(asideFolderIn);
-  const deletes = mayDelete && disk.list(asideFolderIn(memberFolder))?.includes(redundantName) === true;
-  const taken = folders.flatMap((folder) => disk.list(folder) ?? []);
+  const folders = [logFolder, snapFolderIn(files), memberFolder].map(quarantineIn);
+  const deletes = mayDelete && disk.list(quarantineIn(memberFolder))?.includes(redundantName) === true;
+  const usedNames = folders.flatMap((folder) => disk.list(folder) ?? []);
   let number = 1;
-  while (taken.includes(`${earlierPrefix}${number}`)) number++;
+  while (usedNames.includes(`${earlierPrefix}${number}`)) number++;
   for (const folder of folders) {
     const names = disk.list(folder)?.filter((name) => name !== blocksName && !name.startsWith(earlierPrefix)) ?? [];
     if (names.length === 0) continue;
@@ -96,9 +96,9 @@ export function clearAside(files: MemberFiles, mayDelete: boolean): void {
 export function replaceFiles(files: MemberFiles, identity: WalMetadata, log: NewLog | undefined, keepsOld: boolean) {
   const { disk, logFolder } = files;
   const snapFolder = snapFolderIn(files);
-  const takeAway = (folder: string, names: readonly string[], kind: string) => {
+  const evict = (folder: string, names: readonly string[], kind: string) => {
     for (const name of names) {
-      if (keepsOld) moveAside(files, folder, name, kind);
+      if (keepsOld) quarantineFile(files, folder, name, kind);
       else disk.removeNow(`${folder}/${name}`);
     }
     disk.syncDirectoryNow(folder);
@@ -108,47 +108,47 @@ export function replaceFiles(files: MemberFiles, identity: WalMetadata, log: New
     disk.syncDirectoryNow(parentOf(folder));
   }
   const received = log?.snapshot && snapDbName(log.snapshot.metadata.index);
-  const isOld = (name: string) => name !== received && !staying.includes(name) && !name.startsWith('tmp');
-  takeAway(snapFolder, (disk.list(snapFolder) ?? []).filter(isOld), 'snap');
+  const isOld = (name: string) => name !== received && !preservedNames.includes(name) && !name.startsWith('tmp');
+  evict(snapFolder, (disk.list(snapFolder) ?? []).filter(isOld), 'snap');
   if (log === undefined) return;
   if (log.snapshot !== undefined) writeSnapFile(files, log.snapshot);
   const { segments } = listSegments(disk.list(logFolder) ?? []);
   writeSegment(files, (segments.at(-1)?.sequence ?? -2) + 2, encodeLog(files.checksum, identity, log), log);
   const names = segments.map(({ name }) => name);
-  takeAway(logFolder, names, 'wal');
+  evict(logFolder, names, 'wal');
 }
 
 /** Sets aside the segments before the last gap. */
 export function moveReplacedSegments(files: MemberFiles): void {
   const { segments } = listSegments(files.disk.list(files.logFolder) ?? []);
   const first = segments.findLastIndex(({ sequence }, at) => segments[at - 1]?.sequence !== sequence - 1);
-  for (const { name } of segments.slice(0, first)) moveAside(files, files.logFolder, name, 'wal');
+  for (const { name } of segments.slice(0, first)) quarantineFile(files, files.logFolder, name, 'wal');
 }
 
-function moveAside({ disk, memberFolder }: MemberFiles, folder: string, name: string, kind: string): void {
-  const moveTo = (aside: string) => {
-    disk.makeDirectoryNow(aside);
+function quarantineFile({ disk, memberFolder }: MemberFiles, folder: string, name: string, kind: string): void {
+  const moveTo = (target: string) => {
+    disk.makeDirectoryNow(target);
     // A power failure must not take the new folders, and the files with them.
-    for (let made = aside; made !== memberFolder && made !== folder; made = parentOf(made))
+    for (let made = target; made !== memberFolder && made !== folder; made = parentOf(made))
       disk.syncDirectoryNow(parentOf(made));
     // A repair that was interrupted has already moved the original.
-    if (disk.list(aside)?.includes(name) === true) return disk.removeNow(`${folder}/${name}`);
-    disk.renameNow(`${folder}/${name}`, `${aside}/${name}`);
-    disk.syncDirectoryNow(aside);
+    if (disk.list(target)?.includes(name) === true) return disk.removeNow(`${folder}/${name}`);
+    disk.renameNow(`${folder}/${name}`, `${target}/${name}`);
+    disk.syncDirectoryNow(target);
   };
   try {
-    moveTo(`${asideFolderIn(memberFolder)}/member/${kind}`);
+    moveTo(`${quarantineIn(memberFolder)}/member/${kind}`);
   } catch (cause) {
     if (!(cause instanceof DiskFailure && cause.code === 'EXDEV')) throw cause;
     // The folder is on another file system.
-    moveTo(`${folder}/${asideName}`);
+    moveTo(`${folder}/${quarantineName}`);
   }
 }
 
 function writeSnapFile(files: MemberFiles, snapshot: Snapshot): void {
   const folder = snapFolderIn(files);
   const name = snapName(snapshot.metadata.term, snapshot.metadata.index);
-  const file = { path: `${folder}/${name}`, unfinished: `${folder}/tmp-${name}` };
+  const file = { path: `${folder}/${name}`, tempPath: `${folder}/tmp-${name}` };
   writeFileNow(files.disk, file, encodeSnapFile(snapshot, files.checksum));
   files.disk.syncDirectoryNow(folder);
 }
@@ -156,7 +156,7 @@ function writeSnapFile(files: MemberFiles, snapshot: Snapshot): void {
 function encodeLog(checksum: Checksum, identity: WalMetadata, { snapshot, entries, hardState }: NewLog): Uint8Array {
   const writer = new Writer();
   const encoder = new WalEncoder(checksum, 0);
-  encoder.chain(writer);
+  encoder.crcRecord(writer);
   encoder.metadata(writer, metadataBytes(identity));
   encoder.snapshot(writer, snapshot?.metadata ?? { index: 0, term: 0, confState: undefined });
   for (const entry of entries) encoder.entry(writer, entry);
@@ -168,6 +168,6 @@ function writeSegment(files: MemberFiles, sequence: number, bytes: Uint8Array, {
   const { disk, logFolder } = files;
   const path = `${logFolder}/${segmentName(sequence, snapshot?.metadata.index ?? 0)}`;
   const sizeBytes = files.segmentBytes ?? segmentBytes;
-  writeFileNow(disk, { path, unfinished: `${logFolder}/${temporaryNames[0]}`, sizeBytes }, bytes);
+  writeFileNow(disk, { path, tempPath: `${logFolder}/${temporaryNames[0]}`, sizeBytes }, bytes);
   disk.syncDirectoryNow(logFolder);
 }

@@ -54,7 +54,7 @@ export function stringField(json: unknown, name: string): string {
   return typeof value === 'string' ? value : '';
 }
 
-export function countOf(json: unknown, name: string): number {
+export function countField(json: unknown, name: string): number {
   const value = fieldOf(json, name);
   return typeof value === 'number' && Number.isSafeInteger(value) && value >= 0 ? value : 0;
 }
@@ -65,8 +65,8 @@ export function damageOf(json: unknown): Damage | undefined {
 }
 
 /** Reads the repair from a member's answer to `GET /quorate/repair`. Returns undefined if there is none. */
-export function repairOf(answer: unknown): RepairStatus | undefined {
-  const json = fieldOf(answer, 'repair');
+export function repairOf(response: unknown): RepairStatus | undefined {
+  const json = fieldOf(response, 'repair');
   const damage = damageOf(json);
   const phase = repairPhases.find((each) => each === fieldOf(json, 'phase'));
   if (damage === undefined || phase === undefined) return undefined;
@@ -75,11 +75,11 @@ export function repairOf(answer: unknown): RepairStatus | undefined {
     phase,
     detail: stringField(json, 'detail'),
     failure: stringField(json, 'failure'),
-    freeBytes: countOf(json, 'freeBytes'),
+    freeBytes: countField(json, 'freeBytes'),
     votes: fieldOf(json, 'votes') === true,
-    receivedBytes: countOf(json, 'receivedBytes'),
-    beganAtMs: countOf(json, 'beganAtMs'),
-    endedAtMs: countOf(json, 'endedAtMs'),
+    receivedBytes: countField(json, 'receivedBytes'),
+    beganAtMs: countField(json, 'beganAtMs'),
+    endedAtMs: countField(json, 'endedAtMs'),
     setAside: stringField(json, 'setAside'),
   };
 }

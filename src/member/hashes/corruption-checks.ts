@@ -12,8 +12,8 @@ export function corruptionChecks(
   if (corruptCheckMs > 0) log.info('enabled corruption checking', fields);
   return {
     current: oneAtATime((done) =>
-      checker.checkNow((fault) => {
-        if (fault !== undefined) log.warn('failed to check hash KV', { error: fault });
+      checker.checkNow((error) => {
+        if (error !== undefined) log.warn('failed to check hash KV', { error });
         done();
       }),
     ),

@@ -8,10 +8,10 @@ import { silentLogger } from '../../base/logger.js';
 import { AlarmRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import { decodeHashKvRequest, encodeHashKvResponse, type PeerHash } from '../../wire/messages/hash-kv-json.js';
-import type { PeerAnswer } from '../ports/peers.js';
+import type { PeerResponse } from '../ports/peers.js';
 import { CorruptionChecker } from './corruption.js';
 import { corruptionChecks } from './corruption-checks.js';
-import type { HashKvAnswer } from './kv-hashing.js';
+import type { HashKvResult } from './kv-hashing.js';
 
 const ids = [1n, 2n, 3n] as MemberId[];
 const [own = 1n as MemberId] = ids;
@@ -21,17 +21,17 @@ const hashed = (revision: number, hash: number, compactRevision = -1, current = 
   compactRevision,
   current,
 });
-const says = (hash: PeerHash): PeerAnswer => ({ status: 200, body: encodeHashKvResponse(hash) });
-const refuses = (status: number, why: string): PeerAnswer => ({ status, body: utf8(`${why}\n`) });
+const says = (hash: PeerHash): PeerResponse => ({ status: 200, body: encodeHashKvResponse(hash) });
+const rejects = (status: number, reason: string): PeerResponse => ({ status, body: utf8(`${reason}\n`) });
 
 class Cluster {
   /** This member's own hashes, in the order in which they are requested. */
   readonly local: PeerHash[] = [];
   hashes: KvHash[] = [];
   /** By member and revision. A member without an entry does not answer. */
-  readonly answers = new Map<string, PeerAnswer>();
+  readonly responses = new Map<string, PeerResponse>();
   readonly alarms: bigint[] = [];
-  readonly asked: string[] = [];
+  readonly requests: string[] = [];
   readonly checker: CorruptionChecker;
 
   constructor(size = 3) {
@@ -40,11 +40,11 @@ class Cluster {
       clusterId: 0xc1n as ClusterId,
       members: { list: () => ids.slice(0, size).map((id) => ({ ...blank, id, peerUrls: [`http://${id}`] })) },
       peers: {
-        ask: (id, { method, path, headers, body }, answered) => {
+        request: (id, { method, path, headers, body }, onResponse) => {
           equal(`${method} ${path} ${headers['X-Etcd-Cluster-ID']}`, 'GET /members/hashkv c1');
           const question = `${id}@${decodeHashKvRequest(body)}`;
-          this.asked.push(question);
-          answered(this.answers.get(question));
+          this.requests.push(question);
+          onResponse(this.responses.get(question));
         },
       },
       log: silentLogger,
@@ -58,23 +58,23 @@ class Cluster {
     });
   }
 
-  #next(): HashKvAnswer {
+  #next(): HashKvResult {
     const next = this.local.shift();
     return next === undefined ? { ok: false, error: 'compacted' } : { ok: true, ...next };
   }
 
   atStart(): string | undefined {
     let found: string | undefined = 'not done';
-    this.checker.checkAtStart((fault) => {
-      found = fault;
+    this.checker.checkAtStart((error) => {
+      found = error;
     });
     return found;
   }
 
   now(): string | undefined {
     let found: string | undefined = 'not done';
-    this.checker.checkNow((fault) => {
-      found = fault;
+    this.checker.checkNow((error) => {
+      found = error;
     });
     return found;
   }
@@ -93,20 +93,20 @@ const blank = { isLearner: false, name: '', clientUrls: [] };
 
 test('before a member serves, only a different hash of the same history counts against it', () => {
   const cluster = new Cluster();
-  const start = (second: PeerAnswer | undefined, third: PeerAnswer | undefined) => {
+  const start = (second: PeerResponse | undefined, third: PeerResponse | undefined) => {
     cluster.local.push(hashed(10, 7, 3));
-    cluster.answers.clear();
-    if (second !== undefined) cluster.answers.set('2@10', second);
-    if (third !== undefined) cluster.answers.set('3@10', third);
+    cluster.responses.clear();
+    if (second !== undefined) cluster.responses.set('2@10', second);
+    if (third !== undefined) cluster.responses.set('3@10', third);
     return cluster.atStart();
   };
   equal(start(says(hashed(10, 7, 3)), says(hashed(10, 7, 3))), undefined);
   equal(start(undefined, says(hashed(10, 8, 5))), undefined, 'a different compaction');
   equal(
-    start(refuses(400, 'mvcc: required revision is a future revision'), refuses(412, 'cluster ID mismatch')),
+    start(rejects(400, 'mvcc: required revision is a future revision'), rejects(412, 'cluster ID mismatch')),
     undefined,
   );
-  equal(start(refuses(400, 'mvcc: required revision has been compacted'), refuses(500, 'what')), undefined);
+  equal(start(rejects(400, 'mvcc: required revision has been compacted'), rejects(500, 'what')), undefined);
   equal(start(says(hashed(10, 7, 3)), says(hashed(10, 8, 3))), undefined, 'a majority has its hash');
   equal(start(undefined, says(hashed(10, 8, 3))), '1 found data inconsistency with peers');
   equal(start(says(hashed(10, 8, 3)), says(hashed(10, 8, 3))), '1 found data inconsistency with peers');
@@ -118,9 +118,9 @@ test('the newest history: every kind of difference, and one alarm per check', ()
   const cluster = new Cluster();
   const check = (first: PeerHash, second: PeerHash, peer: PeerHash | undefined, other = peer) => {
     cluster.local.push(first, second);
-    cluster.answers.clear();
-    if (peer !== undefined) cluster.answers.set(`2@${first.revision}`, says(peer));
-    if (other !== undefined) cluster.answers.set(`3@${first.revision}`, says(other));
+    cluster.responses.clear();
+    if (peer !== undefined) cluster.responses.set(`2@${first.revision}`, says(peer));
+    if (other !== undefined) cluster.responses.set(`3@${first.revision}`, says(other));
     equal(cluster.now(), undefined);
     return cluster.alarms.splice(0);
   };
@@ -149,30 +149,30 @@ test('compactions: the newest one that all members remember, and only once', () 
     { revision: 20, hash: 2, compactRevision: 10 },
     { revision: 30, hash: 3, compactRevision: 20 },
   ];
-  cluster.answers.set('2@30', says(hashed(30, 3, 20)));
-  cluster.answers.set('2@20', says(hashed(20, 2, 10)));
-  cluster.answers.set('3@20', says(hashed(20, 2, 10)));
+  cluster.responses.set('2@30', says(hashed(30, 3, 20)));
+  cluster.responses.set('2@20', says(hashed(20, 2, 10)));
+  cluster.responses.set('3@20', says(hashed(20, 2, 10)));
   deepEqual(cluster.compactions(), []);
-  deepEqual(cluster.asked.splice(0), ['2@30', '3@30', '2@20', '3@20']);
+  deepEqual(cluster.requests.splice(0), ['2@30', '3@30', '2@20', '3@20']);
   deepEqual(cluster.compactions(), []);
-  deepEqual(cluster.asked.splice(0), ['2@30', '3@30'], 'an equal compaction is not checked again');
-  cluster.answers.set('3@30', says(hashed(30, 4, 20)));
+  deepEqual(cluster.requests.splice(0), ['2@30', '3@30'], 'an equal compaction is not checked again');
+  cluster.responses.set('3@30', says(hashed(30, 4, 20)));
   deepEqual(cluster.compactions(), [3n], 'two members agree');
-  cluster.answers.set('2@30', says(hashed(30, 4, 20)));
+  cluster.responses.set('2@30', says(hashed(30, 4, 20)));
   deepEqual(cluster.compactions(), [1n], 'the two others agree, but not with the leader');
-  cluster.answers.set('3@30', says(hashed(30, 5, 20)));
+  cluster.responses.set('3@30', says(hashed(30, 5, 20)));
   deepEqual(cluster.compactions(), [0n], 'no two members agree');
-  cluster.answers.set('3@30', says(hashed(30, 4, 12)));
-  cluster.answers.set('2@30', says(hashed(30, 3, 20)));
+  cluster.responses.set('3@30', says(hashed(30, 4, 12)));
+  cluster.responses.set('2@30', says(hashed(30, 3, 20)));
   deepEqual(cluster.compactions(), [], 'different earlier compactions cannot be compared');
 });
 
 test('if no key was alive, different hashes raise no alarm', () => {
   const cluster = new Cluster();
-  cluster.hashes = [{ revision: 10, hash: 1, compactRevision: 4, ofNothing: true }];
-  for (const id of [2, 3]) cluster.answers.set(`${id}@10`, says(hashed(10, 2, 4)));
+  cluster.hashes = [{ revision: 10, hash: 1, compactRevision: 4, hasNoKeys: true }];
+  for (const id of [2, 3]) cluster.responses.set(`${id}@10`, says(hashed(10, 2, 4)));
   deepEqual(cluster.compactions(), []);
-  const nothing = { ...hashed(10, 1, 4), ofNothing: true };
+  const nothing = { ...hashed(10, 1, 4), hasNoKeys: true };
   cluster.local.push(nothing, { ...nothing, hash: 3 });
   equal(cluster.now(), undefined);
   deepEqual(cluster.alarms, []);
@@ -183,7 +183,7 @@ test('if no key was alive, different hashes raise no alarm', () => {
 test('with two members, the corrupt one cannot be named; with one, there is nothing to compare', () => {
   const two = new Cluster(2);
   two.hashes = [{ revision: 10, hash: 1, compactRevision: -1 }];
-  two.answers.set('2@10', says(hashed(10, 2)));
+  two.responses.set('2@10', says(hashed(10, 2)));
   deepEqual(two.compactions(), [0n]);
   const alone = new Cluster(1);
   alone.hashes = two.hashes;
@@ -194,13 +194,13 @@ test('with two members, the corrupt one cannot be named; with one, there is noth
 });
 
 test('a regular check does not start again before its last run has ended', () => {
-  const begun: (() => void)[] = [];
-  const checker = { checkCompactions: (done: () => void) => begun.push(done) } as unknown as CorruptionChecker;
+  const started: (() => void)[] = [];
+  const checker = { checkCompactions: (done: () => void) => started.push(done) } as unknown as CorruptionChecker;
   const { compacted } = corruptionChecks(checker, silentLogger, { memberId: 1n as MemberId, corruptCheckMs: 0 });
   compacted();
   compacted();
-  equal(begun.length, 1);
-  begun[0]?.();
+  equal(started.length, 1);
+  started[0]?.();
   compacted();
-  equal(begun.length, 2);
+  equal(started.length, 2);
 });

@@ -21,41 +21,41 @@ import { compareHashes } from '../../diagnosis/hash-verdict.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import { errors } from '../../wire/errors.js';
 import type { PeerHash } from '../../wire/messages/hash-kv-json.js';
-import { askPeerHashes, type PeerHashAnswer, type PeerHashParts } from '../peers/peer-hashes.js';
+import { fetchPeerHashes, type PeerHashDeps, type PeerHashResult } from '../peers/peer-hashes.js';
 import { backgroundContext, type MemberApi } from '../ports/member-api.js';
 import { raiseCorrupt } from '../ports/own-requests.js';
-import type { HashKvAnswer, KvHashing } from './kv-hashing.js';
+import type { HashKvResult, KvHasher } from './kv-hashing.js';
 
-export interface CorruptionParts extends PeerHashParts {
+export interface CorruptionDeps extends PeerHashDeps {
   readonly member: Pick<MemberApi, 'readIndex' | 'propose'>;
-  readonly hashing: KvHashing;
+  readonly hashing: KvHasher;
   /** The hashes that finished compactions have left. */
   compactionHashes(): readonly KvHash[];
 }
 
-type Hashed = Extract<HashKvAnswer, { ok: true }>;
+type LocalHash = Extract<HashKvResult, { ok: true }>;
 
 export class CorruptionChecker {
-  readonly #parts: CorruptionParts;
+  readonly #deps: CorruptionDeps;
   /** The newest compaction whose hashes were found equal on all members. */
   #checkedRevision = 0;
 
-  constructor(parts: CorruptionParts) {
-    this.#parts = parts;
+  constructor(deps: CorruptionDeps) {
+    this.#deps = deps;
   }
 
   /** Checks a member before it serves. `done` gets the reason why the member must not serve, if there is one. */
-  checkAtStart(done: (fault: string | undefined) => void): void {
-    const { log, hashing, requestTimeoutMs } = this.#parts;
-    const own = this.#own();
+  checkAtStart(done: (error: string | undefined) => void): void {
+    const { log, hashing, requestTimeoutMs } = this.#deps;
+    const own = this.#logFields();
     log.info('starting initial corruption check', { ...own, timeout: `${requestTimeoutMs / 1000}s` });
     hashing.hashKv(0, (local) => {
       if (!local.ok) return done(`${own['local-member-id']} failed to fetch hash (${errors[local.error].text})`);
-      askPeerHashes(this.#parts, local.revision, (peers) => {
+      fetchPeerHashes(this.#deps, local.revision, (peers) => {
         let differs = 0;
         for (const peer of peers) if (this.#differsAtStart(local, peer)) differs++;
-        const sharing = 1 + peers.filter((peer) => peer.kind === 'hash' && peer.hash.hash === local.hash).length;
-        if (differs > 0 && sharing < quorumOf(peers.length + 1))
+        const matching = 1 + peers.filter((peer) => peer.kind === 'hash' && peer.hash.hash === local.hash).length;
+        if (differs > 0 && matching < quorumOf(peers.length + 1))
           return done(`${own['local-member-id']} found data inconsistency with peers`);
         log.info('initial corruption checking passed; no corruption', own);
         done(undefined);
@@ -64,10 +64,10 @@ export class CorruptionChecker {
   }
 
   /** Only hashes of the same revision since the same compaction can be compared. */
-  #differsAtStart(local: Hashed, peer: PeerHashAnswer): boolean {
-    const { log } = this.#parts;
+  #differsAtStart(local: LocalHash, peer: PeerHashResult): boolean {
+    const { log } = this.#deps;
     const fields: Fields = {
-      ...this.#own(),
+      ...this.#logFields(),
       'local-member-revision': local.revision,
       'local-member-compact-revision': local.compactRevision,
       'local-member-hash': local.hash,
@@ -75,7 +75,7 @@ export class CorruptionChecker {
       'remote-peer-endpoints': peer.peerUrls,
     };
     switch (peer.kind) {
-      case 'silent':
+      case 'unresponsive':
         return false;
       case 'futureRevision':
         log.warn('cannot fetch hash from slow remote peer', fields);
@@ -88,7 +88,7 @@ export class CorruptionChecker {
         return false;
       case 'hash': {
         const { hash, compactRevision, current } = peer.hash;
-        if (hash === local.hash || local.ofNothing === true) return false;
+        if (hash === local.hash || local.hasNoKeys === true) return false;
         const remote = {
           'remote-peer-revision': current,
           'remote-peer-compact-revision': compactRevision,
@@ -106,11 +106,11 @@ export class CorruptionChecker {
    * Compares the leader's newest history with that of all others. `done` gets the reason if the check could not be
    * completed.
    */
-  checkNow(done: (fault: string | undefined) => void): void {
-    const { hashing, member } = this.#parts;
+  checkNow(done: (error: string | undefined) => void): void {
+    const { hashing, member } = this.#deps;
     hashing.hashKv(0, (first) => {
       if (!first.ok) return done(errors[first.error].text);
-      askPeerHashes(this.#parts, first.revision, (peers) => {
+      fetchPeerHashes(this.#deps, first.revision, (peers) => {
         member.readIndex({
           context: backgroundContext,
           confirmed: () =>
@@ -126,24 +126,24 @@ export class CorruptionChecker {
   }
 
   /** Raises at most one alarm per check, because further differences may result from the first. */
-  #compareNow(first: Hashed, second: Hashed, peers: readonly PeerHashAnswer[]): void {
-    const { log, memberId } = this.#parts;
-    let suspect = this.#isSteady(first, second) ? undefined : memberId;
+  #compareNow(first: LocalHash, second: LocalHash, peers: readonly PeerHashResult[]): void {
+    const { log, memberId } = this.#deps;
+    let suspect = this.#isStable(first, second) ? undefined : memberId;
     let checked = 0;
     for (const peer of peers) {
       if (peer.kind !== 'hash') continue;
       checked++;
       if (!this.#agrees(first, second, peer)) suspect ??= peer.id;
     }
-    if (suspect !== undefined) raiseCorrupt(this.#parts.member, suspect, log);
+    if (suspect !== undefined) raiseCorrupt(this.#deps.member, suspect, log);
     log.info('finished peer corruption check', { 'number-of-peers-checked': checked });
   }
 
   /** False if the hash has changed although nothing was written between the two measurements. */
-  #isSteady(first: Hashed, second: Hashed): boolean {
+  #isStable(first: LocalHash, second: LocalHash): boolean {
     const isSame = first.revision === second.revision && first.compactRevision === second.compactRevision;
-    if (!isSame || first.ofNothing === true || first.hash === second.hash) return true;
-    this.#parts.log.warn('found hash mismatch', {
+    if (!isSame || first.hasNoKeys === true || first.hash === second.hash) return true;
+    this.#deps.log.warn('found hash mismatch', {
       'revision-1': first.revision,
       'compact-revision-1': first.compactRevision,
       'hash-1': first.hash,
@@ -154,8 +154,12 @@ export class CorruptionChecker {
     return false;
   }
 
-  #agrees(first: Hashed, second: Hashed, { id, hash }: { readonly id: MemberId; readonly hash: PeerHash }): boolean {
-    const { log } = this.#parts;
+  #agrees(
+    first: LocalHash,
+    second: LocalHash,
+    { id, hash }: { readonly id: MemberId; readonly hash: PeerHash },
+  ): boolean {
+    const { log } = this.#deps;
     const follower = { 'follower-peer-id': idToHex(id) };
     let agrees = true;
     if (hash.current > second.current) {
@@ -174,7 +178,7 @@ export class CorruptionChecker {
       log.warn("compact revision from follower must be less than or equal to leader's", { ...compacted, ...follower });
       agrees = false;
     }
-    const isComparable = hash.compactRevision === first.compactRevision && first.ofNothing !== true;
+    const isComparable = hash.compactRevision === first.compactRevision && first.hasNoKeys !== true;
     if (isComparable && hash.hash !== first.hash) {
       const hashes = { 'leader-hash': first.hash, 'follower-hash': hash.hash };
       log.warn('same compact revision then hashes must match', { ...compacted, ...hashes, ...follower });
@@ -185,11 +189,11 @@ export class CorruptionChecker {
 
   /** Checks the newest compaction that all members remember, unless it was already found equal. */
   checkCompactions(done: () => void): void {
-    const { log, requestTimeoutMs } = this.#parts;
-    log.info('starting compact hash check', { ...this.#own(), timeout: `${requestTimeoutMs / 1000}s` });
-    const hashes = this.#parts
+    const { log, requestTimeoutMs } = this.#deps;
+    log.info('starting compact hash check', { ...this.#logFields(), timeout: `${requestTimeoutMs / 1000}s` });
+    const hashes = this.#deps
       .compactionHashes()
-      .filter(({ revision, ofNothing }) => revision > this.#checkedRevision && ofNothing !== true);
+      .filter(({ revision, hasNoKeys }) => revision > this.#checkedRevision && hasNoKeys !== true);
     this.#checkCompaction(
       [...hashes].sort((a, b) => b.revision - a.revision),
       0,
@@ -198,22 +202,22 @@ export class CorruptionChecker {
   }
 
   #checkCompaction(hashes: readonly KvHash[], at: number, done: () => void): void {
-    const { log } = this.#parts;
+    const { log } = this.#deps;
     const local = hashes[at];
     const finish = (count: number) => {
       log.info('finished compaction hash check', { 'number-of-hashes-checked': count });
       done();
     };
     if (local === undefined) return finish(hashes.length);
-    askPeerHashes(this.#parts, local.revision, (peers) => {
+    fetchPeerHashes(this.#deps, local.revision, (peers) => {
       if (peers.length > 0 && this.#compareCompaction(local, peers)) finish(at + 1);
       else this.#checkCompaction(hashes, at + 1, done);
     });
   }
 
   /** Returns false if some members had no comparable hash. An older compaction may then tell more. */
-  #compareCompaction(local: KvHash, peers: readonly PeerHashAnswer[]): boolean {
-    const byHash = new Map([[local.hash, [this.#parts.memberId]]]);
+  #compareCompaction(local: KvHash, peers: readonly PeerHashResult[]): boolean {
+    const byHash = new Map([[local.hash, [this.#deps.memberId]]]);
     let checked = 0;
     for (const peer of peers) {
       const skipped = skipReason(local, peer);
@@ -225,13 +229,13 @@ export class CorruptionChecker {
       byHash.set(peer.hash.hash, [...(byHash.get(peer.hash.hash) ?? []), peer.id]);
     }
     if (byHash.size === 1) return this.#foundEqual(local, checked, peers.length);
-    this.#accuse(local, byHash, [this.#parts.memberId, ...peers.map(({ id }) => id)]);
+    this.#raiseAlarms(local, byHash, [this.#deps.memberId, ...peers.map(({ id }) => id)]);
     return true;
   }
 
   #logSkipped(count: number, id: MemberId, reason: string): void {
-    const leader = idToHex(this.#parts.memberId);
-    this.#parts.log.warn("Skipped peer's hash", {
+    const leader = idToHex(this.#deps.memberId);
+    this.#deps.log.warn("Skipped peer's hash", {
       'number-of-peers': count,
       'leader-id': leader,
       'peer-id': idToHex(id),
@@ -240,7 +244,7 @@ export class CorruptionChecker {
   }
 
   #foundEqual({ revision, compactRevision }: KvHash, checked: number, count: number): boolean {
-    const { log } = this.#parts;
+    const { log } = this.#deps;
     const fields = { revision, compactRevision };
     if (checked === count) {
       log.info('successfully checked hash on whole cluster', { 'number-of-peers-checked': checked, ...fields });
@@ -259,25 +263,25 @@ export class CorruptionChecker {
    * Raises the alarm for each member that differs from the majority. Without a majority, it is unknown which members
    * are corrupt, and the alarm is raised for member 0.
    */
-  #accuse(local: KvHash, byHash: ReadonlyMap<number, readonly MemberId[]>, asked: readonly MemberId[]): void {
-    const { log } = this.#parts;
+  #raiseAlarms(local: KvHash, byHash: ReadonlyMap<number, readonly MemberId[]>, memberIds: readonly MemberId[]): void {
+    const { log } = this.#deps;
     const fields = {
-      'leader-id': idToHex(this.#parts.memberId),
+      'leader-id': idToHex(this.#deps.memberId),
       'leader-revision': local.revision,
       'leader-compact-revision': local.compactRevision,
       'leader-hash': local.hash,
     };
     const hashOf = (id: MemberId) => [...byHash].find(([, ids]) => ids.includes(id))?.[0];
-    const verdict = compareHashes(asked.map((id) => ({ id, isLearner: false, hash: hashOf(id) })));
-    const majority = verdict.kind === 'majority' ? verdict.hash : undefined;
+    const result = compareHashes(memberIds.map((id) => ({ id, isLearner: false, hash: hashOf(id) })));
+    const majority = result.kind === 'majority' ? result.hash : undefined;
     if (majority === undefined) {
       const what = 'Detected compaction hash mismatch but cannot identify the corrupted members';
       log.error(`${what}, so intentionally set the memberID as 0`, fields);
-      raiseCorrupt(this.#parts.member, noMember, log);
+      raiseCorrupt(this.#deps.member, noMember, log);
     }
     for (const [hash, ids] of byHash) {
       if (hash === majority) continue;
-      if (majority !== undefined) for (const id of ids) raiseCorrupt(this.#parts.member, id, log);
+      if (majority !== undefined) for (const id of ids) raiseCorrupt(this.#deps.member, id, log);
       log.error('Detected compaction hash mismatch', {
         ...fields,
         'peer-hash': hash,
@@ -287,12 +291,12 @@ export class CorruptionChecker {
     }
   }
 
-  #own() {
-    return { 'local-member-id': idToHex(this.#parts.memberId) };
+  #logFields() {
+    return { 'local-member-id': idToHex(this.#deps.memberId) };
   }
 }
 
-function skipReason(local: KvHash, peer: PeerHashAnswer): string | undefined {
+function skipReason(local: KvHash, peer: PeerHashResult): string | undefined {
   if (peer.kind !== 'hash') return 'no response';
   const { compactRevision } = peer.hash;
   if (compactRevision === local.compactRevision) return undefined;

@@ -9,10 +9,10 @@ import { silentLogger } from '../../base/logger.js';
 import { AlarmRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import { decodeHashKvRequest, encodeHashKvResponse } from '../../wire/messages/hash-kv-json.js';
-import { hashKvRefusals } from '../peers/peer-hashes.js';
-import type { PeerAnswer, PeerRequest } from '../ports/peers.js';
+import { hashKvErrors } from '../peers/peer-hashes.js';
+import type { PeerRequest, PeerResponse } from '../ports/peers.js';
 import type { PeerState } from '../repair/survey.js';
-import { checkYourselfPath, HashCheck, type HashCheckParts } from './hash-check.js';
+import { checkHashPath, HashCheck, type HashCheckDeps } from './hash-check.js';
 
 const minute = 60_000;
 
@@ -20,7 +20,7 @@ class Other {
   revision = 100;
   compactRevision = -1;
   /** The hash that its last compaction has left. */
-  kept: KvHash | undefined;
+  compactionHash: KvHash | undefined;
   isLearner = false;
   isCopy = false;
   isConnected = true;
@@ -29,24 +29,24 @@ class Other {
   isEtcd = true;
   /** Its answer when it is told to check itself. */
   status = 200;
-  told = 0;
-  asked = 0;
+  checkRequests = 0;
+  hashRequests = 0;
 
   constructor(public hash: number) {}
 
-  answer({ path, body }: PeerRequest): PeerAnswer {
-    if (path === checkYourselfPath) this.told++;
-    if (path === checkYourselfPath) return { status: this.status, body: noBytes };
+  respond({ path, body }: PeerRequest): PeerResponse {
+    if (path === checkHashPath) this.checkRequests++;
+    if (path === checkHashPath) return { status: this.status, body: noBytes };
     if (path === '/downgrade/enabled') return { status: this.lags ? 500 : 200, body: noBytes };
-    this.asked++;
-    const asked = decodeHashKvRequest(body) ?? 0;
-    if (asked > this.revision) return { status: 400, body: utf8(hashKvRefusals.futureRevision) };
+    this.hashRequests++;
+    const target = decodeHashKvRequest(body) ?? 0;
+    if (target > this.revision) return { status: 400, body: utf8(hashKvErrors.futureRevision) };
     // The newest revision is another one for each member.
-    if (asked === 0) {
+    if (target === 0) {
       const newest = { hash: this.hash + this.revision - 100, compactRevision: this.compactRevision };
       return { status: 200, body: encodeHashKvResponse({ ...newest, revision: 0, current: this.revision }) };
     }
-    const { hash, compactRevision } = this.kept?.revision === asked ? this.kept : this;
+    const { hash, compactRevision } = this.compactionHash?.revision === target ? this.compactionHash : this;
     return { status: 200, body: encodeHashKvResponse({ hash, compactRevision, revision: 0, current: this.revision }) };
   }
 }
@@ -67,7 +67,7 @@ function clusterOf(...hashes: number[]) {
     repairs: 0,
     alarms: [] as bigint[],
     canRepair: true,
-    ofNothing: false,
+    hasNoKeys: false,
   };
   const own = { isLearner: false };
   const store = {
@@ -81,7 +81,7 @@ function clusterOf(...hashes: number[]) {
   };
   const ids = [1n, ...others.map((_, i) => BigInt(i + 2))] as MemberId[];
   const blank = { name: '', clientUrls: [], peerUrls: ['http://peer'] };
-  const parts: HashCheckParts = {
+  const assembled: HashCheckDeps = {
     store,
     member: {
       memberId: 1n as MemberId,
@@ -100,14 +100,14 @@ function clusterOf(...hashes: number[]) {
     members: { list: () => ids.map((id) => ({ ...blank, id, isLearner: (otherOf(id) ?? own).isLearner })) },
     peers: {
       activeSinceMs: (id) => (otherOf(id)?.isConnected ? 0 : undefined),
-      ask: (id, request, answered) => answered(otherOf(id)?.answer(request)),
+      request: (id, request, onResponse) => onResponse(otherOf(id)?.respond(request)),
     },
     hashing: {
-      hashKv(asked, done) {
+      hashKv(target, done) {
         state.hashed++;
         const { revision, compactedRevision: compactRevision } = store;
-        const { ofNothing } = state;
-        done({ ok: true, hash: 7, compactRevision, revision: asked || revision, current: revision, ofNothing });
+        const { hasNoKeys } = state;
+        done({ ok: true, hash: 7, compactRevision, revision: target || revision, current: revision, hasNoKeys });
       },
     },
     alarms: { list: () => [] },
@@ -127,7 +127,7 @@ function clusterOf(...hashes: number[]) {
     revisionAt: () => store.revision,
     wallMs: () => 5000,
   };
-  const check = new HashCheck(parts, minute);
+  const check = new HashCheck(assembled, minute);
   const pass = (seconds: number, each = () => {}) => {
     for (let i = 0; i < seconds; i++) {
       state.nowMs += 1000;
@@ -146,7 +146,7 @@ test('a member that differs from a majority repairs itself, or else names itself
   const { state, pass, check } = clusterOf(8, 8);
   state.canRepair = false;
   deepEqual(pass(70), { repairs: 0, alarms: [1n] });
-  equal(check.requested(), false);
+  equal(check.requestCheck(), false);
 });
 
 test('another member that differs is told, and named only if it does not repair itself', () => {
@@ -154,7 +154,7 @@ test('another member that differs is told, and named only if it does not repair 
     const { others, pass } = clusterOf(7, 8);
     others[1].status = status;
     deepEqual(pass(70), { repairs: 0, alarms: status === 404 || status === 409 ? [3n] : [] });
-    deepEqual([others[0].told, others[1].told], [0, 1]);
+    deepEqual([others[0].checkRequests, others[1].checkRequests], [0, 1]);
   }
 });
 
@@ -169,7 +169,7 @@ test('a learner is asked for its hash only for the dashboard, and stops nobody',
   const { others, check, pass } = clusterOf(7, 8);
   Object.assign(others[1], { isLearner: true, status: 404 });
   deepEqual(pass(600), nothing);
-  deepEqual([others[0].asked > 0, others[1].asked], [true, 0]);
+  deepEqual([others[0].hashRequests > 0, others[1].hashRequests], [true, 0]);
   check.refresh();
   deepEqual(check.result?.hashes, { 1: 7, 2: 7, 3: 8 });
 });
@@ -203,7 +203,7 @@ test('hashes of other compactions, of an empty store, or of a single moment prov
   for (const other of compacted.others) other.compactRevision = 50;
   deepEqual(compacted.pass(300), nothing);
   const empty = clusterOf(8, 8);
-  empty.state.ofNothing = true;
+  empty.state.hasNoKeys = true;
   deepEqual(empty.pass(300), nothing);
   const once = clusterOf(8, 8);
   once.pass(61);
@@ -217,7 +217,8 @@ test('a wrong hash that others remember of a compaction only starts a full compa
   pass(70);
   store.compactedRevision = 100;
   store.hashes.all.push({ hash: 1, compactRevision: -1, revision: 100 });
-  for (const other of others) Object.assign(other, { compactRevision: 100, kept: { ...store.hashes.all[0], hash: 2 } });
+  for (const other of others)
+    Object.assign(other, { compactRevision: 100, compactionHash: { ...store.hashes.all[0], hash: 2 } });
   deepEqual(pass(300), nothing);
   equal(state.hashed, 2);
 });
@@ -282,7 +283,7 @@ test('a large idle member soon notices writes that only etcd has applied', () =>
   const { others, store, state, pass } = clusterOf(7, 7);
   store.index.liveKeys = 1_000_000;
   pass(600);
-  equal(others[0].asked, 2, 'once for a hash, and once for the next revision');
+  equal(others[0].hashRequests, 2, 'once for a hash, and once for the next revision');
   state.applied = () => 2;
   for (const other of others) other.revision++;
   ok(pass(75).repairs > 0);

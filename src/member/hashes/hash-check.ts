@@ -18,7 +18,7 @@ import type { AlarmStore } from '../../apply/alarm-store.js';
 import { noBytes } from '../../base/bytes.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
-import { compareHashes, type HashVerdict } from '../../diagnosis/hash-verdict.js';
+import { compareHashes, type HashComparison } from '../../diagnosis/hash-verdict.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
 import type { Store } from '../../mvcc/store.js';
@@ -27,10 +27,10 @@ import type { Mode } from '../ports/mode.js';
 import { raiseCorrupt } from '../ports/own-requests.js';
 import type { Repair } from '../repair/repair.js';
 import type { Survey } from '../repair/survey.js';
-import { compareHash, type HashQuestion, type HashRound, type HashRoundParts, probeAhead } from './hash-round.js';
+import { compareHash, type HashQuery, type HashRound, type HashRoundDeps, probeAhead } from './hash-round.js';
 
 /** On the peer port. A member answers 200 if it checks itself now, and repairs itself if it differs. */
-export const checkYourselfPath = '/quorate/check-hash';
+export const checkHashPath = '/quorate/check-hash';
 
 /** What each member may have to hash per interval, for itself and for the others: about 130 ms of work. */
 const bytesPerInterval = 64 << 20;
@@ -47,12 +47,12 @@ const confirmations = 2;
 const requestsPerInterval = 4;
 const requestTimeoutMs = 10_000;
 /** A member that still differs after it was told so often, and so long ago, is not going to repair itself. */
-const ignored = { times: 3, ms: 60_000 };
+const selfRepairLimit = { times: 3, ms: 60_000 };
 /** While somebody looks at the result, it is renewed this often. */
 const refreshMs = 60_000;
 
-export interface HashCheckParts extends HashRoundParts {
-  readonly member: HashRoundParts['member'] & Pick<MemberApi, 'propose' | 'nowMs'>;
+export interface HashCheckDeps extends HashRoundDeps {
+  readonly member: HashRoundDeps['member'] & Pick<MemberApi, 'propose' | 'nowMs'>;
   readonly store: Pick<Store, 'revision' | 'compactedRevision' | 'resets'> & {
     readonly hashes: { readonly all: readonly KvHash[] };
     readonly values: { sizeInUseBytes(): number };
@@ -72,72 +72,74 @@ export class HashCheck {
   result: { readonly revision: number; readonly hashes: Readonly<Record<string, number>> } | undefined;
   #refreshAtMs = 0;
   readonly #checkRequests = new Map<MemberId, { readonly times: number; readonly sinceMs: number }>();
-  readonly #parts: HashCheckParts;
+  readonly #deps: HashCheckDeps;
   readonly #intervalMs: number;
   readonly #settleMs: number;
   /** The next step, and its time. There is none while an answer is awaited. */
-  #next: (() => void) | undefined = () => this.#begin();
+  #next: (() => void) | undefined = () => this.#start();
   #nextMs: number;
-  #isResting = true;
+  #isIdle = true;
   #comparedCompaction = 0;
-  /** The last full comparison that had a result: when it ended, and what `#situation` was then. */
+  /** The last full comparison that had a result: when it ended, and what `#fingerprint` was then. */
   #fullMs = Number.NEGATIVE_INFINITY;
-  #fullSituation = '';
+  #fullFingerprint = '';
   /** When the last one began, with or without a result. */
   #triedMs = Number.NEGATIVE_INFINITY;
-  #isFullWanted = false;
+  #needsFull = false;
   #requestedMs = Number.NEGATIVE_INFINITY;
   /** When a voter's revision last brought a full comparison forward. */
-  #broughtForwardMs = Number.NEGATIVE_INFINITY;
+  #expeditedMs = Number.NEGATIVE_INFINITY;
   #surveyedRevision = 0;
   #probedIndex = 0;
   /** The difference that the last comparisons have found, and how many of them. */
-  #suspicion = '';
-  #suspected = 0;
+  #mismatch = '';
+  #mismatchCount = 0;
 
   /** With an interval of 0, nothing is ever compared. */
-  constructor(parts: HashCheckParts, intervalMs: number) {
-    this.#parts = parts;
+  constructor(deps: HashCheckDeps, intervalMs: number) {
+    this.#deps = deps;
     this.#intervalMs = intervalMs > 0 ? intervalMs : Number.POSITIVE_INFINITY;
     this.#settleMs = Math.min(intervalMs, settleMsMax);
-    this.#nextMs = parts.member.nowMs() + (this.#isUrgent ? 0 : this.#intervalMs);
+    this.#nextMs = deps.member.nowMs() + (this.#isUrgent ? 0 : this.#intervalMs);
   }
 
   /** Clients wait until a member that differed before its restart has been compared again. */
   get #isUrgent(): boolean {
-    return this.#parts.repair.hasDiffered && this.#intervalMs < Number.POSITIVE_INFINITY;
+    return this.#deps.repair.hasDiffered && this.#intervalMs < Number.POSITIVE_INFINITY;
   }
 
   /** Renews `result` soon, unless it is recent. A large database has only the hash of its last compaction compared. */
   refresh(): void {
-    const { member, store, mode, hashing } = this.#parts;
+    const { member, store, mode, hashing } = this.#deps;
     // The dashboard calls this, and works during a restore too.
     if (member.nowMs() < this.#refreshAtMs || mode.current === 'restoring') return;
     this.#refreshAtMs = member.nowMs() + refreshMs;
     const revision = this.#costBytes() <= bytesPerInterval ? store.revision : store.hashes.all.at(-1)?.revision;
     if (revision === undefined) return;
     hashing.hashKv(revision, (own) => {
-      if (own.ok && own.ofNothing !== true) this.#compare({ own, asked: revision, asksLearners: true }, () => {});
+      if (own.ok && own.hasNoKeys !== true) this.#compare({ own, target: revision, withLearners: true }, () => {});
     });
   }
 
   #costBytes(): number {
-    const { values, index } = this.#parts.store;
+    const { values, index } = this.#deps.store;
     return values.sizeInUseBytes() + index.liveKeys * keyBytes;
   }
 
-  #compare(question: HashQuestion, done: (round: HashRound) => void): void {
-    const { member, repair } = this.#parts;
-    compareHash(this.#parts, question, (round) => {
-      const given = round.hashes.flatMap(({ id, hash }) => (hash === undefined ? [] : [[idToHex(id), hash] as const]));
-      this.result = { revision: round.revision, hashes: Object.fromEntries(given) };
-      if (!repair.isCopy && suspicionOf(compareHashes(round.hashes)) === '') return done(round);
+  #compare(query: HashQuery, done: (round: HashRound) => void): void {
+    const { member, repair } = this.#deps;
+    compareHash(this.#deps, query, (round) => {
+      const entries = round.hashes.flatMap(({ id, hash }) =>
+        hash === undefined ? [] : [[idToHex(id), hash] as const],
+      );
+      this.result = { revision: round.revision, hashes: Object.fromEntries(entries) };
+      if (!repair.isCopy && mismatchOf(compareHashes(round.hashes)) === '') return done(round);
       // Now it matters who is a witness of its own. A member that does not say has no voice.
       repair.survey((survey) => {
         const hashes = round.hashes.map((each) => {
           if (each.id === member.memberId) return { ...each, isCopy: repair.isCopy };
           const { state, isCopy = false } = survey.get(each.id) ?? {};
-          return { ...each, isCopy, hash: state?.kind === 'silent' ? undefined : each.hash };
+          return { ...each, isCopy, hash: state?.kind === 'unresponsive' ? undefined : each.hash };
         });
         done({ ...round, hashes });
       });
@@ -145,102 +147,104 @@ export class HashCheck {
   }
 
   tick(nowMs: number): void {
-    const { repair } = this.#parts;
+    const { repair } = this.#deps;
     if (repair.hasDiffered && !this.#isUrgent) repair.hashMatched(false);
     const next = this.#next;
     if (nowMs < this.#nextMs || next === undefined) return;
     this.#next = undefined;
-    this.#isResting = false;
+    this.#isIdle = false;
     next();
   }
 
   /** Another member says that this one differs. Returns false if this one will do nothing about it. */
-  requested(): boolean {
-    if (this.#intervalMs === Number.POSITIVE_INFINITY || !this.#parts.repair.isPossible) return false;
-    const nowMs = this.#parts.member.nowMs();
+  requestCheck(): boolean {
+    if (this.#intervalMs === Number.POSITIVE_INFINITY || !this.#deps.repair.isPossible) return false;
+    const nowMs = this.#deps.member.nowMs();
     if (nowMs - this.#requestedMs < this.#intervalMs / requestsPerInterval) return true;
     this.#requestedMs = nowMs;
-    this.#isFullWanted = true;
-    if (this.#isResting) this.#nextMs = nowMs;
+    this.#needsFull = true;
+    if (this.#isIdle) this.#nextMs = nowMs;
     return true;
   }
 
   #after(ms: number, next: () => void): void {
     this.#next = next;
-    this.#nextMs = this.#parts.member.nowMs() + ms;
+    this.#nextMs = this.#deps.member.nowMs() + ms;
   }
 
-  #rest(): void {
-    this.#isResting = true;
-    this.#isFullWanted ||= this.#isUrgent;
-    this.#after(this.#isFullWanted ? this.#settleMs : this.#intervalMs, () => this.#begin());
+  #scheduleNext(): void {
+    this.#isIdle = true;
+    this.#needsFull ||= this.#isUrgent;
+    this.#after(this.#needsFull ? this.#settleMs : this.#intervalMs, () => this.#start());
   }
 
-  #begin(): void {
-    const { peers, repair } = this.#parts;
-    if (this.#voters.every(({ id }) => peers.activeSinceMs(id) === undefined)) return this.#rest();
-    if (this.#isFullWanted || this.#isFullDue()) return this.#compareFully();
+  #start(): void {
+    const { peers, repair } = this.#deps;
+    if (this.#voters.every(({ id }) => peers.activeSinceMs(id) === undefined)) return this.#scheduleNext();
+    if (this.#needsFull || this.#isFullDue()) return this.#compareFully();
     repair.survey((survey) =>
       // By the next tick, this member has usually applied what the others have reported.
-      this.#probeEtcd(survey, (isAhead) => this.#after(0, () => this.#surveyed(isAhead || this.#differsFrom(survey)))),
+      this.#probeEtcd(survey, (isAhead) => this.#after(0, () => this.#onSurvey(isAhead || this.#differsFrom(survey)))),
     );
   }
 
   /** etcd does not report its applied index to peers, and hashes whenever it has the revision that it is asked for. */
   #probeEtcd(survey: Survey, done: (isAhead: boolean) => void): void {
-    const { revision, applied } = this.#parts.member;
+    const { revision, applied } = this.#deps.member;
     // etcd logs each such question, so it is asked only once after new entries, when the revision stands still.
-    const isStill = revision === this.#surveyedRevision;
+    const isUnchanged = revision === this.#surveyedRevision;
     this.#surveyedRevision = revision;
     const etcd = this.#voters.flatMap(({ id }) => (survey.get(id)?.state.kind === 'etcd' ? id : []));
-    if (!isStill || applied === this.#probedIndex || !this.#mayBringForward) return done(false);
+    if (!isUnchanged || applied === this.#probedIndex || !this.#mayExpedite) return done(false);
     this.#probedIndex = applied;
-    probeAhead(this.#parts, etcd, done);
+    probeAhead(this.#deps, etcd, done);
   }
 
   #differsFrom(survey: Survey): boolean {
     return this.#voters.some(({ id }) => {
       const state = survey.get(id)?.state;
       if (state?.kind !== 'intact' || state.revision === 0) return false;
-      return state.revision !== (this.#parts.revisionAt(state.applied) ?? state.revision);
+      return state.revision !== (this.#deps.revisionAt(state.applied) ?? state.revision);
     });
   }
 
-  get #mayBringForward(): boolean {
-    return this.#parts.member.nowMs() - this.#broughtForwardMs >= this.#restMs();
+  get #mayExpedite(): boolean {
+    return this.#deps.member.nowMs() - this.#expeditedMs >= this.#fullIntervalMs();
   }
 
-  #surveyed(isSuspect: boolean): void {
-    const { member, store } = this.#parts;
+  #onSurvey(isSuspect: boolean): void {
+    const { member, store } = this.#deps;
     const compaction = store.hashes.all.at(-1);
-    if (isSuspect && this.#mayBringForward) {
-      this.#broughtForwardMs = member.nowMs();
+    if (isSuspect && this.#mayExpedite) {
+      this.#expeditedMs = member.nowMs();
       this.#compareFully();
     } else if (compaction !== undefined && compaction.revision > this.#comparedCompaction)
-      this.#compareKept(compaction);
-    else this.#rest();
+      this.#compareCompaction(compaction);
+    else this.#scheduleNext();
   }
 
   get #voters() {
-    return this.#parts.members.list().filter(({ isLearner }) => !isLearner);
+    return this.#deps.members.list().filter(({ isLearner }) => !isLearner);
   }
 
   /** The time between two full comparisons. Learners count, because each of them has the voters hash too. */
-  #restMs(): number {
-    const cost = this.#costBytes() * this.#parts.members.list().length;
+  #fullIntervalMs(): number {
+    const cost = this.#costBytes() * this.#deps.members.list().length;
     return Math.ceil(cost / bytesPerInterval) * this.#intervalMs;
   }
 
   #isFullDue(): boolean {
-    const restMs = this.#restMs();
-    const isIdle = this.#situation() === this.#fullSituation;
-    const nowMs = this.#parts.member.nowMs();
-    return nowMs - this.#fullMs >= restMs * (isIdle ? idleFactor : 1) && nowMs - this.#triedMs >= restMs * retryShare;
+    const intervalMs = this.#fullIntervalMs();
+    const isIdle = this.#fingerprint() === this.#fullFingerprint;
+    const nowMs = this.#deps.member.nowMs();
+    return (
+      nowMs - this.#fullMs >= intervalMs * (isIdle ? idleFactor : 1) && nowMs - this.#triedMs >= intervalMs * retryShare
+    );
   }
 
   /** Changes with each entry, and when a voter connects, because it may have been started on other data. */
-  #situation(): string {
-    const { store, member, peers } = this.#parts;
+  #fingerprint(): string {
+    const { store, member, peers } = this.#deps;
     return [
       member.applied,
       store.revision,
@@ -249,107 +253,107 @@ export class HashCheck {
     ].join();
   }
 
-  #compareKept(own: KvHash): void {
+  #compareCompaction(own: KvHash): void {
     this.#comparedCompaction = own.revision;
-    if (own.ofNothing === true) return this.#rest();
-    this.#compare({ own, asked: own.revision }, ({ hashes }) => {
-      const verdict = compareHashes(hashes);
-      if (suspicionOf(verdict) !== '') this.#isFullWanted = true;
-      else if (verdict.kind === 'majority') this.#matched();
-      this.#rest();
+    if (own.hasNoKeys === true) return this.#scheduleNext();
+    this.#compare({ own, target: own.revision }, ({ hashes }) => {
+      const result = compareHashes(hashes);
+      if (mismatchOf(result) !== '') this.#needsFull = true;
+      else if (result.kind === 'majority') this.#recordMatch();
+      this.#scheduleNext();
     });
   }
 
   #compareFully(): void {
-    const { store, hashing } = this.#parts;
+    const { store, hashing } = this.#deps;
     const { resets } = store;
-    const situation = this.#situation();
+    const fingerprint = this.#fingerprint();
     this.#surveyedRevision = store.revision;
-    this.#isFullWanted = false;
-    this.#triedMs = this.#parts.member.nowMs();
+    this.#needsFull = false;
+    this.#triedMs = this.#deps.member.nowMs();
     // For the revision of a compaction, members answer with the hash that it has left. For 0, they do not.
-    const asked = store.revision > store.compactedRevision ? store.revision : 0;
-    hashing.hashKv(asked, (own) => {
-      if (own.ok && own.ofNothing === true) this.#parts.repair.hashMatched(false);
-      if (!own.ok || own.ofNothing === true) return this.#rest();
+    const target = store.revision > store.compactedRevision ? store.revision : 0;
+    hashing.hashKv(target, (own) => {
+      if (own.ok && own.hasNoKeys === true) this.#deps.repair.hashMatched(false);
+      if (!own.ok || own.hasNoKeys === true) return this.#scheduleNext();
       this.#after(this.#settleMs, () =>
-        this.#compare({ own, asked }, (round) => {
+        this.#compare({ own, target }, (round) => {
           // A snapshot has replaced the data since it was hashed, or is replacing it.
-          if (store.resets !== resets || this.#parts.mode.current === 'restoring') this.#suspicion = '';
-          else this.#compared(round, situation);
-          this.#rest();
+          if (store.resets !== resets || this.#deps.mode.current === 'restoring') this.#mismatch = '';
+          else this.#onCompared(round, fingerprint);
+          this.#scheduleNext();
         }),
       );
     });
   }
 
-  #compared(round: HashRound, situation: string): void {
-    const verdict = compareHashes(round.hashes);
-    if (verdict.kind === 'unknown') return;
-    if (verdict.kind === 'majority') {
-      const { member, repair } = this.#parts;
-      for (const id of this.#checkRequests.keys()) if (!verdict.differing.includes(id)) this.#checkRequests.delete(id);
-      if (!verdict.differing.includes(member.memberId)) repair.hashMatched(verdict.isVouched);
+  #onCompared(round: HashRound, fingerprint: string): void {
+    const result = compareHashes(round.hashes);
+    if (result.kind === 'unknown') return;
+    if (result.kind === 'majority') {
+      const { member, repair } = this.#deps;
+      for (const id of this.#checkRequests.keys()) if (!result.differing.includes(id)) this.#checkRequests.delete(id);
+      if (!result.differing.includes(member.memberId)) repair.hashMatched(result.isConfirmed);
     }
-    const suspicion = suspicionOf(verdict);
-    this.#suspected = suspicion === this.#suspicion ? this.#suspected + 1 : 1;
-    this.#suspicion = suspicion;
-    if (suspicion === '') {
-      this.#fullMs = this.#parts.member.nowMs();
-      this.#fullSituation = situation;
-      this.#matched();
-    } else if (this.#suspected < confirmations) this.#isFullWanted = true;
-    else this.#confirmed(verdict, round);
+    const mismatch = mismatchOf(result);
+    this.#mismatchCount = mismatch === this.#mismatch ? this.#mismatchCount + 1 : 1;
+    this.#mismatch = mismatch;
+    if (mismatch === '') {
+      this.#fullMs = this.#deps.member.nowMs();
+      this.#fullFingerprint = fingerprint;
+      this.#recordMatch();
+    } else if (this.#mismatchCount < confirmations) this.#needsFull = true;
+    else this.#onMismatch(result, round);
   }
 
-  #matched(): void {
-    this.#parts.store.counters.lastHashMatchSeconds = Math.floor(this.#parts.wallMs() / 1000);
+  #recordMatch(): void {
+    this.#deps.store.counters.lastHashMatchSeconds = Math.floor(this.#deps.wallMs() / 1000);
   }
 
-  #confirmed(verdict: Exclude<HashVerdict, { kind: 'unknown' }>, { revision, hashes }: HashRound): void {
-    const { member, store, log, repair } = this.#parts;
+  #onMismatch(result: Exclude<HashComparison, { kind: 'unknown' }>, { revision, hashes }: HashRound): void {
+    const { member, store, log, repair } = this.#deps;
     // The next interval compares again, whatever that costs.
     this.#fullMs = this.#triedMs = Number.NEGATIVE_INFINITY;
-    this.#suspicion = '';
+    this.#mismatch = '';
     store.counters.hashMismatches++;
     // The alarm stops every member's writes, and the voters do not depend on a learner.
-    const mayAccuse = this.#voters.some(({ id }) => id === member.memberId);
+    const mayAlarm = this.#voters.some(({ id }) => id === member.memberId);
     const fields = { revision, hashes: Object.fromEntries(hashes.map(({ id, hash }) => [idToHex(id), hash ?? null])) };
-    if (verdict.kind === 'split') {
+    if (result.kind === 'split') {
       log.error('the data of members differs, and no majority agrees', fields);
       // A voter that has not answered may still decide the split.
-      if (verdict.isFinal && mayAccuse) this.#raise(noMember);
+      if (result.isFinal && mayAlarm) this.#raise(noMember);
       return;
     }
-    log.error('the data of members differs from the majority', { members: verdict.differing.map(idToHex), ...fields });
+    log.error('the data of members differs from the majority', { members: result.differing.map(idToHex), ...fields });
     const error = `its hash at revision ${revision} differs from that of a majority`;
-    const differs = verdict.differing.includes(member.memberId);
+    const differs = result.differing.includes(member.memberId);
     if (differs && repair.isPossible) repair.hashDiffers(error);
-    else if (mayAccuse && differs) this.#raise(member.memberId);
-    else if (mayAccuse) for (const id of verdict.differing) this.#tell(id);
+    else if (mayAlarm && differs) this.#raise(member.memberId);
+    else if (mayAlarm) for (const id of result.differing) this.#requestSelfCheck(id);
   }
 
   /** A member that does not answer may have stopped to repair itself. If not, the next comparison finds it again. */
-  #tell(id: MemberId): void {
-    const nowMs = this.#parts.member.nowMs();
+  #requestSelfCheck(id: MemberId): void {
+    const nowMs = this.#deps.member.nowMs();
     const { times = 0, sinceMs = nowMs } = this.#checkRequests.get(id) ?? {};
     this.#checkRequests.set(id, { times: times + 1, sinceMs });
-    if (times >= ignored.times && nowMs - sinceMs >= ignored.ms) this.#raise(id);
+    if (times >= selfRepairLimit.times && nowMs - sinceMs >= selfRepairLimit.ms) this.#raise(id);
     const headers = { 'Content-Length': '0' };
     const request = {
       method: 'POST',
-      path: checkYourselfPath,
+      path: checkHashPath,
       headers,
       body: noBytes,
       timeoutMs: requestTimeoutMs,
     } as const;
-    this.#parts.peers.ask(id, request, (answer) => {
-      if (answer?.status === 404 || answer?.status === 409) this.#raise(id);
+    this.#deps.peers.request(id, request, (response) => {
+      if (response?.status === 404 || response?.status === 409) this.#raise(id);
     });
   }
 
   #raise(memberID: MemberId): void {
-    const { member, alarms, log } = this.#parts;
+    const { member, alarms, log } = this.#deps;
     if (alarms.list(AlarmType.CORRUPT).some(({ memberId }) => memberId === memberID)) return;
     log.warn('raising the CORRUPT alarm', { 'member-id': idToHex(memberID) });
     raiseCorrupt(member, memberID, log);
@@ -357,7 +361,7 @@ export class HashCheck {
 }
 
 /** The same text for the same difference, and an empty one for none. */
-function suspicionOf(verdict: HashVerdict): string {
-  if (verdict.kind === 'majority') return verdict.differing.join();
-  return verdict.kind === 'split' ? 'split' : '';
+function mismatchOf(result: HashComparison): string {
+  if (result.kind === 'majority') return result.differing.join();
+  return result.kind === 'split' ? 'split' : '';
 }

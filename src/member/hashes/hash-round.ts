@@ -13,21 +13,21 @@ import type { Member } from '../../cluster/member.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { MemberHash } from '../../diagnosis/hash-verdict.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
-import { askPeerHashes, type PeerHashAnswer, type PeerHashParts } from '../peers/peer-hashes.js';
+import { fetchPeerHashes, type PeerHashDeps, type PeerHashResult } from '../peers/peer-hashes.js';
 import { backgroundContext, type MemberApi } from '../ports/member-api.js';
-import { askEach, getRequest, type Peers } from '../ports/peers.js';
-import type { KvHashing } from './kv-hashing.js';
+import { fanOut, getRequest, type Peers } from '../ports/peers.js';
+import type { KvHasher } from './kv-hashing.js';
 
 /** Hashing 8 GiB on a slow disk takes minutes. */
-const askTimeoutMs = 5 * 60_000;
+const hashTimeoutMs = 5 * 60_000;
 
-export interface HashRoundParts {
+export interface HashRoundDeps {
   readonly member: Pick<MemberApi, 'memberId' | 'clusterId' | 'leader' | 'revision' | 'readIndex'> & {
     readonly applied: number;
   };
   readonly members: Pick<MembershipStore, 'list'>;
-  readonly peers: Pick<Peers, 'ask' | 'activeSinceMs'>;
-  readonly hashing: KvHashing;
+  readonly peers: Pick<Peers, 'request' | 'activeSinceMs'>;
+  readonly hashing: KvHasher;
 }
 
 export interface HashRound {
@@ -37,30 +37,30 @@ export interface HashRound {
 }
 
 /** No CRC has these values. They stand for the hash of a member that has fewer revisions than this one, or more. */
-const [fewer, more] = [-1, -2];
+const [behindHash, aheadHash] = [-1, -2];
 /** The one request on etcd's peer port that waits for a read index. */
-const catchUp = getRequest('/downgrade/enabled', 10_000);
+const catchUpRequest = getRequest('/downgrade/enabled', 10_000);
 
 type Hashes = ReadonlyMap<MemberId, number | undefined>;
 
-export interface HashQuestion {
+export interface HashQuery {
   /** A hash that this member has. */
   readonly own: KvHash;
   /** The revision to ask for; 0 is each member's newest one. */
-  readonly asked: number;
+  readonly target: number;
   /** By default, only voters are asked. */
-  readonly asksLearners?: boolean;
+  readonly withLearners?: boolean;
 }
 
-export function compareHash(parts: HashRoundParts, question: HashQuestion, done: (round: HashRound) => void): void {
-  const { own, asked, asksLearners = false } = question;
-  const { member, members, peers } = parts;
+export function compareHash(deps: HashRoundDeps, query: HashQuery, done: (round: HashRound) => void): void {
+  const { own, target, withLearners = false } = query;
+  const { member, members, peers } = deps;
   const { memberId } = member;
   const others = members
     .list()
-    .filter(({ id, isLearner }) => id !== memberId && (asksLearners || !isLearner))
+    .filter(({ id, isLearner }) => id !== memberId && (withLearners || !isLearner))
     .filter(({ id }) => peers.activeSinceMs(id) !== undefined);
-  const asks = asksOf(parts, others);
+  const fetchDeps = fetchDepsOf(deps, others);
   const finish = (found: Hashes) => {
     const hashOf = (id: MemberId) => (id === memberId ? own.hash : found.get(id));
     done({
@@ -69,13 +69,13 @@ export function compareHash(parts: HashRoundParts, question: HashQuestion, done:
     });
   };
   const { revision } = member;
-  askEach<MemberId, boolean>(
+  fanOut<MemberId, boolean>(
     others.map(({ id }) => id),
-    (id, answered) => peers.ask(id, catchUp, (answer) => answered(answer?.status === 200)),
+    (id, onResult) => peers.request(id, catchUpRequest, (response) => onResult(response?.status === 200)),
     (caughtUp) =>
-      askPeerHashes(asks, asked, (answers) =>
-        findAhead(member, answers, (ahead) =>
-          tellApart({ ...asks, member }, hashesOf(own, answers, { revision, caughtUp, ahead }), finish),
+      fetchPeerHashes(fetchDeps, target, (results) =>
+        findAhead(member, results, (ahead) =>
+          compareOutliers({ ...fetchDeps, member }, hashesOf(own, results, { revision, caughtUp, ahead }), finish),
         ),
       ),
   );
@@ -85,22 +85,22 @@ export function compareHash(parts: HashRoundParts, question: HashQuestion, done:
  * Members that all have fewer revisions, or more, may differ from each other too. So each hashes its newest revision.
  * If an entry is applied meanwhile, different hashes prove nothing, and count as no answer.
  */
-function tellApart(
-  parts: PeerHashParts & Pick<HashRoundParts, 'member'>,
+function compareOutliers(
+  deps: PeerHashDeps & Pick<HashRoundDeps, 'member'>,
   hashes: Hashes,
   done: (hashes: Hashes) => void,
 ): void {
-  const { member } = parts;
-  const marked = parts.members.list().filter(({ id }) => (hashes.get(id) ?? 0) < 0);
-  if (marked.length < 2) return done(hashes);
+  const { member } = deps;
+  const outliers = deps.members.list().filter(({ id }) => (hashes.get(id) ?? 0) < 0);
+  if (outliers.length < 2) return done(hashes);
   const { applied } = member;
-  askPeerHashes({ ...parts, members: { list: () => marked } }, 0, (answers) => {
-    const told = new Map(
-      answers.map((each) => [each.id, each.kind === 'hash' ? more - 1 - each.hash.hash : undefined]),
+  fetchPeerHashes({ ...deps, members: { list: () => outliers } }, 0, (results) => {
+    const newest = new Map(
+      results.map((each) => [each.id, each.kind === 'hash' ? aheadHash - 1 - each.hash.hash : undefined]),
     );
-    const finish = (isStill: boolean) => {
-      const counts = isStill || new Set(told.values()).size === 1;
-      done(new Map([...hashes, ...marked.map(({ id }) => [id, counts ? told.get(id) : undefined] as const)]));
+    const finish = (isUnchanged: boolean) => {
+      const isValid = isUnchanged || new Set(newest.values()).size === 1;
+      done(new Map([...hashes, ...outliers.map(({ id }) => [id, isValid ? newest.get(id) : undefined] as const)]));
     };
     member.readIndex({
       context: backgroundContext,
@@ -111,55 +111,55 @@ function tellApart(
 }
 
 /** Calls `done` with whether a voter has a revision that this member has not made from the same entries. It costs an idle cluster no hashing. */
-export function probeAhead(parts: HashRoundParts, ids: readonly MemberId[], done: (isAhead: boolean) => void): void {
-  const { member, members } = parts;
-  const asked = members.list().filter(({ id }) => ids.includes(id));
-  askPeerHashes(asksOf(parts, asked), member.revision + 1, (answers) =>
-    findAhead(member, answers, (ahead) => done(ahead.length > 0)),
+export function probeAhead(deps: HashRoundDeps, ids: readonly MemberId[], done: (isAhead: boolean) => void): void {
+  const { member, members } = deps;
+  const targets = members.list().filter(({ id }) => ids.includes(id));
+  fetchPeerHashes(fetchDepsOf(deps, targets), member.revision + 1, (results) =>
+    findAhead(member, results, (ahead) => done(ahead.length > 0)),
   );
 }
 
 /** A member that cannot answer is common here, and not worth a warning. */
-function asksOf({ member, peers }: HashRoundParts, asked: readonly Member[]): PeerHashParts {
+function fetchDepsOf({ member, peers }: HashRoundDeps, targets: readonly Member[]): PeerHashDeps {
   const { memberId, clusterId } = member;
-  const members = { list: () => asked };
-  return { memberId, clusterId, members, peers, log: silentLogger, requestTimeoutMs: askTimeoutMs };
+  const members = { list: () => targets };
+  return { memberId, clusterId, members, peers, log: silentLogger, requestTimeoutMs: hashTimeoutMs };
 }
 
 /** After a read index, this member has applied every entry that the others had applied when they answered. */
 function findAhead(
-  member: HashRoundParts['member'],
-  answers: readonly PeerHashAnswer[],
+  member: HashRoundDeps['member'],
+  results: readonly PeerHashResult[],
   done: (ahead: readonly MemberId[]) => void,
 ): void {
   const ahead = () =>
-    answers.filter((answer) => answer.kind === 'hash' && answer.hash.current > member.revision).map(({ id }) => id);
+    results.filter((result) => result.kind === 'hash' && result.hash.current > member.revision).map(({ id }) => id);
   if (ahead().length === 0 || member.leader === noMember) done([]);
   else member.readIndex({ context: backgroundContext, confirmed: () => done(ahead()), failed: () => done([]) });
 }
 
-interface Counts {
+interface RevisionLag {
   /** This member's revision before the others caught up. */
   readonly revision: number;
   readonly caughtUp: ReadonlyMap<MemberId, boolean>;
   readonly ahead: readonly MemberId[];
 }
 
-function hashesOf(own: KvHash, answers: readonly PeerHashAnswer[], { revision, caughtUp, ahead }: Counts): Hashes {
-  const hashOf = (answer: PeerHashAnswer) => {
-    const hash = comparable(own, answer);
+function hashesOf(own: KvHash, results: readonly PeerHashResult[], { revision, caughtUp, ahead }: RevisionLag): Hashes {
+  const hashOf = (result: PeerHashResult) => {
+    const hash = comparableHash(own, result);
     if (hash !== undefined && hash !== own.hash) return hash;
-    const isShort = answer.kind === 'hash' ? answer.hash.current < revision : answer.kind === 'futureRevision';
-    if (isShort && caughtUp.get(answer.id) === true) return fewer;
-    if (ahead.includes(answer.id)) return more;
+    const isShort = result.kind === 'hash' ? result.hash.current < revision : result.kind === 'futureRevision';
+    if (isShort && caughtUp.get(result.id) === true) return behindHash;
+    if (ahead.includes(result.id)) return aheadHash;
     // One that lags may be about to make those further revisions too.
-    return ahead.length > 0 && caughtUp.get(answer.id) !== true ? undefined : hash;
+    return ahead.length > 0 && caughtUp.get(result.id) !== true ? undefined : hash;
   };
-  return new Map(answers.map((answer) => [answer.id, hashOf(answer)]));
+  return new Map(results.map((result) => [result.id, hashOf(result)]));
 }
 
-function comparable(own: KvHash, answer: PeerHashAnswer): number | undefined {
-  if (answer.kind !== 'hash') return undefined;
-  const { hash, compactRevision, revision } = answer.hash;
+function comparableHash(own: KvHash, result: PeerHashResult): number | undefined {
+  if (result.kind !== 'hash') return undefined;
+  const { hash, compactRevision, revision } = result.hash;
   return revision === own.revision && compactRevision === own.compactRevision ? hash : undefined;
 }

@@ -6,10 +6,10 @@ import type { Slices, TaskQueue } from '../../base/task-queue.js';
 import { withBudget } from '../../base/work.js';
 import { workSizes } from '../../base/work-sizes.js';
 import type { KvHash } from '../../mvcc/compaction-hashes.js';
-import type { RevisionRefusal, Store } from '../../mvcc/store.js';
+import type { RevisionError, Store } from '../../mvcc/store.js';
 import { hashKv } from '../../mvcc/store-hashes.js';
 
-export type HashKvAnswer =
+export type HashKvResult =
   | {
       readonly ok: true;
       readonly hash: number;
@@ -20,26 +20,26 @@ export type HashKvAnswer =
       /** The store's revision when hashing began, as in etcd. */
       readonly current: number;
       /** See `KvHash`. */
-      readonly ofNothing?: boolean;
+      readonly hasNoKeys?: boolean;
     }
-  | { readonly ok: false; readonly error: RevisionRefusal };
+  | { readonly ok: false; readonly error: RevisionError };
 
-export interface KvHashing {
+export interface KvHasher {
   /** Hashes the store at `revision`; 0 means the newest one. Calls `done` in this turn or a later one. */
-  hashKv(revision: number, done: (answer: HashKvAnswer) => void): void;
+  hashKv(revision: number, done: (result: HashKvResult) => void): void;
 }
 
-export function kvHashing(store: Store, taskQueue: TaskQueue, nowMs: () => number): KvHashing {
-  function* hash(revision: number, done: (answer: HashKvAnswer) => void): Slices {
-    const beganMs = nowMs();
-    let result: KvHash | RevisionRefusal | undefined;
+export function kvHasher(store: Store, taskQueue: TaskQueue, nowMs: () => number): KvHasher {
+  function* hash(revision: number, done: (result: HashKvResult) => void): Slices {
+    const startedMs = nowMs();
+    let result: KvHash | RevisionError | undefined;
     let current = 0;
     while (result === undefined) {
       yield;
       current = store.revision;
       result = yield* withBudget(workSizes.hashedBytes, (budget) => hashKv(store, revision, budget));
     }
-    store.counters.hashRevSeconds.observe((nowMs() - beganMs) / 1000);
+    store.counters.hashRevSeconds.observe((nowMs() - startedMs) / 1000);
     done(typeof result === 'string' ? { ok: false, error: result } : { ok: true, ...result, current });
   }
   return { hashKv: (revision, done) => void taskQueue.start(hash(revision, done)) };

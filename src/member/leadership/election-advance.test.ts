@@ -8,7 +8,7 @@ import { ElectionAdvance } from './election-advance.js';
 
 const options = { electionMs: 1000, heartbeatMs: 100, initialElectionTickAdvance: true };
 
-function begin(given: Partial<typeof options> = {}) {
+function begin(overrides: Partial<typeof options> = {}) {
   const advanced: number[] = [];
   const active = new Set<bigint>();
   const member = {
@@ -20,7 +20,7 @@ function begin(given: Partial<typeof options> = {}) {
     [1n, 2n, 3n].map((id) => ({ id: id as MemberId, name: '', peerUrls: [], clientUrls: [], isLearner: false }));
   const peers = { activeSinceMs: (id: MemberId) => (active.has(id) ? 0 : undefined) };
   const advance = new ElectionAdvance(
-    { ...options, ...given },
+    { ...options, ...overrides },
     { member, loop, members: { list }, peers, log: silentLogger },
   );
   advance.tick(0);

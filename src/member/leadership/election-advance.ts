@@ -11,13 +11,13 @@ import type { MembershipStore } from '../../cluster/store.js';
 import type { MemberOptions } from '../config/options.js';
 import type { Peers } from '../ports/peers.js';
 import type { RaftLoop } from '../replica/raft-loop.js';
-import type { Replica } from '../replica/replica.js';
+import type { LocalMember } from '../replica/replica.js';
 
 /** A member that has not connected to the others within this time waits for the whole timeout. */
 const waitMs = 5000;
 
-export interface ElectionAdvanceParts {
-  readonly member: Pick<Replica, 'memberId' | 'leader'>;
+export interface ElectionAdvanceDeps {
+  readonly member: Pick<LocalMember, 'memberId' | 'leader'>;
   readonly loop: Pick<RaftLoop, 'advance'>;
   readonly members: Pick<MembershipStore, 'list'>;
   readonly peers: Pick<Peers, 'activeSinceMs'>;
@@ -28,18 +28,18 @@ type ElectionAdvanceOptions = Pick<MemberOptions, 'electionMs' | 'heartbeatMs' |
 
 export class ElectionAdvance {
   readonly #options: ElectionAdvanceOptions;
-  readonly #parts: ElectionAdvanceParts;
+  readonly #deps: ElectionAdvanceDeps;
   #untilMs: number | undefined;
   #done = false;
 
-  constructor(options: ElectionAdvanceOptions, parts: ElectionAdvanceParts) {
+  constructor(options: ElectionAdvanceOptions, deps: ElectionAdvanceDeps) {
     this.#options = options;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   tick(nowMs: number): void {
     if (this.#done) return;
-    if (this.#untilMs === undefined) this.#begin(nowMs);
+    if (this.#untilMs === undefined) this.#start(nowMs);
     else if (nowMs >= this.#untilMs) this.#done = true;
     else this.#advanceIfConnected();
   }
@@ -48,15 +48,15 @@ export class ElectionAdvance {
     return Math.floor(this.#options.electionMs / this.#options.heartbeatMs);
   }
 
-  #begin(nowMs: number): void {
+  #start(nowMs: number): void {
     this.#untilMs = nowMs + waitMs;
-    const { member, members, log } = this.#parts;
+    const { member, members, log } = this.#deps;
     if (members.list().length === 1) {
       // A sole voter has campaigned already.
       this.#done = true;
       return log.info('started as single-node; fast-forwarding election ticks', {
         'local-member-id': idToHex(member.memberId),
-        ...this.#forwarded(this.#electionTicks - 1),
+        ...this.#logFields(this.#electionTicks - 1),
       });
     }
     const ticks = { 'election-ticks': this.#electionTicks };
@@ -66,7 +66,7 @@ export class ElectionAdvance {
   }
 
   #advanceIfConnected(): void {
-    const { member, loop, members, peers, log } = this.#parts;
+    const { member, loop, members, peers, log } = this.#deps;
     // The clock must not advance if this member knows a leader or is one. A leader would soon miss its quorum, and a
     // follower would campaign against its leader.
     this.#done = member.leader !== noMember;
@@ -79,13 +79,13 @@ export class ElectionAdvance {
     const forward = this.#electionTicks - 2;
     log.info('initialized peer connections; fast-forwarding election ticks', {
       'local-member-id': idToHex(member.memberId),
-      ...this.#forwarded(forward),
+      ...this.#logFields(forward),
       'active-remote-members': active,
     });
     loop.advance(forward);
   }
 
-  #forwarded(ticks: number) {
+  #logFields(ticks: number) {
     const { heartbeatMs } = this.#options;
     return {
       'forward-ticks': ticks,

@@ -13,8 +13,8 @@ import type { AppendTimes } from '../peers/append-times.js';
 import { backgroundContext, type Waiter } from '../ports/member-api.js';
 import type { Peers } from '../ports/peers.js';
 import type { RaftLoop } from '../replica/raft-loop.js';
-import type { Replica } from '../replica/replica.js';
-import type { SnapshotSends } from '../snapshot/snapshot-sends.js';
+import type { LocalMember } from '../replica/replica.js';
+import type { OutgoingSnapshots } from '../snapshot/snapshot-sends.js';
 
 export interface TransferWaiter extends Waiter {
   /** Set for `move-leader`. */
@@ -26,20 +26,20 @@ interface Transfer {
   readonly from: MemberId;
   readonly to: MemberId;
   readonly waiter: TransferWaiter;
-  readonly beganMs: number;
+  readonly startedMs: number;
   readonly beforeStop: boolean;
   readonly untilMs: number;
 }
 
-export interface TransferParts {
+export interface TransferDeps {
   readonly member: Pick<
-    Replica,
-    'memberId' | 'leader' | 'isLeader' | 'isHandingOver' | 'committed' | 'requestTimeoutMs' | 'nowMs'
+    LocalMember,
+    'memberId' | 'leader' | 'isLeader' | 'isTransferring' | 'committed' | 'requestTimeoutMs' | 'nowMs'
   >;
   readonly node: Pick<RawNode, 'status'>;
   readonly loop: Pick<RaftLoop, 'transferLeader'>;
   readonly appendTimes: Pick<AppendTimes, 'latestMs'>;
-  readonly snapshotSends: Pick<SnapshotSends, 'mayBeInstalling'>;
+  readonly snapshotSends: Pick<OutgoingSnapshots, 'mayBeInstalling'>;
   readonly members: MembershipStore;
   readonly peers: Peers;
   readonly alarms: Pick<AlarmStore, 'corrupt'>;
@@ -48,32 +48,32 @@ export interface TransferParts {
 }
 
 export class LeaderTransfer {
-  readonly #parts: TransferParts;
-  #waiting: Transfer[] = [];
+  readonly #deps: TransferDeps;
+  #pending: Transfer[] = [];
   /** Stops that wait after their transfer. */
   readonly #lingering: { readonly untilMs: number; readonly done: () => void }[] = [];
 
-  constructor(parts: TransferParts) {
-    this.#parts = parts;
+  constructor(deps: TransferDeps) {
+    this.#deps = deps;
   }
 
   /** Transfers leadership from this member to the voter `to`. Fails if that takes until `untilMs`. */
   move(to: MemberId, untilMs: number, waiter: TransferWaiter): void {
-    const { member, members } = this.#parts;
+    const { member, members } = this.#deps;
     if (!member.isLeader) return waiter.failed('notLeader');
     const target = members.member(to);
     if (target === undefined || target.isLearner) return waiter.failed('badLeaderTransferee');
-    this.#begin({ from: member.leader, to, waiter, beganMs: member.nowMs(), untilMs, beforeStop: false });
+    this.#start({ from: member.leader, to, waiter, startedMs: member.nowMs(), untilMs, beforeStop: false });
   }
 
-  #begin(transfer: Transfer): void {
-    const { member, loop, log } = this.#parts;
+  #start(transfer: Transfer): void {
+    const { member, loop, log } = this.#deps;
     log.info('leadership transfer starting', {
       'local-member-id': idToHex(member.memberId),
       'current-leader-member-id': idToHex(transfer.from),
       'transferee-member-id': idToHex(transfer.to),
     });
-    this.#waiting.push(transfer);
+    this.#pending.push(transfer);
     loop.transferLeader(transfer.to, transfer.waiter.isOperator);
     this.#finishSucceeded();
   }
@@ -81,33 +81,33 @@ export class LeaderTransfer {
   /** Called when the leader has changed or is lost, and regularly for the timeouts. */
   tick(nowMs: number): void {
     while ((this.#lingering[0]?.untilMs ?? Number.POSITIVE_INFINITY) <= nowMs) this.#lingering.shift()?.done();
-    if (this.#waiting.length === 0) return;
-    this.#waiting = this.#waiting.filter(({ waiter }) => !waiter.context.canceled);
+    if (this.#pending.length === 0) return;
+    this.#pending = this.#pending.filter(({ waiter }) => !waiter.context.canceled);
     this.#finishSucceeded();
-    const { peers, member } = this.#parts;
-    for (const transfer of this.#waiting) {
+    const { peers, member } = this.#deps;
+    for (const transfer of this.#pending) {
       if (transfer.untilMs <= nowMs) this.#fail(transfer, 'timeoutLeaderTransfer');
       // If members stop together, they must not wait for each other.
       else if (transfer.beforeStop && peers.activeSinceMs(transfer.to) === undefined) this.#fail(transfer, 'unhealthy');
-      else if (transfer.beforeStop && member.isLeader && !member.isHandingOver)
+      else if (transfer.beforeStop && member.isLeader && !member.isTransferring)
         this.#fail(transfer, 'timeoutLeaderTransfer');
     }
   }
 
   #fail(transfer: Transfer, error: ErrorName): void {
-    this.#waiting = this.#waiting.filter((other) => other !== transfer);
+    this.#pending = this.#pending.filter((other) => other !== transfer);
     transfer.waiter.failed(error);
   }
 
   #finishSucceeded(): void {
-    const { member, log } = this.#parts;
-    for (const transfer of this.#waiting.filter(({ to }) => to === member.leader)) {
-      this.#waiting = this.#waiting.filter((other) => other !== transfer);
+    const { member, log } = this.#deps;
+    for (const transfer of this.#pending.filter(({ to }) => to === member.leader)) {
+      this.#pending = this.#pending.filter((other) => other !== transfer);
       log.info('leadership transfer finished', {
         'local-member-id': idToHex(member.memberId),
         'old-leader-member-id': idToHex(transfer.from),
         'new-leader-member-id': idToHex(transfer.to),
-        took: printDuration(member.nowMs() - transfer.beganMs),
+        took: printDuration(member.nowMs() - transfer.startedMs),
       });
       transfer.waiter.moved();
     }
@@ -118,7 +118,7 @@ export class LeaderTransfer {
    * then stays for a moment, to pass on the proposals that were already on their way to it.
    */
   beforeStop(done: () => void): void {
-    const { member, members, log } = this.#parts;
+    const { member, members, log } = this.#deps;
     const local = { 'local-member-id': idToHex(member.memberId) };
     const ids = { ...local, 'current-leader-member-id': idToHex(member.leader) };
     const voters = members.list().filter(({ isLearner }) => !isLearner);
@@ -133,19 +133,19 @@ export class LeaderTransfer {
     const untilMs = member.nowMs() + member.requestTimeoutMs;
     const untried = new Set(voters.map(({ id }) => id));
     const attempt = (error: ErrorName): void => {
-      const beganMs = member.nowMs();
-      const to = beganMs < untilMs ? this.#successorAmong(untried) : undefined;
+      const startedMs = member.nowMs();
+      const to = startedMs < untilMs ? this.#chooseTransferee(untried) : undefined;
       if (to === undefined) {
         log.warn('leadership transfer failed', { ...local, error: errors[error].text });
         return done();
       }
       untried.delete(to);
       const moved = () => {
-        const lingerMs = Math.max(this.#parts.heartbeatMs, member.nowMs() - beganMs);
+        const lingerMs = Math.max(this.#deps.heartbeatMs, member.nowMs() - startedMs);
         this.#lingering.push({ untilMs: member.nowMs() + lingerMs, done });
       };
       const waiter = { context: backgroundContext, moved, failed: attempt };
-      this.#begin({ from: member.leader, to, waiter, beganMs, untilMs, beforeStop: true });
+      this.#start({ from: member.leader, to, waiter, startedMs, untilMs, beforeStop: true });
     };
     attempt('unhealthy');
   }
@@ -154,8 +154,8 @@ export class LeaderTransfer {
    * The connected member with the highest priority among those that keep up, and then with the most entries. Among
    * equals, as in etcd, the one that has been connected longest. One that may be installing a snapshot comes later.
    */
-  #successorAmong(ids: ReadonlySet<MemberId>): MemberId | undefined {
-    const { member, node, appendTimes, snapshotSends, peers, alarms, heartbeatMs } = this.#parts;
+  #chooseTransferee(ids: ReadonlySet<MemberId>): MemberId | undefined {
+    const { member, node, appendTimes, snapshotSends, peers, alarms, heartbeatMs } = this.#deps;
     const connected = node.status().progress.flatMap(({ id, match, next }) => {
       const sinceMs = peers.activeSinceMs(id);
       const keepsUp = match >= member.committed || (next > member.committed && appendTimes.latestMs(id) <= heartbeatMs);

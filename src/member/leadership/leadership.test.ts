@@ -8,10 +8,10 @@ import { Leadership } from './leadership.js';
 class FakeMember {
   clockMs = 0;
   isLeader = true;
-  isHandingOver = false;
+  isTransferring = false;
   term = 5;
   readonly rounds: ReadWaiter[] = [];
-  readonly told: string[] = [];
+  readonly results: string[] = [];
   readonly leadership = new Leadership(this, { heartbeatMs: 100, electionMs: 1000 });
 
   nowMs(): number {
@@ -22,69 +22,69 @@ class FakeMember {
     this.rounds.push(waiter);
   }
 
-  ask(name: string): void {
-    this.leadership.whenSure({
-      confirmed: () => this.told.push(`${name} yes`),
-      failed: (error) => this.told.push(`${name} ${error}`),
+  confirm(name: string): void {
+    this.leadership.whenConfirmed({
+      confirmed: () => this.results.push(`${name} yes`),
+      failed: (error) => this.results.push(`${name} ${error}`),
     });
   }
 }
 
 test('a confirmation is valid from the moment of the question', () => {
   const member = new FakeMember();
-  equal(member.leadership.isSure, false);
-  member.ask('a');
+  equal(member.leadership.isConfirmed, false);
+  member.confirm('a');
   member.clockMs = 500;
-  member.ask('b');
+  member.confirm('b');
   member.rounds.shift()?.confirmed();
   member.clockMs = 799;
-  member.ask('c');
+  member.confirm('c');
   equal(member.rounds.length, 1);
   member.clockMs = 800;
-  equal(member.leadership.isSure, false);
+  equal(member.leadership.isConfirmed, false);
   member.rounds.shift()?.confirmed();
   member.clockMs = 1299;
-  equal(member.leadership.isSure, true);
+  equal(member.leadership.isConfirmed, true);
   member.clockMs = 1300;
-  member.ask('d');
+  member.confirm('d');
   member.rounds.shift()?.failed('timeout');
-  deepEqual(member.told, ['a yes', 'c yes', 'b yes', 'd notPrimaryLessor']);
+  deepEqual(member.results, ['a yes', 'c yes', 'b yes', 'd notPrimaryLessor']);
 });
 
 test('a deposed leader is not confirmed, and a late answer to an old question does not count for long', () => {
   const member = new FakeMember();
-  member.ask('a');
+  member.confirm('a');
   member.clockMs = 5000;
   member.rounds.shift()?.confirmed();
-  equal(member.leadership.isSure, false);
-  member.ask('b');
+  equal(member.leadership.isConfirmed, false);
+  member.confirm('b');
   member.isLeader = false;
   member.rounds.shift()?.confirmed();
-  deepEqual(member.told, ['a yes', 'b notPrimaryLessor']);
+  deepEqual(member.results, ['a yes', 'b notPrimaryLessor']);
 });
 
 test('once a transfer has begun, the leader asks every time until the next term', () => {
   const member = new FakeMember();
-  member.ask('a');
+  member.confirm('a');
   member.rounds.shift()?.confirmed();
-  equal(member.leadership.isSure, true);
-  member.isHandingOver = true;
-  equal(member.leadership.isSure, false);
+  equal(member.leadership.isConfirmed, true);
+  member.isTransferring = true;
+  equal(member.leadership.isConfirmed, false);
   member.leadership.tick();
-  member.isHandingOver = false;
-  member.ask('b');
+  member.isTransferring = false;
+  member.confirm('b');
   member.rounds.shift()?.confirmed();
-  equal(member.leadership.isSure, false);
+  equal(member.leadership.isConfirmed, false);
   member.term = 6;
-  member.ask('c');
-  deepEqual(member.told, ['a yes', 'b yes', 'c yes']);
+  member.confirm('c');
+  deepEqual(member.results, ['a yes', 'b yes', 'c yes']);
   member.clockMs = 900;
-  equal(member.leadership.isSure, false);
+  equal(member.leadership.isConfirmed, false);
 });
 
 test('a member that knows that it does not lead asks nobody', () => {
   const member = new FakeMember();
   member.isLeader = false;
-  member.ask('a');
-  deepEqual([member.told, member.rounds], [['a notPrimaryLessor'], []]);
+  member.confirm('a');
+  deepEqual([member.results, member.rounds], [['a notPrimaryLessor'], []]);
 });

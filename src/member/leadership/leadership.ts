@@ -16,7 +16,7 @@
 import { backgroundContext, type MemberApi, type ReadWaiter } from '../ports/member-api.js';
 
 export interface LeadershipMember extends Pick<MemberApi, 'isLeader' | 'nowMs' | 'readIndex' | 'term'> {
-  readonly isHandingOver: boolean;
+  readonly isTransferring: boolean;
 }
 
 /** A voter's first tick may be shorter than a whole one, and so may this member's. */
@@ -29,42 +29,42 @@ export interface LeadershipTimes {
 
 export class Leadership {
   readonly #member: LeadershipMember;
-  readonly #holdsMs: number;
+  readonly #validForMs: number;
   /** When the newest successful question was asked. */
-  #provenMs = Number.NEGATIVE_INFINITY;
+  #confirmedMs = Number.NEGATIVE_INFINITY;
 
   /** The last term in which a transfer has begun. Confirmations in that term are valid only for the moment. */
-  #handingOverTerm = 0;
+  #transferTerm = 0;
   readonly #waiting = new Set<{ readonly waiter: Omit<ReadWaiter, 'context'> }>();
 
   constructor(member: LeadershipMember, { heartbeatMs, electionMs }: LeadershipTimes) {
     this.#member = member;
-    this.#holdsMs = electionMs - ticksUncertain * heartbeatMs;
+    this.#validForMs = electionMs - ticksUncertain * heartbeatMs;
   }
 
-  /** True if this member, provided that it leads, certainly still does. `whenSure` then confirms at once. */
-  get isSure(): boolean {
+  /** True if this member, provided that it leads, certainly still does. `whenConfirmed` then confirms at once. */
+  get isConfirmed(): boolean {
     const member = this.#member;
-    if (member.isHandingOver || member.term === this.#handingOverTerm) return false;
-    return member.nowMs() - this.#provenMs < this.#holdsMs;
+    if (member.isTransferring || member.term === this.#transferTerm) return false;
+    return member.nowMs() - this.#confirmedMs < this.#validForMs;
   }
 
   /** Must be called once per heartbeat interval. A transfer takes longer than that, or it ends the term. */
   tick(): void {
-    if (this.#member.isHandingOver) this.#handingOverTerm = this.#member.term;
+    if (this.#member.isTransferring) this.#transferTerm = this.#member.term;
   }
 
   /** Confirms if this member still led after the call, or if it cannot have been deposed yet. Otherwise, it fails. */
-  whenSure(waiter: Omit<ReadWaiter, 'context'>): void {
-    if (this.isSure) return waiter.confirmed();
+  whenConfirmed(waiter: Omit<ReadWaiter, 'context'>): void {
+    if (this.isConfirmed) return waiter.confirmed();
     if (!this.#member.isLeader) return waiter.failed('notPrimaryLessor');
-    const askedMs = this.#member.nowMs();
-    const question = { waiter };
-    this.#waiting.add(question);
+    const requestedMs = this.#member.nowMs();
+    const request = { waiter };
+    this.#waiting.add(request);
     const confirmed = () => {
-      if (!this.#waiting.delete(question)) return;
+      if (!this.#waiting.delete(request)) return;
       if (!this.#member.isLeader) return waiter.failed('notPrimaryLessor');
-      this.#provenMs = Math.max(this.#provenMs, askedMs);
+      this.#confirmedMs = Math.max(this.#confirmedMs, requestedMs);
       waiter.confirmed();
     };
     this.#member.readIndex({
@@ -73,13 +73,13 @@ export class Leadership {
       leaderConfirmed: confirmed,
       confirmed,
       failed: (error) => {
-        if (this.#waiting.delete(question)) waiter.failed(error === 'stopped' ? error : 'notPrimaryLessor');
+        if (this.#waiting.delete(request)) waiter.failed(error === 'stopped' ? error : 'notPrimaryLessor');
       },
     });
   }
 
   /** This member no longer leads. Its waiters fail now, because a stalled disk would hold up their answers. */
-  ended(): void {
+  stepDown(): void {
     const waiting = [...this.#waiting];
     this.#waiting.clear();
     for (const { waiter } of waiting) waiter.failed('notPrimaryLessor');

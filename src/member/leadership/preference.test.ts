@@ -4,7 +4,7 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemberId } from '../../base/ids.js';
 import { Random } from '../../base/random.js';
-import { afterAttempt, afterElection, decideHandOver, newPreference, waitMsOf } from './preference.js';
+import { afterAttempt, afterElection, decideTransfer, newPreference, waitMsOf } from './preference.js';
 
 const [own, preferred, best] = [1n, 2n, 3n] as [MemberId, MemberId, MemberId];
 const [second, minute, hour] = [1000, 60_000, 3_600_000];
@@ -23,7 +23,7 @@ function transfersOf(untilMs: number, isHealthy: (nowMs: number, ledMs: number) 
       continue;
     }
     const candidates = [{ ...healthy(preferred), isHealthy: isHealthy(nowMs, 0) }];
-    const decision = decideHandOver(preference, { nowMs, candidates, chosenMs: never });
+    const decision = decideTransfer(preference, { nowMs, candidates, manualMoveMs: never });
     preference = decision.preference;
     if (decision.to === undefined) continue;
     transfers.push(nowMs / second);
@@ -66,9 +66,9 @@ test('the wait ends at a day, and a voter that has led for a day starts afresh',
 
 test("the highest priority that is ready wins, but not before the operator's choice has stood for an hour", () => {
   const candidates = [healthy(preferred), healthy(best)];
-  const { preference } = decideHandOver(newPreference(30 * second), { nowMs: 0, candidates, chosenMs: 0 });
+  const { preference } = decideTransfer(newPreference(30 * second), { nowMs: 0, candidates, manualMoveMs: 0 });
   const toAt = (nowMs: number, seen = candidates) =>
-    decideHandOver(preference, { nowMs, candidates: seen, chosenMs: 0 }).to;
+    decideTransfer(preference, { nowMs, candidates: seen, manualMoveMs: 0 }).to;
   deepEqual([toAt(hour - 1), toAt(hour)], [undefined, best]);
   equal(toAt(hour, [healthy(preferred), { ...healthy(best), reachesLearners: false }]), preferred);
 });

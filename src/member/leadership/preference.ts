@@ -10,11 +10,11 @@
  */
 import { type MemberId, noMember } from '../../base/ids.js';
 
-const growth = 4;
+const backoffFactor = 4;
 /** The longest wait, as a multiple of the first. A voter that has led for this long starts afresh. */
-const longestWaits = 2880;
+const waitFactorMax = 2880;
 /** For how long an operator's choice stands, as a multiple of the first wait. */
-const choiceWaits = 120;
+const manualHoldFactor = 120;
 
 export interface Preference {
   readonly firstWaitMs: number;
@@ -39,7 +39,7 @@ export interface Observation {
   readonly nowMs: number;
   readonly candidates: readonly Candidate[];
   /** When `move-leader` made this member the leader of the present term, or `-Infinity`. */
-  readonly chosenMs: number;
+  readonly manualMoveMs: number;
 }
 
 export function newPreference(firstWaitMs: number): Preference {
@@ -49,7 +49,7 @@ export function newPreference(firstWaitMs: number): Preference {
 
 /** For how long a voter must be healthy before it gets the leadership. */
 export const waitMsOf = ({ firstWaitMs, attempts }: Preference, id: MemberId): number =>
-  firstWaitMs * Math.min(growth ** (attempts.get(id) ?? 0), longestWaits);
+  firstWaitMs * Math.min(backoffFactor ** (attempts.get(id) ?? 0), waitFactorMax);
 
 export function afterAttempt(before: Preference, id: MemberId): Preference {
   const attempts = new Map(before.attempts).set(id, (before.attempts.get(id) ?? 0) + 1);
@@ -61,20 +61,20 @@ export function afterElection(before: Preference, leader: Preference['leader']):
   const cleared = { ...before, healthySinceMs: new Map() };
   if (leader.id === last.id) return cleared;
   const attempts = new Map(before.attempts);
-  if (leader.sinceMs - last.sinceMs >= longestWaits * before.firstWaitMs) attempts.delete(last.id);
+  if (leader.sinceMs - last.sinceMs >= waitFactorMax * before.firstWaitMs) attempts.delete(last.id);
   const after = { ...cleared, leader, attempts };
   return leader.priority > last.priority ? afterAttempt(after, leader.id) : after;
 }
 
 /** Returns the voter to which the leadership goes now, if there is one. */
-export function decideHandOver(
+export function decideTransfer(
   before: Preference,
-  { nowMs, candidates, chosenMs }: Observation,
+  { nowMs, candidates, manualMoveMs }: Observation,
 ): { readonly preference: Preference; readonly to: MemberId | undefined } {
   const healthy = candidates.filter(({ isHealthy }) => isHealthy);
   const healthySinceMs = new Map(healthy.map(({ id }) => [id, before.healthySinceMs.get(id) ?? nowMs]));
   const preference = { ...before, healthySinceMs };
-  if (nowMs - chosenMs < choiceWaits * before.firstWaitMs) return { preference, to: undefined };
+  if (nowMs - manualMoveMs < manualHoldFactor * before.firstWaitMs) return { preference, to: undefined };
   const ready = healthy.filter(
     ({ id, reachesLearners }) => reachesLearners && nowMs - (healthySinceMs.get(id) ?? nowMs) >= waitMsOf(before, id),
   );

@@ -15,23 +15,23 @@ import { type MemberOptions, stallElections } from '../config/options.js';
 import type { LogWriter } from '../log/log-writer.js';
 import type { AppendTimes } from '../peers/append-times.js';
 import { backgroundContext } from '../ports/member-api.js';
-import type { Replica } from '../replica/replica.js';
+import type { LocalMember } from '../replica/replica.js';
 import type { StateCommitter } from '../state/state-committer.js';
 import type { LeaderTransfer } from './leader-transfer.js';
 
 /** A successor acknowledges entries in this share of the stall. */
-const promptShare = 1 / 4;
+const latencyShareMax = 1 / 4;
 const warnEveryMs = 60_000;
 /** A large commit of the values takes long on a healthy disk too. */
 const valuesFactor = 2.5;
 
-export interface StalledLeaderParts {
+export interface StalledLeaderDeps {
   readonly member: Pick<
-    Replica,
-    'memberId' | 'isLeader' | 'leaderSinceMs' | 'isHandingOver' | 'committed' | 'isStoreBehind'
+    LocalMember,
+    'memberId' | 'isLeader' | 'leaderSinceMs' | 'isTransferring' | 'committed' | 'isStoreBehind'
   >;
   readonly node: Pick<RawNode, 'status'>;
-  readonly logWriter: Pick<LogWriter, 'waitsSinceMs'>;
+  readonly logWriter: Pick<LogWriter, 'pendingSinceMs'>;
   readonly appendTimes: Pick<AppendTimes, 'latestMs'>;
   readonly committer: Pick<StateCommitter, 'committingSinceMs'>;
   readonly transfer: Pick<LeaderTransfer, 'move'>;
@@ -39,65 +39,65 @@ export interface StalledLeaderParts {
 }
 
 export class StalledLeader {
-  readonly #parts: StalledLeaderParts;
+  readonly #deps: StalledLeaderDeps;
   readonly #times: Pick<MemberOptions, 'electionMs' | 'heartbeatMs'>;
   #tickMs = Number.NEGATIVE_INFINITY;
   #committedAtTick = 0;
-  #handOverMs = Number.NEGATIVE_INFINITY;
+  #transferMs = Number.NEGATIVE_INFINITY;
   #lastSuccessor: MemberId = noMember;
   #warnedMs = Number.NEGATIVE_INFINITY;
 
-  constructor(times: Pick<MemberOptions, 'electionMs' | 'heartbeatMs'>, parts: StalledLeaderParts) {
+  constructor(times: Pick<MemberOptions, 'electionMs' | 'heartbeatMs'>, deps: StalledLeaderDeps) {
     this.#times = times;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   tick(nowMs: number): void {
-    const { member } = this.#parts;
-    if (member.isLeader && !member.isHandingOver) this.#check(nowMs);
+    const { member } = this.#deps;
+    if (member.isLeader && !member.isTransferring) this.#check(nowMs);
     this.#tickMs = nowMs;
     this.#committedAtTick = member.committed;
   }
 
   #check(nowMs: number): void {
-    const { member, logWriter, committer } = this.#parts;
+    const { member, logWriter, committer } = this.#deps;
     const { electionMs, heartbeatMs } = this.#times;
     const limitMs = stallElections * electionMs;
     // A failed transfer holds up all writes for an election timeout.
-    if (nowMs - this.#handOverMs < electionMs + limitMs) return;
+    if (nowMs - this.#transferMs < electionMs + limitMs) return;
     // A late tick may come before the news that a write has ended. Only the time up to the previous one is certain.
     const certainMs = Math.min(nowMs, this.#tickMs + heartbeatMs);
-    const logMs = certainMs - logWriter.waitsSinceMs;
+    const logMs = certainMs - logWriter.pendingSinceMs;
     // Values matter only once writes wait for them. A new leader gets the whole time, because the other members' disks
     // may be no better.
     const valuesMs = member.isStoreBehind ? certainMs - Math.max(committer.committingSinceMs, member.leaderSinceMs) : 0;
-    if (logMs >= limitMs) this.#stalled('log', logMs, nowMs);
-    else if (valuesMs >= valuesFactor * limitMs) this.#stalled('values', valuesMs, nowMs);
+    if (logMs >= limitMs) this.#onStall('log', logMs, nowMs);
+    else if (valuesMs >= valuesFactor * limitMs) this.#onStall('values', valuesMs, nowMs);
   }
 
-  #stalled(writing: 'log' | 'values', stalledMs: number, nowMs: number): void {
-    const { member, node, appendTimes, transfer, log } = this.#parts;
+  #onStall(writing: 'log' | 'values', stalledMs: number, nowMs: number): void {
+    const { member, node, appendTimes, transfer, log } = this.#deps;
     const { progress, configuration } = node.status();
     if (configuration.voters.length < 2) return;
-    const prompt = progress.filter(
+    const responsive = progress.filter(
       ({ id, match, isLearner }) =>
         id !== member.memberId &&
         !isLearner &&
         match >= this.#committedAtTick &&
-        appendTimes.latestMs(id) <= stalledMs * promptShare,
+        appendTimes.latestMs(id) <= stalledMs * latencyShareMax,
     );
     const stored = progress.find(({ id }) => id === member.memberId)?.match ?? 0;
     // This member cannot store a vote.
     const hasQuorum =
-      writing === 'log' ? this.#committedAtTick > stored : prompt.length > configuration.voters.length / 2;
-    const successor = prompt.find(({ id }) => id > this.#lastSuccessor) ?? prompt[0];
+      writing === 'log' ? this.#committedAtTick > stored : responsive.length > configuration.voters.length / 2;
+    const successor = responsive.find(({ id }) => id > this.#lastSuccessor) ?? responsive[0];
     const fields = { 'local-member-id': idToHex(member.memberId), writing, stalled: printDuration(stalledMs) };
     if (successor === undefined || !hasQuorum) {
       if (nowMs - this.#warnedMs < warnEveryMs) return;
       this.#warnedMs = nowMs;
       return log.warn('the disk has stalled, but no other member would lead better', fields);
     }
-    this.#handOverMs = nowMs;
+    this.#transferMs = nowMs;
     this.#lastSuccessor = successor.id;
     const transferee = { 'transferee-member-id': idToHex(successor.id) };
     log.warn('the disk has stalled; transferring leadership', { ...fields, ...transferee });

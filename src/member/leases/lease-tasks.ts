@@ -19,12 +19,12 @@ import type { LeaseStore } from '../../lease/store.js';
 import { errors } from '../../wire/errors.js';
 import { Leadership, type LeadershipMember, type LeadershipTimes } from '../leadership/leadership.js';
 import { backgroundContext, type ProposalWaiter, type ReadWaiter } from '../ports/member-api.js';
-import type { Replica } from '../replica/replica.js';
+import type { LocalMember } from '../replica/replica.js';
 import { PendingRevocations, type UnappliedLog } from './pending-revocations.js';
 
-export interface LeaseTaskParts {
+export interface LeaseTaskDeps {
   readonly guard: Guard;
-  readonly member: LeadershipMember & Pick<Replica, 'memberId' | 'applied' | 'propose' | 'proposeAsLeader'>;
+  readonly member: LeadershipMember & Pick<LocalMember, 'memberId' | 'applied' | 'propose' | 'proposeAsLeader'>;
   readonly raftLog: UnappliedLog;
   readonly log: Logger;
   readonly leases: LeaseStore;
@@ -35,27 +35,27 @@ export interface LeaseTaskParts {
 }
 
 export class LeaseTasks {
-  readonly #parts: LeaseTaskParts;
+  readonly #deps: LeaseTaskDeps;
   readonly leadership: Leadership;
   readonly revocations: PendingRevocations;
   readonly expiry: Expiry;
   readonly #checkpointer: Checkpointer | undefined;
-  #asking = false;
+  #isConfirming = false;
   #isStopped = false;
   /**
    * Number of checkpoint batches proposed since the start, and how many of them are settled, counted from the first. A
    * batch is settled if it was applied, or if it can never be applied any more.
    */
-  #written = 0;
+  #proposed = 0;
   #settled = 0;
   /** Number of expired leases revoked by this member since the start. */
   expired = 0;
 
-  constructor(parts: LeaseTaskParts) {
-    this.#parts = parts;
-    const { member, leases: store, deadlines, times, checkpointMs: intervalMs } = parts;
+  constructor(deps: LeaseTaskDeps) {
+    this.#deps = deps;
+    const { member, leases: store, deadlines, times, checkpointMs: intervalMs } = deps;
     this.leadership = new Leadership(member, times);
-    this.revocations = new PendingRevocations(member, parts.raftLog);
+    this.revocations = new PendingRevocations(member, deps.raftLog);
     this.expiry = new Expiry(deadlines, {
       revoke: (id) => this.#revoke(id),
       keyCountOf: (id) => store.keyCountOf(store.slotOf(id)),
@@ -72,27 +72,27 @@ export class LeaseTasks {
 
   tick(nowMs: number): void {
     this.leadership.tick();
-    const { deadlines, leases } = this.#parts;
+    const { deadlines, leases } = this.#deps;
     if (!deadlines.leading || leases.size === 0) return;
-    if (!this.leadership.isSure) return this.#makeSure(nowMs);
-    this.#act(nowMs);
+    if (!this.leadership.isConfirmed) return this.#confirmAndRun(nowMs);
+    this.#run(nowMs);
   }
 
   /**
    * Whether a checkpoint may still be applied later. If its lease has been renewed by then, the recorded time is wrong.
    */
   get hasPendingCheckpoint(): boolean {
-    return this.#written > this.#settled;
+    return this.#proposed > this.#settled;
   }
 
   /** A shorter lease never gets a checkpoint, so its renewals need not wait for one. */
   isCheckpointed(ttlSeconds: number): boolean {
-    return ttlSeconds * 1000 > this.#parts.checkpointMs;
+    return ttlSeconds * 1000 > this.#deps.checkpointMs;
   }
 
   /** Clears the checkpoint of a renewed lease, which has its full time again. */
-  forgetCheckpoint(id: LeaseId, waiter: Omit<ReadWaiter, 'context'>): void {
-    const before = this.#written;
+  clearCheckpoint(id: LeaseId, waiter: Omit<ReadWaiter, 'context'>): void {
+    const before = this.#proposed;
     this.#proposeCheckpoint([{ id, remainingSeconds: 0 }], {
       applied: () => {
         this.#settle(before);
@@ -107,7 +107,7 @@ export class LeaseTasks {
    * interval records the remaining time again.
    */
   #checkpoint(checkpoints: readonly LeaseCheckpoint[]): void {
-    const number = ++this.#written;
+    const number = ++this.#proposed;
     this.#proposeCheckpoint(checkpoints, { applied: () => this.#settle(number), failed: () => {} });
   }
 
@@ -120,23 +120,23 @@ export class LeaseTasks {
     this.#isStopped = true;
   }
 
-  #act(nowMs: number): void {
+  #run(nowMs: number): void {
     if (this.#isStopped) return;
     this.expiry.tick(nowMs);
     this.#checkpointer?.tick(nowMs);
   }
 
-  #makeSure(nowMs: number): void {
-    if (this.#asking) return;
-    this.#asking = true;
-    this.leadership.whenSure({
+  #confirmAndRun(nowMs: number): void {
+    if (this.#isConfirming) return;
+    this.#isConfirming = true;
+    this.leadership.whenConfirmed({
       confirmed: () => {
-        this.#asking = false;
-        this.#act(nowMs);
+        this.#isConfirming = false;
+        this.#run(nowMs);
       },
       failed: () => {
-        this.#asking = false;
-        const { member, log } = this.#parts;
+        this.#isConfirming = false;
+        const { member, log } = this.#deps;
         log.warn("Ignore the lease revoking request because current member isn't a leader", {
           'local-member-id': member.memberId,
         });
@@ -146,29 +146,29 @@ export class LeaseTasks {
 
   #revoke(id: LeaseId): void {
     // Its ID may have been granted again since that revocation.
-    if (this.revocations.has(id)) return this.expiry.ended();
+    if (this.revocations.has(id)) return this.expiry.revocationDone();
     const bytes = toBinary(LeaseRevokeRequestSchema, create(LeaseRevokeRequestSchema, { ID: id }));
-    this.#parts.member.proposeAsLeader(requestField.leaseRevoke, bytes, {
-      context: { ...backgroundContext, caller: this.#parts.guard.self },
+    this.#deps.member.proposeAsLeader(requestField.leaseRevoke, bytes, {
+      context: { ...backgroundContext, caller: this.#deps.guard.self },
       applied: (outcome) => {
         if (outcome.kind === 'leaseRevoke') this.expired++;
-        else if (outcome.kind === 'refused') this.#logFailure(id, errors[outcome.error].text);
-        this.expiry.ended();
+        else if (outcome.kind === 'rejected') this.#logFailure(id, errors[outcome.error].text);
+        this.expiry.revocationDone();
       },
       failed: (error) => {
         this.#logFailure(id, errors[error].text);
-        this.expiry.ended();
+        this.expiry.revocationDone();
       },
     });
   }
 
   #logFailure(id: LeaseId, error: string): void {
-    this.#parts.log.warn('failed to revoke lease', { 'lease-id': idToHex(id).padStart(16, '0'), error });
+    this.#deps.log.warn('failed to revoke lease', { 'lease-id': idToHex(id).padStart(16, '0'), error });
   }
 
   #proposeCheckpoint(checkpoints: readonly LeaseCheckpoint[], waiter: Omit<ProposalWaiter, 'context'>): void {
     const own = { ...waiter, context: backgroundContext };
-    this.#parts.member.proposeAsLeader(requestField.leaseCheckpoint, encodeCheckpoints(checkpoints), own);
+    this.#deps.member.proposeAsLeader(requestField.leaseCheckpoint, encodeCheckpoints(checkpoints), own);
   }
 }
 

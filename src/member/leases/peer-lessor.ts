@@ -23,7 +23,7 @@ import { decodeGenerated } from '../../wire/messages/generated.js';
 import { readInternalTimeToLive } from '../../wire/messages/lease-time-to-live.js';
 import { decodeLeaseBatch, encodeLeaseBatch, leaseBatchMax, leaseBatchPath } from '../../wire/peer/lease-batch.js';
 import type { MemberApi } from '../ports/member-api.js';
-import type { PeerAnswer, Peers } from '../ports/peers.js';
+import type { PeerResponse, Peers } from '../ports/peers.js';
 
 /** Paths on the peer port, and the content type of their bodies. */
 export const leasesPath = '/leases';
@@ -36,25 +36,25 @@ const pauseMs = 50;
 /** Unlike etcd, we reuse connections, and one that has lost packets stays silent for seconds after the network is back. */
 const overdueMs = 2000;
 /** Limit on the questions in flight, because each is an HTTP request of its own. The others are queued. */
-const askingMax = 256;
+const inFlightMax = 256;
 const batchesMax = 4;
 const ok = 200;
 const notFound = 404;
 
-export interface PeerLessorParts {
+export interface PeerLessorDeps {
   readonly member: Pick<MemberApi, 'leader' | 'memberId' | 'nowMs'>;
-  readonly peers: Pick<Peers, 'ask' | 'supports'>;
+  readonly peers: Pick<Peers, 'request' | 'supports'>;
   readonly taskQueue: TaskQueue;
   readonly requestTimeoutMs: number;
   /** Whether this member leads, and therefore tracks when leases expire. */
-  leadsHere(): boolean;
+  isPrimary(): boolean;
 }
 
 /** A question for the leader. */
 abstract class LeaderRequest<Waiter extends RenewWaiter | TimeToLiveWaiter = RenewWaiter | TimeToLiveWaiter> {
   abstract readonly path: string;
   abstract readonly body: Bytes;
-  askAtMs = 0;
+  retryAtMs = 0;
   isSettled = false;
   readonly #waiter: Waiter;
 
@@ -72,7 +72,7 @@ abstract class LeaderRequest<Waiter extends RenewWaiter | TimeToLiveWaiter = Ren
     return this.#waiter;
   }
 
-  abstract askHere(lessor: LeaderLessor): void;
+  abstract runLocally(lessor: LeaderLessor): void;
   /** Delivers the answer. Returns false if the body does not answer this question. */
   abstract deliver(body: Bytes): boolean;
   abstract noSuchLease(): void;
@@ -81,13 +81,13 @@ abstract class LeaderRequest<Waiter extends RenewWaiter | TimeToLiveWaiter = Ren
 class Renewal extends LeaderRequest<RenewWaiter> {
   readonly path = leasesPath;
   /** The leader could not answer it in a batch. */
-  isAlone = false;
+  skipsBatch = false;
 
   get body(): Bytes {
     return toBinary(LeaseKeepAliveRequestSchema, create(LeaseKeepAliveRequestSchema, { ID: this.id }));
   }
 
-  askHere(lessor: LeaderLessor): void {
+  runLocally(lessor: LeaderLessor): void {
     lessor.renew(this.id, this.settle());
   }
 
@@ -118,20 +118,20 @@ class TimeToLiveRequest extends LeaderRequest<TimeToLiveWaiter> {
     this.body = toBinary(LeaseInternalRequestSchema, create(LeaseInternalRequestSchema, { LeaseTimeToLiveRequest }));
   }
 
-  askHere(lessor: LeaderLessor): void {
+  runLocally(lessor: LeaderLessor): void {
     lessor.timeToLive(this.id, this.withKeys, this.settle());
   }
 
   deliver(body: Bytes): boolean {
-    const answer = readInternalTimeToLive(body);
-    if (answer?.id !== this.id) return false;
-    const { ttlSeconds, grantedSeconds, keys } = answer;
-    this.settle().answered({ ttlSeconds, grantedSeconds, keys });
+    const response = readInternalTimeToLive(body);
+    if (response?.id !== this.id) return false;
+    const { ttlSeconds, grantedSeconds, keys } = response;
+    this.settle().resolved({ ttlSeconds, grantedSeconds, keys });
     return true;
   }
 
   noSuchLease(): void {
-    this.settle().answered(noSuchLease);
+    this.settle().resolved(noSuchLease);
   }
 }
 
@@ -139,135 +139,136 @@ class TimeToLiveRequest extends LeaderRequest<TimeToLiveWaiter> {
 interface Attempt {
   readonly to: MemberId;
   readonly sentMs: number;
-  readonly questions: readonly LeaderRequest[];
+  readonly requests: readonly LeaderRequest[];
 }
 
 export class PeerLessor implements LeaderLessor {
-  readonly #parts: PeerLessorParts;
+  readonly #deps: PeerLessorDeps;
   readonly #retries: Task;
-  #own: LeaderLessor | undefined;
+  #localLessor: LeaderLessor | undefined;
   /** Questions that pause before their next attempt. */
-  #waiting: LeaderRequest[] = [];
+  #delayed: LeaderRequest[] = [];
   /** The requests in flight that have not been repeated. */
-  readonly #asking = new Set<Attempt>();
+  readonly #inFlight = new Set<Attempt>();
   readonly #batches = new Set<Attempt>();
   /** Renewals for the next batch. */
-  readonly #gathered: Renewal[] = [];
+  readonly #nextBatch: Renewal[] = [];
   /** True while more renewals are about to follow. */
-  #isGathering = false;
+  #isBatching = false;
   /** Questions that wait until fewer are in flight, in the order of their arrival. */
   #queued: LeaderRequest[] = [];
 
-  constructor(parts: PeerLessorParts) {
-    this.#parts = parts;
-    this.#retries = parts.taskQueue.start(this.#retry());
+  constructor(deps: PeerLessorDeps) {
+    this.#deps = deps;
+    this.#retries = deps.taskQueue.start(this.#retry());
   }
 
   /** Sets the lessor that answers the questions if this member becomes the leader. */
-  answerHere(lessor: LeaderLessor): void {
-    this.#own = lessor;
+  setLocalLessor(lessor: LeaderLessor): void {
+    this.#localLessor = lessor;
   }
 
   get renewsSingly(): boolean {
-    const { member, peers } = this.#parts;
+    const { member, peers } = this.#deps;
     return member.leader !== member.memberId && !peers.supports(member.leader, 'lease-batches');
   }
 
   renew(id: LeaseId, waiter: RenewWaiter): void {
-    this.#ask(new Renewal(id, this.#untilMs(), waiter));
+    this.#send(new Renewal(id, this.#untilMs(), waiter));
   }
 
   timeToLive(id: LeaseId, withKeys: boolean, waiter: TimeToLiveWaiter): void {
-    this.#ask(new TimeToLiveRequest(id, this.#untilMs(), withKeys, waiter));
+    this.#send(new TimeToLiveRequest(id, this.#untilMs(), withKeys, waiter));
   }
 
   /** Called once per heartbeat interval. It retries too, because long tasks are paused while a snapshot is installed. */
   tick(): void {
-    const { member } = this.#parts;
-    this.#askDue(member.nowMs());
+    const { member } = this.#deps;
+    this.#retryDue(member.nowMs());
     const isObsolete = ({ to, sentMs }: Attempt) => to !== member.leader || member.nowMs() - sentMs >= overdueMs;
-    const obsolete = [...this.#asking, ...this.#batches].filter(isObsolete);
+    const obsolete = [...this.#inFlight, ...this.#batches].filter(isObsolete);
     if (obsolete.length === 0 || member.leader === noMember) return;
-    for (const attempt of obsolete) if (!this.#asking.delete(attempt)) this.#batches.delete(attempt);
-    this.#askAll([...obsolete.flatMap(({ questions }) => questions), ...this.#gathered.splice(0)]);
-    this.#askQueued();
+    for (const attempt of obsolete) if (!this.#inFlight.delete(attempt)) this.#batches.delete(attempt);
+    this.#sendAll([...obsolete.flatMap(({ requests }) => requests), ...this.#nextBatch.splice(0)]);
+    this.#sendQueued();
   }
 
   /** Retries the questions whose pause is over. */
-  #askDue(nowMs: number): void {
-    const due = this.#waiting.filter(({ askAtMs }) => askAtMs <= nowMs);
-    this.#waiting = this.#waiting.filter(({ askAtMs }) => askAtMs > nowMs);
-    this.#askAll(due);
+  #retryDue(nowMs: number): void {
+    const due = this.#delayed.filter(({ retryAtMs }) => retryAtMs <= nowMs);
+    this.#delayed = this.#delayed.filter(({ retryAtMs }) => retryAtMs > nowMs);
+    this.#sendAll(due);
     this.#expireQueued(nowMs);
   }
 
   *#retry(): Slices {
-    for (let restMs = untilWoken; ; ) {
-      const nowMs: number = yield restMs;
-      this.#askDue(nowMs);
-      restMs = (this.#queued[0]?.untilMs ?? untilWoken) - nowMs;
-      for (const { askAtMs } of this.#waiting) restMs = Math.min(restMs, askAtMs - nowMs);
+    for (let sleepMs = untilWoken; ; ) {
+      const nowMs: number = yield sleepMs;
+      this.#retryDue(nowMs);
+      sleepMs = (this.#queued[0]?.untilMs ?? untilWoken) - nowMs;
+      for (const { retryAtMs } of this.#delayed) sleepMs = Math.min(sleepMs, retryAtMs - nowMs);
     }
   }
 
   #untilMs(): number {
-    return this.#parts.member.nowMs() + this.#parts.requestTimeoutMs;
+    return this.#deps.member.nowMs() + this.#deps.requestTimeoutMs;
   }
 
-  #ask(question: LeaderRequest): void {
-    if (question.isSettled) return;
-    const { member, peers, leadsHere } = this.#parts;
+  #send(request: LeaderRequest): void {
+    if (request.isSettled) return;
+    const { member, peers, isPrimary } = this.#deps;
     const { leader, memberId } = member;
-    const leftMs = question.untilMs - member.nowMs();
-    if (leftMs <= 0) return question.settle().failed(leader === noMember ? 'noLeader' : 'timeout');
-    if (leader === memberId && this.#own !== undefined && leadsHere()) return question.askHere(this.#own);
-    if (leader === noMember || leader === memberId) return this.#askLater(question);
-    if (question instanceof Renewal && !question.isAlone && peers.supports(leader, 'lease-batches')) {
-      this.#gathered.push(question);
+    const leftMs = request.untilMs - member.nowMs();
+    if (leftMs <= 0) return request.settle().failed(leader === noMember ? 'noLeader' : 'timeout');
+    if (leader === memberId && this.#localLessor !== undefined && isPrimary())
+      return request.runLocally(this.#localLessor);
+    if (leader === noMember || leader === memberId) return this.#retryLater(request);
+    if (request instanceof Renewal && !request.skipsBatch && peers.supports(leader, 'lease-batches')) {
+      this.#nextBatch.push(request);
       return this.#sendBatches();
     }
-    if (this.#asking.size === askingMax) return this.#queue(question);
-    this.#post(this.#asking, [question], question, (answer, isLatest) => {
-      this.#askQueued();
-      if (question.isSettled) return;
-      if (answer?.status === notFound && text(answer.body).trim() === leaseNotFound) question.noSuchLease();
-      else if ((answer?.status !== ok || !question.deliver(answer.body)) && isLatest) this.#askLater(question);
+    if (this.#inFlight.size === inFlightMax) return this.#queue(request);
+    this.#post(this.#inFlight, [request], request, (response, isLatest) => {
+      this.#sendQueued();
+      if (request.isSettled) return;
+      if (response?.status === notFound && text(response.body).trim() === leaseNotFound) request.noSuchLease();
+      else if ((response?.status !== ok || !request.deliver(response.body)) && isLatest) this.#retryLater(request);
     });
   }
 
-  #askAll(questions: readonly LeaderRequest[]): void {
-    this.#isGathering = true;
-    for (const question of questions) this.#ask(question);
-    this.#isGathering = false;
+  #sendAll(requests: readonly LeaderRequest[]): void {
+    this.#isBatching = true;
+    for (const request of requests) this.#send(request);
+    this.#isBatching = false;
     this.#sendBatches();
   }
 
   #sendBatches(): void {
-    while (!this.#isGathering && this.#gathered.length > 0 && this.#batches.size < batchesMax) {
-      const renewals = this.#gathered.splice(0, leaseBatchMax);
+    while (!this.#isBatching && this.#nextBatch.length > 0 && this.#batches.size < batchesMax) {
+      const renewals = this.#nextBatch.splice(0, leaseBatchMax);
       const body = encodeLeaseBatch(renewals.map(({ id }) => id));
-      this.#post(this.#batches, renewals, { path: leaseBatchPath, body }, (answer, isLatest) => {
+      this.#post(this.#batches, renewals, { path: leaseBatchPath, body }, (response, isLatest) => {
         // Each response lets its client send another renewal.
-        this.#isGathering = true;
-        this.#takeBatch(renewals, answer, isLatest);
+        this.#isBatching = true;
+        this.#onBatchResponse(renewals, response, isLatest);
         // The leader may have changed since these were gathered.
-        this.#askAll(this.#gathered.splice(0));
+        this.#sendAll(this.#nextBatch.splice(0));
       });
     }
   }
 
-  #takeBatch(renewals: readonly Renewal[], answer: PeerAnswer | undefined, isLatest: boolean): void {
-    const decoded = answer?.status === ok ? decodeLeaseBatch(answer.body) : undefined;
+  #onBatchResponse(renewals: readonly Renewal[], response: PeerResponse | undefined, isLatest: boolean): void {
+    const decoded = response?.status === ok ? decodeLeaseBatch(response.body) : undefined;
     const seconds = decoded?.length === renewals.length ? decoded : [];
     for (const [at, renewal] of renewals.entries()) {
       const ttlSeconds = seconds[at];
-      const isAnswered = ttlSeconds !== undefined && ttlSeconds >= 0n;
-      if (renewal.isSettled || !(isAnswered || isLatest)) continue;
-      if (isAnswered) renewal.settle().renewed(Number(ttlSeconds));
-      else if (ttlSeconds === undefined && answer?.status !== notFound) this.#askLater(renewal);
+      const hasResult = ttlSeconds !== undefined && ttlSeconds >= 0n;
+      if (renewal.isSettled || !(hasResult || isLatest)) continue;
+      if (hasResult) renewal.settle().renewed(Number(ttlSeconds));
+      else if (ttlSeconds === undefined && response?.status !== notFound) this.#retryLater(renewal);
       else {
-        renewal.isAlone = true;
-        this.#ask(renewal);
+        renewal.skipsBatch = true;
+        this.#send(renewal);
       }
     }
   }
@@ -275,32 +276,32 @@ export class PeerLessor implements LeaderLessor {
   /** The request counts in `inFlight` until it has ended or is repeated. */
   #post(
     inFlight: Set<Attempt>,
-    questions: readonly LeaderRequest[],
+    requests: readonly LeaderRequest[],
     { path, body }: Pick<LeaderRequest, 'path' | 'body'>,
-    answered: (answer: PeerAnswer | undefined, isLatest: boolean) => void,
+    onResponse: (response: PeerResponse | undefined, isLatest: boolean) => void,
   ): void {
-    const { member, peers } = this.#parts;
-    const leftMs = questions.reduce((latest, { untilMs }) => Math.max(latest, untilMs), 0) - member.nowMs();
+    const { member, peers } = this.#deps;
+    const leftMs = requests.reduce((latest, { untilMs }) => Math.max(latest, untilMs), 0) - member.nowMs();
     const timeoutMs = Math.max(1, leftMs);
-    const attempt = { to: member.leader, sentMs: member.nowMs(), questions };
+    const attempt = { to: member.leader, sentMs: member.nowMs(), requests };
     inFlight.add(attempt);
     const headers = { 'Content-Type': leaseBodyType };
-    peers.ask(attempt.to, { method: 'POST', path, headers, body, timeoutMs }, (answer) => {
+    peers.request(attempt.to, { method: 'POST', path, headers, body, timeoutMs }, (response) => {
       const isLatest = inFlight.delete(attempt);
-      if (isLatest || attempt.to === member.leader) answered(answer, isLatest);
+      if (isLatest || attempt.to === member.leader) onResponse(response, isLatest);
     });
   }
 
-  #queue(question: LeaderRequest): void {
-    this.#queued.push(question);
+  #queue(request: LeaderRequest): void {
+    this.#queued.push(request);
     if (this.#queued.length === 1) this.#retries.wake();
   }
 
-  #askQueued(): void {
-    while (this.#asking.size < askingMax) {
-      const question = this.#queued.shift();
-      if (question === undefined) return;
-      this.#ask(question);
+  #sendQueued(): void {
+    while (this.#inFlight.size < inFlightMax) {
+      const request = this.#queued.shift();
+      if (request === undefined) return;
+      this.#send(request);
     }
   }
 
@@ -310,15 +311,15 @@ export class PeerLessor implements LeaderLessor {
    */
   #expireQueued(nowMs: number): void {
     while (this.#queued[0] !== undefined && this.#queued[0].untilMs <= nowMs) {
-      const question = this.#queued.shift();
-      if (question !== undefined) this.#ask(question);
+      const request = this.#queued.shift();
+      if (request !== undefined) this.#send(request);
     }
   }
 
-  #askLater(question: LeaderRequest): void {
-    const { member } = this.#parts;
-    question.askAtMs = Math.min(member.nowMs() + pauseMs, question.untilMs);
-    this.#waiting.push(question);
+  #retryLater(request: LeaderRequest): void {
+    const { member } = this.#deps;
+    request.retryAtMs = Math.min(member.nowMs() + pauseMs, request.untilMs);
+    this.#delayed.push(request);
     this.#retries.wake();
   }
 }

@@ -11,56 +11,56 @@ import type { LeaseId, MemberId } from '../../base/ids.js';
 import type { Member } from '../../cluster/member.js';
 import { type MarkerStores, memberMarker } from '../../v2/marker-leases.js';
 import { backgroundContext } from '../ports/member-api.js';
-import { askEach, getRequest, type Peers } from '../ports/peers.js';
-import type { Replica } from '../replica/replica.js';
+import { fanOut, getRequest, type Peers } from '../ports/peers.js';
+import type { LocalMember } from '../replica/replica.js';
 
 /** Every release with a v2 store serves this path, and etcd does not. */
-const ownPath = '/quorate/member?seconds=0&minutes=0';
+const quorateOnlyPath = '/quorate/member?seconds=0&minutes=0';
 const retryMs = 1000;
 
-export interface PeerMarkerParts extends MarkerStores {
-  readonly member: Pick<Replica, 'memberId' | 'readIndex' | 'nowMs'>;
-  readonly peers: Pick<Peers, 'activeSinceMs' | 'supports' | 'ask'>;
-  /** Proposes the change, and calls `ended` whatever becomes of it. */
-  change(action: 'grant' | 'revoke', lease: LeaseId, ended: () => void): void;
+export interface PeerMarkerDeps extends MarkerStores {
+  readonly member: Pick<LocalMember, 'memberId' | 'readIndex' | 'nowMs'>;
+  readonly peers: Pick<Peers, 'activeSinceMs' | 'supports' | 'request'>;
+  /** Proposes the change, and calls `done` whatever becomes of it. */
+  change(action: 'grant' | 'revoke', lease: LeaseId, done: () => void): void;
 }
 
 export class PeerMarkers {
-  readonly #parts: PeerMarkerParts;
+  readonly #deps: PeerMarkerDeps;
   #isGranting = false;
   #isProbing = false;
   #probeAtMs = 0;
 
-  constructor(parts: PeerMarkerParts) {
-    this.#parts = parts;
+  constructor(deps: PeerMarkerDeps) {
+    this.#deps = deps;
   }
 
   grant(): void {
     if (this.#isGranting || this.#unmarked().length === 0) return;
     this.#isGranting = true;
-    const ended = () => {
+    const done = () => {
       this.#isGranting = false;
     };
     // To a member that replays an old part of the log, members of etcd look as if they had never published.
-    this.#parts.member.readIndex({
+    this.#deps.member.readIndex({
       context: backgroundContext,
-      confirmed: () => this.#changeAll('grant', this.#unmarked(), ended),
-      failed: ended,
+      confirmed: () => this.#changeAll('grant', this.#unmarked(), done),
+      failed: done,
     });
   }
 
   revoke(): void {
-    const { member, leases, peers } = this.#parts;
+    const { member, leases, peers } = this.#deps;
     if (this.#isProbing || member.nowMs() < this.#probeAtMs) return;
     const suspects = this.#others().filter(({ id }) => this.#mayBeEtcd(id) && leases.has(memberMarker(id)));
     if (suspects.length === 0) return;
     this.#isProbing = true;
-    const isEtcd = ({ id }: Member, answered: (is: boolean) => void) =>
-      peers.ask(id, getRequest(ownPath, retryMs), (answer) => answered(answer?.status === 404));
-    askEach(suspects, isEtcd, (answers) =>
+    const isEtcd = ({ id }: Member, onResult: (is: boolean) => void) =>
+      peers.request(id, getRequest(quorateOnlyPath, retryMs), (response) => onResult(response?.status === 404));
+    fanOut(suspects, isEtcd, (results) =>
       this.#changeAll(
         'revoke',
-        suspects.filter((each) => answers.get(each)),
+        suspects.filter((each) => results.get(each)),
         () => {
           this.#isProbing = false;
           this.#probeAtMs = member.nowMs() + retryMs;
@@ -69,14 +69,14 @@ export class PeerMarkers {
     );
   }
 
-  #changeAll(action: 'grant' | 'revoke', members: readonly Member[], ended: () => void): void {
-    const change = ({ id }: Member, done: (_: undefined) => void) =>
-      this.#parts.change(action, memberMarker(id), () => done(undefined));
-    askEach(members, change, ended);
+  #changeAll(action: 'grant' | 'revoke', members: readonly Member[], done: () => void): void {
+    const change = ({ id }: Member, onResult: (_: undefined) => void) =>
+      this.#deps.change(action, memberMarker(id), () => onResult(undefined));
+    fanOut(members, change, done);
   }
 
   #unmarked(): readonly Member[] {
-    const { leases, peers } = this.#parts;
+    const { leases, peers } = this.#deps;
     return this.#others().filter(({ id, name, clientUrls }) => {
       if (clientUrls.length > 0 || leases.has(memberMarker(id))) return false;
       // A founder has its name from the start, so it looks like a member that has published no client URLs. While it is
@@ -87,12 +87,12 @@ export class PeerMarkers {
 
   /** Old releases announce no features either, and a new connection has yet to announce them. */
   #mayBeEtcd(id: MemberId): boolean {
-    const { peers } = this.#parts;
+    const { peers } = this.#deps;
     return peers.activeSinceMs(id) !== undefined && !peers.supports(id, 'pressure');
   }
 
   #others(): readonly Member[] {
-    const { member, members } = this.#parts;
+    const { member, members } = this.#deps;
     return members.list().filter(({ id }) => id !== member.memberId);
   }
 }

@@ -10,12 +10,12 @@ import type { RaftLog } from '../../raft/raft-log.js';
 import { decodeGenerated } from '../../wire/messages/generated.js';
 import { InternalRaftRequest } from '../../wire/messages/raft-request.js';
 import { type Entry, entryType } from '../../wire/raftpb/types.js';
-import type { Replica } from '../replica/replica.js';
+import type { LocalMember } from '../replica/replica.js';
 
 export type UnappliedLog = Pick<RaftLog, 'committed' | 'slice'>;
 
 export class PendingRevocations {
-  readonly #member: Pick<Replica, 'applied'>;
+  readonly #member: Pick<LocalMember, 'applied'>;
   readonly #log: UnappliedLog;
   readonly #request = new InternalRaftRequest();
   /** The index of each lease's newest revocation, oldest first. */
@@ -23,7 +23,7 @@ export class PendingRevocations {
   /** Committed entries never change, so each is decoded once. */
   #scannedIndex = 0;
 
-  constructor(member: Pick<Replica, 'applied'>, log: UnappliedLog) {
+  constructor(member: Pick<LocalMember, 'applied'>, log: UnappliedLog) {
     this.#member = member;
     this.#log = log;
   }

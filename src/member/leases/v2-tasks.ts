@@ -18,75 +18,75 @@ import { plainV2Request, writeV2Request } from '../../wire/messages/v2-request.j
 import { Writer } from '../../wire/proto/writer.js';
 import { backgroundContext } from '../ports/member-api.js';
 import type { World } from '../ports/world.js';
-import type { Replica } from '../replica/replica.js';
+import type { LocalMember } from '../replica/replica.js';
 import type { ReplicatedState } from '../state/replicated-state.js';
 import { PeerMarkers } from './peer-markers.js';
 
 const expireEveryMs = 500;
 
-export interface V2TaskParts extends Pick<ReplicatedState, 'guard' | 'leases' | 'members' | 'v2'> {
-  readonly member: Pick<Replica, 'memberId' | 'leader' | 'isLeader' | 'propose' | 'readIndex' | 'nowMs'>;
+export interface V2TaskDeps extends Pick<ReplicatedState, 'guard' | 'leases' | 'members' | 'v2'> {
+  readonly member: Pick<LocalMember, 'memberId' | 'leader' | 'isLeader' | 'propose' | 'readIndex' | 'nowMs'>;
   readonly world: Pick<World, 'wallMs' | 'peers'>;
   readonly alarms: Pick<AlarmStore, 'noSpace' | 'corrupt'>;
   readonly log: Logger;
 }
 
 export class V2Tasks {
-  readonly #parts: V2TaskParts;
+  readonly #deps: V2TaskDeps;
   /** `--enable-v2`. */
   readonly #serves: boolean;
-  readonly #others: PeerMarkers;
-  #asking = false;
+  readonly #peerMarkers: PeerMarkers;
+  #isProposing = false;
   #expireAtMs = 0;
   /** Whether the v2 API requires a login while the v3 API does not, as of the last tick. */
   hasOnlyV2Auth = false;
 
-  constructor(parts: V2TaskParts, serves: boolean) {
-    this.#parts = parts;
+  constructor(deps: V2TaskDeps, serves: boolean) {
+    this.#deps = deps;
     this.#serves = serves;
-    this.#others = new PeerMarkers({
-      member: parts.member,
-      members: parts.members,
-      leases: parts.leases,
-      peers: parts.world.peers,
-      change: (action, lease, ended) => this.#propose(...leaseRequest(action, lease), ended),
+    this.#peerMarkers = new PeerMarkers({
+      member: deps.member,
+      members: deps.members,
+      leases: deps.leases,
+      peers: deps.world.peers,
+      change: (action, lease, done) => this.#propose(...leaseRequest(action, lease), done),
     });
   }
 
   tick(nowMs: number): void {
-    const { member } = this.#parts;
+    const { member } = this.#deps;
     this.#checkAuth();
-    this.markOthers();
-    if (member.leader === noMember || this.#asking) return;
-    this.#keep();
+    this.updatePeerMarkers();
+    if (member.leader === noMember || this.#isProposing) return;
+    this.#updateMarker();
     if (member.isLeader && nowMs >= this.#expireAtMs) this.#expire(nowMs);
   }
 
   /** Also called when a member is added, because it may publish before the next tick. */
-  markOthers(): void {
-    const { member, alarms, v2 } = this.#parts;
+  updatePeerMarkers(): void {
+    const { member, alarms, v2 } = this.#deps;
     // Requests that an alarm refuses would only fill the log.
-    if (member.leader === noMember || alarms.corrupt || !this.#isWanted) return;
-    this.#others.revoke();
-    if (!alarms.noSpace && v2.state !== 'lost') this.#others.grant();
+    if (member.leader === noMember || alarms.corrupt || !this.#isStoreUsed) return;
+    this.#peerMarkers.revoke();
+    if (!alarms.noSpace && v2.state !== 'lost') this.#peerMarkers.grant();
   }
 
   /** Whether this member has said that it keeps the store, or has nothing to say. */
   get isSettled(): boolean {
-    const { leases, v2, member } = this.#parts;
-    return !this.#isWanted || v2.state === 'lost' || leases.has(memberMarker(member.memberId));
+    const { leases, v2, member } = this.#deps;
+    return !this.#isStoreUsed || v2.state === 'lost' || leases.has(memberMarker(member.memberId));
   }
 
   /** All members keep the store as soon as one of them does. */
-  get #isWanted(): boolean {
-    const { leases, members } = this.#parts;
+  get #isStoreUsed(): boolean {
+    const { leases, members } = this.#deps;
     return this.#serves || leases.has(storeLease) || members.list().some(({ id }) => leases.has(memberMarker(id)));
   }
 
   #checkAuth(): void {
-    const { v2, guard, log } = this.#parts;
+    const { v2, guard, log } = this.#deps;
     const hasWarned = this.hasOnlyV2Auth;
-    this.hasOnlyV2Auth = isAuthEnabled(v2) && guard.isOpen;
+    this.hasOnlyV2Auth = isAuthEnabled(v2) && guard.allowsAll;
     if (!this.hasOnlyV2Auth || hasWarned) return;
     log.warn(
       'only the v2 API has authentication, so any client can read its keys and password hashes in a v3 snapshot',
@@ -96,43 +96,43 @@ export class V2Tasks {
     );
   }
 
-  #keep(): void {
-    const { leases, v2, member, log } = this.#parts;
-    if (!this.#isWanted) return;
+  #updateMarker(): void {
+    const { leases, v2, member, log } = this.#deps;
+    if (!this.#isStoreUsed) return;
     const own = memberMarker(member.memberId);
     if (v2.state === 'lost') {
       if (!leases.has(own)) return;
       log.error('this member got its data from one without the v2 store', { 'what-to-do': 'see docs/reference/v2.md' });
-      return this.#ask(...leaseRequest('revoke', own));
+      return this.#proposeOne(...leaseRequest('revoke', own));
     }
-    if (!leases.has(own)) this.#ask(...leaseRequest('grant', own));
-    else if (!leases.has(storeLease) && withoutStore(this.#parts).length === 0)
-      this.#ask(...leaseRequest('grant', storeLease));
+    if (!leases.has(own)) this.#proposeOne(...leaseRequest('grant', own));
+    else if (!leases.has(storeLease) && withoutStore(this.#deps).length === 0)
+      this.#proposeOne(...leaseRequest('grant', storeLease));
   }
 
   #expire(nowMs: number): void {
-    const { v2, world } = this.#parts;
+    const { v2, world } = this.#deps;
     const wallMs = world.wallMs();
-    if (v2.state !== 'open' || v2.nextExpiryMs > wallMs || withoutStore(this.#parts).length > 0) return;
+    if (v2.state !== 'open' || v2.nextExpiryMs > wallMs || withoutStore(this.#deps).length > 0) return;
     this.#expireAtMs = nowMs + expireEveryMs;
     const writer = new Writer();
     const request = { ...plainV2Request, method: 'SYNC', time: BigInt(wallMs) * 1_000_000n };
     writeV2Request(writer, request);
-    this.#ask(requestField.v2, writer.copy());
+    this.#proposeOne(requestField.v2, writer.copy());
   }
 
   /** If it fails, the next tick tries again. */
-  #ask(field: RequestField, bytes: Bytes): void {
-    this.#asking = true;
+  #proposeOne(field: RequestField, bytes: Bytes): void {
+    this.#isProposing = true;
     this.#propose(field, bytes, () => {
-      this.#asking = false;
+      this.#isProposing = false;
     });
   }
 
-  #propose(field: RequestField, bytes: Bytes, ended: () => void): void {
-    const { member, guard } = this.#parts;
+  #propose(field: RequestField, bytes: Bytes, done: () => void): void {
+    const { member, guard } = this.#deps;
     const context = { ...backgroundContext, caller: guard.self };
-    member.propose(field, bytes, 0, bytes.length, { context, applied: ended, failed: ended });
+    member.propose(field, bytes, 0, bytes.length, { context, applied: done, failed: done });
   }
 }
 

@@ -20,7 +20,7 @@ export interface LifecycleLink {
   report(event: LifecycleEvent): void;
 }
 
-export class Boundary {
+export class ErrorBoundary {
   /** Called in order when the server halts. The member abandons its work, and requests in flight are refused. */
   readonly listeners = new Set<() => void>();
   readonly #mode: Mode;
@@ -32,10 +32,10 @@ export class Boundary {
     this.#link = link;
   }
 
-  /** Returns undefined if the server has halted, before `act` or in it. */
-  run<Result>(act: () => Result): Result | undefined {
+  /** Returns undefined if the server has halted, before `action` or in it. */
+  run<Result>(action: () => Result): Result | undefined {
     try {
-      if (this.#mode.current !== 'halted') return act();
+      if (this.#mode.current !== 'halted') return action();
     } catch (cause) {
       this.caught(cause);
     }

@@ -1,18 +1,18 @@
 /** A dump reads all values, and so may find damage. Its reader must then fail, and not take what it has for the whole. */
 import { noBytes } from '../../base/bytes.js';
 import type { DatabaseDump } from '../ports/database-dump.js';
-import type { Boundary } from './boundary.js';
+import type { ErrorBoundary } from './boundary.js';
 
-export function guardedDump(dump: DatabaseDump, boundary: Boundary): DatabaseDump {
-  let lost = () => {};
+export function guardedDump(dump: DatabaseDump, boundary: ErrorBoundary): DatabaseDump {
+  let onLost = () => {};
   let isLost = false;
-  const guarded = <T>(read: () => T, otherwise: T): T => {
+  const guarded = <T>(read: () => T, fallback: T): T => {
     const result = boundary.run(() => ({ value: read() }));
     if (result !== undefined) return result.value;
     const isFirst = !isLost;
     isLost = true;
-    if (isFirst) lost();
-    return otherwise;
+    if (isFirst) onLost();
+    return fallback;
   };
   const { index, term, revision, confState } = dump;
   return {
@@ -27,7 +27,7 @@ export function guardedDump(dump: DatabaseDump, boundary: Boundary): DatabaseDum
     plan: (bytes) => guarded(() => dump.plan(bytes), false),
     next: (bytes) => guarded(() => dump.next(bytes), noBytes),
     whenLost(listener) {
-      lost = listener;
+      onLost = listener;
       dump.whenLost(listener);
     },
     close: () => dump.close(),

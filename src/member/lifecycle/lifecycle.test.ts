@@ -1,16 +1,22 @@
 // Proves: files are rebuilt only after damage is proven, and no verdict outlasts the evidence against it.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { markIn } from '../damage/history.js';
+import { parseHistoryMark } from '../damage/history.js';
 import type { Damage } from '../damage/status.js';
-import { type Facts, firstTransition, type LifecycleEvent, type Recorded, transition } from './lifecycle.js';
+import {
+  firstTransition,
+  type LifecycleEvent,
+  type LifecycleInputs,
+  type RecordedState,
+  transition,
+} from './lifecycle.js';
 
 const damage: Damage = { cause: 'values', path: 'file', error: 'wrong bytes' };
 const readError: Damage = { ...damage, error: 'EIO', isReadError: true };
-const conflict = { error: 'another entry', mark: markIn({}) };
+const conflict = { error: 'another entry', mark: parseHistoryMark({}) };
 
-function started(recorded: Partial<Recorded> = {}, given: Partial<Facts> = {}) {
-  const facts = { nowMs: 0, electionMs: 1000, isEnabled: true, knowsPeers: true, ...given };
+function started(recorded: Partial<RecordedState> = {}, overrides: Partial<LifecycleInputs> = {}) {
+  const facts = { nowMs: 0, electionMs: 1000, isEnabled: true, knowsPeers: true, ...overrides };
   let [now] = firstTransition({ damage: undefined, conflict: undefined, isForced: false, ...recorded }, facts);
   const after = (event: LifecycleEvent, ms = 0) => {
     facts.nowMs += ms;
@@ -51,12 +57,12 @@ test('servers that keep reading the same wrong bytes prove them, but failed read
 test('a member that finds no help looks at its files again, and serves on them if it can', () => {
   const { after, finds } = started({ damage });
   finds(damage, damage, damage);
-  equal(after({ kind: 'unhelped' }), 'rebuilding');
-  equal(after({ kind: 'unhelped' }, 5000), 'halted');
+  equal(after({ kind: 'repairBlocked' }), 'rebuilding');
+  equal(after({ kind: 'repairBlocked' }, 5000), 'halted');
   equal(finds(damage), 'starting');
   equal(after({ kind: 'published' }), 'serving');
   equal(after({ kind: 'tick' }, 60_000), 'serving');
-  equal(after({ kind: 'spared' }), 'halted');
+  equal(after({ kind: 'safeToHalt' }), 'halted');
 });
 
 test('a member whose hash differed is compared again before it serves', () => {
@@ -78,8 +84,8 @@ test('a conflict outlasts a restart, until a leader or a person ends it', () => 
 });
 
 test('data is set aside only if the flags allow it, and only before the process has served', () => {
-  const removed = { kind: 'end', ending: { why: 'removed' } } as const;
-  const ofAnother = { kind: 'logOfAnother', cause: 'another log' } as const;
+  const removed = { kind: 'end', reason: { kind: 'removed' } } as const;
+  const ofAnother = { kind: 'foreignLog', cause: 'another log' } as const;
   equal(started().after(removed), 'stopping');
   equal(started().after(ofAnother), 'stopping');
   equal(started({}, { replaces: 'lost' }).after(removed), 'stopping');
@@ -106,10 +112,10 @@ test('a member that may replace itself asks for its promotion, unless it is a re
 });
 
 test('a member that is being replaced starts again, unless it is asked to stop', () => {
-  const removed = { kind: 'end', ending: { why: 'removed' } } as const;
+  const removed = { kind: 'end', reason: { kind: 'removed' } } as const;
   for (const [last, state] of [
     [{ kind: 'quarantined' }, 'starting'],
-    [{ kind: 'end', ending: { why: 'asked' } }, 'stopping'],
+    [{ kind: 'end', reason: { kind: 'requested' } }, 'stopping'],
   ] as const) {
     const { after } = started({}, { replaces: 'lostOrRemoved' });
     for (const event of [removed, removed, { kind: 'conflict', conflict }] as const) equal(after(event), 'replacing');

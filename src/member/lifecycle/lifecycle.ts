@@ -19,7 +19,7 @@
  *
  *         starting --- removed, or the empty log of another ID ---> replacing --- quarantined ---> starting
  *
- * Invariant: files are changed only in `rebuilding`, which is reached through `halted`, and in `replacing`, which is
+ * Invariant: files are changed only in `toRebuilding`, which is reached through `halted`, and in `replacing`, which is
  * reached only before the process has served.
  */
 
@@ -40,30 +40,30 @@ const deferralMs = 15_000;
 const deferralMsMax = 600_000;
 
 /** Damage that a server has reported, but that the files did not show. */
-interface Unproven {
+interface UnprovenDamage {
   readonly error: string;
   readonly times: number;
   readonly atMs: number;
 }
 
-interface Running {
+interface RunningState {
   /** Proven damage in a part that no request has needed. It is repaired once the others can do without this member. */
   readonly latent?: { readonly damage: Damage; readonly deferrals: number; readonly notBeforeMs: number } | undefined;
-  readonly unproven?: Unproven | undefined;
+  readonly unproven?: UnprovenDamage | undefined;
 }
 
-interface Starting extends Running {
+interface StartingState extends RunningState {
   readonly state: 'starting';
   readonly isPublished?: boolean;
   /** Its hash differed before the restart. It neither votes nor serves until it has been compared again. */
   readonly isSuspect?: boolean;
 }
 
-interface Serving extends Running {
+interface ServingState extends RunningState {
   readonly state: 'serving';
 }
 
-interface Damaged {
+interface DamagedState {
   readonly damage: Damage;
   /** False if a server has failed to start on these files. */
   readonly mayOpen: boolean;
@@ -74,36 +74,36 @@ interface Damaged {
 }
 
 /** No server runs, and the files are read again. */
-interface Halted extends Damaged {
+interface HaltedState extends DamagedState {
   readonly state: 'halted';
-  readonly unproven: Unproven | undefined;
+  readonly unproven: UnprovenDamage | undefined;
   /** What the last reads in a row have found. */
   readonly proof?: { readonly cause: Damage['cause']; readonly reads: number; readonly sinceMs: number };
   /** Undefined while the files are being read. */
   readonly due?: { readonly step: 'examine' | 'open'; readonly atMs: number } | undefined;
 }
 
-interface Rebuilding extends Damaged {
+interface RebuildingState extends DamagedState {
   readonly state: 'rebuilding';
   readonly retryAtMs: number;
 }
 
 export type Lifecycle =
-  | Starting
-  | Serving
-  | Halted
-  | Rebuilding
+  | StartingState
+  | ServingState
+  | HaltedState
+  | RebuildingState
   /** Halted until a person decides, because its committed history contradicts a peer's. */
   | { readonly state: 'diverged'; readonly conflict: Conflict }
   | { readonly state: 'replacing' }
   | { readonly state: 'stopping' };
 
-export type Ending =
-  | { readonly why: 'asked' | 'removed' }
-  | { readonly why: 'failed'; readonly cause: unknown }
-  | { readonly why: 'diskFull'; readonly path: string }
-  | { readonly why: 'damaged'; readonly damage: Damage }
-  | { readonly why: 'diverged'; readonly conflict: Conflict };
+export type StopReason =
+  | { readonly kind: 'requested' | 'removed' }
+  | { readonly kind: 'failed'; readonly cause: unknown }
+  | { readonly kind: 'diskFull'; readonly path: string }
+  | { readonly kind: 'damaged'; readonly damage: Damage }
+  | { readonly kind: 'diverged'; readonly conflict: Conflict };
 
 export type LifecycleEvent =
   | { readonly kind: 'tick' }
@@ -114,7 +114,7 @@ export type LifecycleEvent =
   /** The scrub has proven damage that the server has not run into. */
   | { readonly kind: 'scrubbed'; readonly damage: Damage }
   /** The others can do without this member while it repairs itself. */
-  | { readonly kind: 'spared' }
+  | { readonly kind: 'safeToHalt' }
   /** The member waits for space on the disk of `path`, and the others can do without it. */
   | { readonly kind: 'diskFull'; readonly path: string }
   | { readonly kind: 'hashMatched' }
@@ -122,13 +122,13 @@ export type LifecycleEvent =
   | { readonly kind: 'entriesLost'; readonly damage: Damage }
   | { readonly kind: 'examined'; readonly damage: Damage | undefined }
   /** `disproven`: just before they would have been replaced, the files could be read again. */
-  | { readonly kind: 'rebuilt' | 'disproven' | 'unhelped' }
+  | { readonly kind: 'rebuilt' | 'disproven' | 'repairBlocked' }
   | { readonly kind: 'conflict'; readonly conflict: Conflict }
   | { readonly kind: 'historyConfirmed' }
   /** The server could not be started, because its empty log was created for another member. */
-  | { readonly kind: 'logOfAnother'; readonly cause: unknown }
+  | { readonly kind: 'foreignLog'; readonly cause: unknown }
   | { readonly kind: 'quarantined' }
-  | { readonly kind: 'end'; readonly ending: Ending };
+  | { readonly kind: 'end'; readonly reason: StopReason };
 
 export type Effect =
   /** Starts a server on the files. It loads their last commit, and applies the log after it. */
@@ -141,7 +141,7 @@ export type Effect =
   | { readonly do: 'close' }
   /** Reads the files past the cache. */
   | { readonly do: 'examine'; readonly damage: Damage }
-  | { readonly do: 'askToBeSpared' }
+  | { readonly do: 'checkSafeToHalt' }
   /** Lets a suspect vote again. */
   | { readonly do: 'vote' }
   | { readonly do: 'abstain'; readonly damage: Damage }
@@ -149,14 +149,14 @@ export type Effect =
   | { readonly do: 'rebuild'; readonly damage: Damage }
   /** Records the conflict, raises CORRUPT, and keeps comparing histories. */
   | { readonly do: 'alarm'; readonly conflict: Conflict }
-  | { readonly do: 'forgetConflict' }
+  | { readonly do: 'clearConflict' }
   /** Sets the log and the values aside. */
   | { readonly do: 'quarantine'; readonly wasRemoved: boolean }
   /** Makes this member a voter if it is a learner. */
   | { readonly do: 'promote' }
-  | { readonly do: 'stop'; readonly ending: Ending };
+  | { readonly do: 'stop'; readonly reason: StopReason };
 
-export interface Facts {
+export interface LifecycleInputs {
   readonly nowMs: number;
   readonly electionMs: number;
   /** `--auto-repair`, for a member with a data directory. */
@@ -174,7 +174,7 @@ export interface Facts {
 export type Transition = readonly [next: Lifecycle, ...effects: Effect[]];
 
 /** What an earlier process has left unresolved. */
-export interface Recorded {
+export interface RecordedState {
   readonly damage: Damage | undefined;
   readonly conflict: Conflict | undefined;
   /** `--force-new-cluster`: a person has chosen this member's history. */
@@ -185,165 +185,169 @@ const open = { do: 'open' } as const;
 const halt = { do: 'halt' } as const;
 const close = { do: 'close' } as const;
 
-const canRepair = ({ isEnabled, knowsPeers }: Facts): boolean => isEnabled && knowsPeers;
-const pauseMsOf = ({ electionMs }: Facts): number => Math.min(electionMs, 1000);
-const stopping = (ending: Ending, ...first: Effect[]): Transition => [
+const canRepair = ({ isEnabled, knowsPeers }: LifecycleInputs): boolean => isEnabled && knowsPeers;
+const pauseMsOf = ({ electionMs }: LifecycleInputs): number => Math.min(electionMs, 1000);
+const toStopping = (reason: StopReason, ...first: Effect[]): Transition => [
   { state: 'stopping' },
   ...first,
-  { do: 'stop', ending },
+  { do: 'stop', reason },
 ];
 
 /** No recorded verdict is trusted. It only says what to check first. */
-export function firstTransition({ damage, conflict, isForced }: Recorded, facts: Facts): Transition {
-  if (conflict !== undefined && !isForced) return diverging(conflict, facts);
-  if (damage === undefined || !canRepair(facts)) return [{ state: 'starting' }, open];
+export function firstTransition({ damage, conflict, isForced }: RecordedState, inputs: LifecycleInputs): Transition {
+  if (conflict !== undefined && !isForced) return toDiverged(conflict, inputs);
+  if (damage === undefined || !canRepair(inputs)) return [{ state: 'starting' }, open];
   if (damage.cause === 'hash') return [{ state: 'starting', isSuspect: true }, open];
-  return halting({ damage, mayOpen: true, unproven: undefined });
+  return toHalted({ damage, mayOpen: true, unproven: undefined });
 }
 
-export function transition(now: Lifecycle, event: LifecycleEvent, facts: Facts): Transition {
-  if (now.state === 'starting' && isReplaced(now, event, facts))
+export function transition(from: Lifecycle, event: LifecycleEvent, inputs: LifecycleInputs): Transition {
+  if (from.state === 'starting' && isReplaced(from, event, inputs))
     return [{ state: 'replacing' }, halt, close, { do: 'quarantine', wasRemoved: event.kind === 'end' }];
-  if (now.state !== 'stopping' && now.state !== 'replacing') {
-    if (event.kind === 'end') return stopping(event.ending);
-    if (event.kind === 'logOfAnother') return stopping({ why: 'failed', cause: event.cause });
-    if (event.kind === 'conflict' && now.state !== 'diverged') return diverging(event.conflict, facts);
+  if (from.state !== 'stopping' && from.state !== 'replacing') {
+    if (event.kind === 'end') return toStopping(event.reason);
+    if (event.kind === 'foreignLog') return toStopping({ kind: 'failed', cause: event.cause });
+    if (event.kind === 'conflict' && from.state !== 'diverged') return toDiverged(event.conflict, inputs);
   }
-  switch (now.state) {
+  switch (from.state) {
     case 'starting':
-      return whileRunning(now, event, facts) ?? whileStarting(now, event, facts);
+      return whileRunning(from, event, inputs) ?? whileStarting(from, event, inputs);
     case 'serving':
-      return whileRunning(now, event, facts) ?? whileServing(now, event, facts);
+      return whileRunning(from, event, inputs) ?? whileServing(from, event, inputs);
     case 'halted':
-      return whileHalted(now, event, facts);
+      return whileHalted(from, event, inputs);
     case 'rebuilding':
-      return whileRebuilding(now, event, facts);
+      return whileRebuilding(from, event, inputs);
     case 'diverged':
-      return event.kind === 'historyConfirmed' ? [{ state: 'starting' }, close, { do: 'forgetConflict' }, open] : [now];
+      return event.kind === 'historyConfirmed' ? [{ state: 'starting' }, close, { do: 'clearConflict' }, open] : [from];
     case 'replacing':
-      return whileReplacing(now, event);
+      return whileReplacing(from, event);
     case 'stopping':
-      return [now];
+      return [from];
   }
 }
 
 /** A member that is removed while it serves just stops, because the operator wants it gone. */
-function isReplaced(now: Starting, event: LifecycleEvent, { replaces, hasServed }: Facts): boolean {
-  if (replaces === undefined || hasServed === true || now.isPublished === true) return false;
-  if (event.kind === 'end') return event.ending.why === 'removed' && replaces === 'lostOrRemoved';
-  return event.kind === 'logOfAnother';
+function isReplaced(from: StartingState, event: LifecycleEvent, { replaces, hasServed }: LifecycleInputs): boolean {
+  if (replaces === undefined || hasServed === true || from.isPublished === true) return false;
+  if (event.kind === 'end') return event.reason.kind === 'removed' && replaces === 'lostOrRemoved';
+  return event.kind === 'foreignLog';
 }
 
-function whileReplacing(now: Lifecycle, event: LifecycleEvent): Transition {
+function whileReplacing(from: Lifecycle, event: LifecycleEvent): Transition {
   if (event.kind === 'quarantined') return [{ state: 'starting' }, open];
-  return event.kind === 'end' && event.ending.why !== 'removed' ? stopping(event.ending) : [now];
+  return event.kind === 'end' && event.reason.kind !== 'removed' ? toStopping(event.reason) : [from];
 }
 
-function diverging(conflict: Conflict, { knowsPeers }: Facts): Transition {
-  if (!knowsPeers) return stopping({ why: 'diverged', conflict }, halt, close);
+function toDiverged(conflict: Conflict, { knowsPeers }: LifecycleInputs): Transition {
+  if (!knowsPeers) return toStopping({ kind: 'diverged', conflict }, halt, close);
   return [{ state: 'diverged', conflict }, halt, close, { do: 'alarm', conflict }];
 }
 
-function halting(halted: Omit<Halted, 'state' | 'retries'>): Transition {
+function toHalted(halted: Omit<HaltedState, 'state' | 'retries'>): Transition {
   return [{ state: 'halted', retries: 0, ...halted }, halt, close, { do: 'examine', damage: halted.damage }];
 }
 
-function whileRunning(now: Starting | Serving, event: LifecycleEvent, facts: Facts): Transition | undefined {
+function whileRunning(
+  from: StartingState | ServingState,
+  event: LifecycleEvent,
+  inputs: LifecycleInputs,
+): Transition | undefined {
   if (event.kind === 'damaged' || event.kind === 'openFailed') {
     const { damage } = event;
     // A member without peers cannot be repaired, but it can outlast a failed read.
-    const goesOn = canRepair(facts) || (facts.isEnabled && damage.isReadError === true);
-    if (!goesOn) return stopping({ why: 'damaged', damage }, halt, close);
+    const canRecover = canRepair(inputs) || (inputs.isEnabled && damage.isReadError === true);
+    if (!canRecover) return toStopping({ kind: 'damaged', damage }, halt, close);
     // A failed read must not clear a suspicion.
-    const cause = now.state === 'starting' && now.isSuspect === true ? 'hash' : damage.cause;
-    return halting({ damage: { ...damage, cause }, mayOpen: event.kind === 'damaged', unproven: now.unproven });
+    const cause = from.state === 'starting' && from.isSuspect === true ? 'hash' : damage.cause;
+    return toHalted({ damage: { ...damage, cause }, mayOpen: event.kind === 'damaged', unproven: from.unproven });
   }
   // An orderly stop would have to write.
-  if (event.kind === 'diskFull') return stopping({ why: 'diskFull', path: event.path }, halt);
-  if (event.kind === 'scrubbed' && canRepair(facts))
-    return [{ ...now, latent: { deferrals: 0, notBeforeMs: 0, ...now.latent, damage: event.damage } }];
-  if (event.kind !== 'entriesLost' || !canRepair(facts)) return undefined;
+  if (event.kind === 'diskFull') return toStopping({ kind: 'diskFull', path: event.path }, halt);
+  if (event.kind === 'scrubbed' && canRepair(inputs))
+    return [{ ...from, latent: { deferrals: 0, notBeforeMs: 0, ...from.latent, damage: event.damage } }];
+  if (event.kind !== 'entriesLost' || !canRepair(inputs)) return undefined;
   const abstain = { do: 'abstain', damage: event.damage } as const;
   // Only an entry that is proposed after the loss can end the abstention.
-  if (now.state === 'starting' && now.isPublished !== true) return [now, abstain];
-  return [{ state: 'starting', latent: now.latent }, halt, abstain, close, open];
+  if (from.state === 'starting' && from.isPublished !== true) return [from, abstain];
+  return [{ state: 'starting', latent: from.latent }, halt, abstain, close, open];
 }
 
-function whileStarting(now: Starting, { kind }: LifecycleEvent, facts: Facts): Transition {
-  const { replaces, hasServed, readReplica } = facts;
-  const isPublished = now.isPublished === true || kind === 'published';
-  if (now.isSuspect === true && kind !== 'hashMatched') return [{ ...now, isPublished }];
-  if (!isPublished) return now.isSuspect === true ? [{ ...now, isSuspect: false }, { do: 'vote' }] : [now];
+function whileStarting(from: StartingState, { kind }: LifecycleEvent, inputs: LifecycleInputs): Transition {
+  const { replaces, hasServed, readReplica } = inputs;
+  const isPublished = from.isPublished === true || kind === 'published';
+  if (from.isSuspect === true && kind !== 'hashMatched') return [{ ...from, isPublished }];
+  if (!isPublished) return from.isSuspect === true ? [{ ...from, isSuspect: false }, { do: 'vote' }] : [from];
   const promote =
     replaces !== undefined && hasServed !== true && readReplica !== true ? [{ do: 'promote' } as const] : [];
-  return [{ state: 'serving', latent: now.latent, unproven: now.unproven }, { do: 'serve' }, ...promote];
+  return [{ state: 'serving', latent: from.latent, unproven: from.unproven }, { do: 'serve' }, ...promote];
 }
 
-function whileServing(now: Serving, { kind }: LifecycleEvent, facts: Facts): Transition {
-  const { damage, deferrals, notBeforeMs = 0 } = now.latent ?? {};
-  if (damage === undefined || facts.nowMs < notBeforeMs || !canRepair(facts)) return [now];
-  if (kind === 'tick') return [now, { do: 'askToBeSpared' }];
-  if (kind !== 'spared') return [now];
+function whileServing(from: ServingState, { kind }: LifecycleEvent, inputs: LifecycleInputs): Transition {
+  const { damage, deferrals, notBeforeMs = 0 } = from.latent ?? {};
+  if (damage === undefined || inputs.nowMs < notBeforeMs || !canRepair(inputs)) return [from];
+  if (kind === 'tick') return [from, { do: 'checkSafeToHalt' }];
+  if (kind !== 'safeToHalt') return [from];
   // The reads so far were made while the member served.
-  const proof = { cause: damage.cause, reads: proofReads - 1, sinceMs: facts.nowMs };
-  return halting({ damage, mayOpen: true, unproven: now.unproven, proof, deferrals });
+  const proof = { cause: damage.cause, reads: proofReads - 1, sinceMs: inputs.nowMs };
+  return toHalted({ damage, mayOpen: true, unproven: from.unproven, proof, deferrals });
 }
 
-function whileHalted(now: Halted, event: LifecycleEvent, facts: Facts): Transition {
+function whileHalted(from: HaltedState, event: LifecycleEvent, inputs: LifecycleInputs): Transition {
   if (event.kind === 'examined')
-    return event.damage === undefined ? foundIntact(now, facts) : foundDamaged(now, event.damage, facts);
-  const { due, damage, unproven } = now;
-  if (event.kind !== 'tick' || due === undefined || facts.nowMs < due.atMs) return [now];
+    return event.damage === undefined ? foundIntact(from, inputs) : foundDamaged(from, event.damage, inputs);
+  const { due, damage, unproven } = from;
+  if (event.kind !== 'tick' || due === undefined || inputs.nowMs < due.atMs) return [from];
   if (due.step === 'open') return [{ state: 'starting', unproven }, close, open];
   return [
-    { ...now, due: undefined },
+    { ...from, due: undefined },
     { do: 'examine', damage },
   ];
 }
 
-function foundIntact(now: Halted, facts: Facts): Transition {
-  const { damage, unproven: before } = now;
-  const { nowMs } = facts;
+function foundIntact(from: HaltedState, inputs: LifecycleInputs): Transition {
+  const { damage, unproven: before } = from;
+  const { nowMs } = inputs;
   // No checksum shows this. Independent witnesses have proven it twice.
-  if (damage.cause === 'hash') return rebuilding(now, facts);
+  if (damage.cause === 'hash') return toRebuilding(from, inputs);
   const times = before?.error === damage.error && nowMs - before.atMs < repeatWindowMs ? before.times + 1 : 1;
   // One server after the other has read the same wrong bytes, in a place that the examination does not cover.
-  if (times >= proofReads && damage.isReadError !== true) return rebuilding(now, facts);
-  const atMs = nowMs + Math.min((times - 1) * pauseMsOf(facts), pauseMsMax);
-  return [{ ...now, unproven: { error: damage.error, times, atMs: nowMs }, due: { step: 'open', atMs } }];
+  if (times >= proofReads && damage.isReadError !== true) return toRebuilding(from, inputs);
+  const atMs = nowMs + Math.min((times - 1) * pauseMsOf(inputs), pauseMsMax);
+  return [{ ...from, unproven: { error: damage.error, times, atMs: nowMs }, due: { step: 'open', atMs } }];
 }
 
-function foundDamaged(now: Halted, found: Damage, facts: Facts): Transition {
-  const { nowMs } = facts;
-  const before = now.proof?.cause === found.cause ? now.proof : { cause: found.cause, reads: 0, sinceMs: nowMs };
+function foundDamaged(from: HaltedState, found: Damage, inputs: LifecycleInputs): Transition {
+  const { nowMs } = inputs;
+  const before = from.proof?.cause === found.cause ? from.proof : { cause: found.cause, reads: 0, sinceMs: nowMs };
   const proof = { ...before, reads: before.reads + 1 };
   if (proof.reads < proofReads || (found.isReadError === true && nowMs - proof.sinceMs < readErrorMs))
-    return [{ ...now, proof, due: { step: 'examine', atMs: nowMs + pauseMsOf(facts) } }];
-  const damage = now.damage.cause === 'hash' || now.damage.cause === found.cause ? now.damage : found;
+    return [{ ...from, proof, due: { step: 'examine', atMs: nowMs + pauseMsOf(inputs) } }];
+  const damage = from.damage.cause === 'hash' || from.damage.cause === found.cause ? from.damage : found;
   // With repairs off, a restarted member would serve whatever does not need the damaged part.
-  if (now.retries > 0 && now.mayOpen && damage.cause === 'values') {
-    const { deferrals = 0 } = now;
+  if (from.retries > 0 && from.mayOpen && damage.cause === 'values') {
+    const { deferrals = 0 } = from;
     const notBeforeMs = nowMs + exponentialMs(deferralMs, deferrals, deferralMsMax);
     return [{ state: 'starting', latent: { damage, deferrals: deferrals + 1, notBeforeMs } }, close, open];
   }
-  return rebuilding({ ...now, damage }, facts);
+  return toRebuilding({ ...from, damage }, inputs);
 }
 
-function rebuilding({ damage, mayOpen, retries, deferrals }: Damaged, facts: Facts): Transition {
-  if (!canRepair(facts)) return stopping({ why: 'damaged', damage });
-  const retryAtMs = facts.nowMs + Math.min((retries + 1) * retryElections * facts.electionMs, pauseMsMax);
+function toRebuilding({ damage, mayOpen, retries, deferrals }: DamagedState, inputs: LifecycleInputs): Transition {
+  if (!canRepair(inputs)) return toStopping({ kind: 'damaged', damage });
+  const retryAtMs = inputs.nowMs + Math.min((retries + 1) * retryElections * inputs.electionMs, pauseMsMax);
   return [
     { state: 'rebuilding', damage, mayOpen, retries, deferrals, retryAtMs },
     { do: 'rebuild', damage },
   ];
 }
 
-function whileRebuilding(now: Rebuilding, { kind }: LifecycleEvent, { nowMs }: Facts): Transition {
+function whileRebuilding(from: RebuildingState, { kind }: LifecycleEvent, { nowMs }: LifecycleInputs): Transition {
   if (kind === 'rebuilt') return [{ state: 'starting' }, close, open];
-  if (kind !== 'disproven' && (kind !== 'unhelped' || nowMs < now.retryAtMs)) return [now];
+  if (kind !== 'disproven' && (kind !== 'repairBlocked' || nowMs < from.retryAtMs)) return [from];
   // The storage may have come back, or a person may have put the files right.
-  const { damage, mayOpen, deferrals } = now;
-  const retries = kind === 'disproven' ? 0 : now.retries + 1;
+  const { damage, mayOpen, deferrals } = from;
+  const retries = kind === 'disproven' ? 0 : from.retries + 1;
   const proof = { cause: damage.cause, reads: proofReads, sinceMs: nowMs - readErrorMs };
   return [
     { state: 'halted', damage, mayOpen, retries, deferrals, unproven: undefined, proof },

@@ -37,7 +37,7 @@ function force(recovered: RecoveredLog, index: number) {
   const members = store();
   for (const entry of forced.recovered.entries) {
     const decoded = entry.type === 0 ? undefined : decodeConfChange(entry);
-    if (decoded !== undefined && 'nodeId' in decoded && members.refusal(decoded) === undefined) members.apply(decoded);
+    if (decoded !== undefined && 'nodeId' in decoded && members.validate(decoded) === undefined) members.apply(decoded);
   }
   deepEqual(
     members.list().map((member) => [member.id, member.isLearner]),

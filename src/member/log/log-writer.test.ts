@@ -12,7 +12,7 @@ import type { WalBatch } from '../ports/world.js';
 import { LogWriter } from './log-writer.js';
 
 class Stage {
-  readonly told: string[] = [];
+  readonly events: string[] = [];
   readonly storage = new MemoryStorage();
   saved: (() => void)[] = [];
   installed: (() => void) | undefined;
@@ -21,24 +21,24 @@ class Stage {
     stored() {},
     world: {
       nowMs: () => 0,
-      persist: (batch) => this.told.push(`persist ${describe(batch)}`),
+      persist: (batch) => this.events.push(`persist ${describe(batch)}`),
       saveSnapshot: (snapshot, done) => {
-        this.told.push(`save ${snapshot.metadata.index}`);
+        this.events.push(`save ${snapshot.metadata.index}`);
         this.saved.push(done);
       },
     },
     storage: this.storage,
     deliver: ({ type, term, index }) =>
-      this.told.push(type === messageType.storageAppendResp ? `stored ${index} in ${term}` : `promise ${index}`),
-    install: (snapshot, { began, installed }) => {
-      began();
-      this.told.push(`install ${snapshot.metadata.index}`);
+      this.events.push(type === messageType.storageAppendResp ? `stored ${index} in ${term}` : `promise ${index}`),
+    install: (snapshot, { started, installed }) => {
+      started();
+      this.events.push(`install ${snapshot.metadata.index}`);
       this.installed = installed;
     },
   });
 
   take(): string[] {
-    return this.told.splice(0);
+    return this.events.splice(0);
   }
 }
 

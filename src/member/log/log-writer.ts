@@ -22,7 +22,7 @@ import type { WalBatch, World } from '../ports/world.js';
 
 const slowDiskBytesPerMs = 4000;
 
-export interface LogWriterParts {
+export interface LogWriterDeps {
   readonly world: Pick<World, 'persist' | 'saveSnapshot' | 'nowMs'>;
   readonly storage: MemoryStorage;
   readonly hasPeers: () => boolean;
@@ -39,12 +39,12 @@ export interface LogWriterParts {
 
 export interface InstallListener {
   /** Nothing uses the entries before the snapshot any more. */
-  began(): void;
+  started(): void;
   installed(): void;
 }
 
 /** A batch that is being written, and what must happen when it is durable. */
-interface Written {
+interface PendingWrite {
   readonly batch: WalBatch;
   readonly sinceMs: number;
   responses: readonly Message[];
@@ -54,9 +54,9 @@ interface Written {
 }
 
 export class LogWriter {
-  readonly #parts: LogWriterParts;
+  readonly #deps: LogWriterDeps;
   /** Oldest first. */
-  readonly #writing: Written[] = [];
+  readonly #writing: PendingWrite[] = [];
   #unwrittenHardState: HardState | undefined;
   /** The messages behind a snapshot that the log has yet to record. Undefined if there is no such snapshot. */
   #held: Message[] | undefined;
@@ -67,20 +67,20 @@ export class LogWriter {
   /** The last confirmation to raft that its log is stored. */
   #lastConfirmation: Message | undefined;
   /** No batch was begun since the last tick. */
-  #isQuiet = false;
+  #isIdle = false;
   /** The commit index and the term that a restart would find. */
   storedCommit: number;
   storedTerm: number;
 
-  constructor(parts: LogWriterParts) {
-    this.#parts = parts;
-    const { hardState } = parts.storage.initialState();
+  constructor(deps: LogWriterDeps) {
+    this.#deps = deps;
+    const { hardState } = deps.storage.initialState();
     this.storedCommit = hardState?.commit ?? 0;
     this.storedTerm = hardState?.term ?? 0;
   }
 
   /** Since when the oldest batch has waited for the disk, or `Infinity`. A large batch gets its time. */
-  get waitsSinceMs(): number {
+  get pendingSinceMs(): number {
     const [oldest] = this.#writing;
     if (oldest === undefined) return Number.POSITIVE_INFINITY;
     const bytes = oldest.batch.entries.reduce((sum, { data }) => sum + (data?.length ?? 0), 0);
@@ -122,35 +122,35 @@ export class LogWriter {
   storeCommit(): void {
     const hardState = this.takeUnwrittenHardState();
     if (hardState === undefined) return;
-    const batch = { entries: [], hardState, snapshot: undefined, mustSync: true, hasPeers: this.#parts.hasPeers() };
+    const batch = { entries: [], hardState, snapshot: undefined, mustSync: true, hasPeers: this.#deps.hasPeers() };
     this.#persist({ batch, responses: [], received: undefined, durable: undefined });
   }
 
   /** Called once per heartbeat interval. All entries of a sole voter count as committed, so it has nothing to write. */
   tick(): void {
-    if (this.#isQuiet && this.#writing.length === 0 && this.#parts.hasPeers()) this.storeCommit();
-    this.#isQuiet = true;
+    if (this.#isIdle && this.#writing.length === 0 && this.#deps.hasPeers()) this.storeCommit();
+    this.#isIdle = true;
   }
 
-  #persist({ batch, responses, received, durable }: Omit<Written, 'sinceMs'>): void {
-    const { world } = this.#parts;
-    this.#isQuiet = false;
+  #persist({ batch, responses, received, durable }: Omit<PendingWrite, 'sinceMs'>): void {
+    const { world } = this.#deps;
+    this.#isIdle = false;
     this.#writing.push({ batch, sinceMs: world.nowMs(), responses, received, durable });
     world.persist(batch);
   }
 
   /** Called when the oldest batch given to `World.persist` is durable. */
   persisted(): void {
-    const written = this.#writing.shift();
-    check(written !== undefined, 'the log confirms only batches that it was given');
-    const { hardState } = written.batch;
+    const write = this.#writing.shift();
+    check(write !== undefined, 'the log confirms only batches that it was given');
+    const { hardState } = write.batch;
     if (hardState !== undefined) {
       this.storedCommit = hardState.commit;
       this.storedTerm = hardState.term;
-      this.#parts.stored(hardState);
+      this.#deps.stored(hardState);
     }
-    if (written.received === undefined) this.#complete(written);
-    else this.#install(written, written.received);
+    if (write.received === undefined) this.#complete(write);
+    else this.#install(write, write.received);
   }
 
   /** Takes the newest hard state if only its commit index is still unwritten. A log that is closing writes it. */
@@ -162,7 +162,7 @@ export class LogWriter {
 
   #append(message: Message): void {
     const { entries, term, vote, commit } = message;
-    const { storage } = this.#parts;
+    const { storage } = this.#deps;
     const hardState = term === 0 && commit === 0 ? this.#unwrittenHardState : { term, vote, commit };
     const before = storage.initialState().hardState;
     const mustSync = entries.length > 0 || (term !== 0 && (before?.term !== term || before.vote !== vote));
@@ -173,15 +173,15 @@ export class LogWriter {
       return;
     }
     this.#unwrittenHardState = undefined;
-    const batch = { entries, hardState, snapshot: undefined, mustSync, hasPeers: this.#parts.hasPeers() };
+    const batch = { entries, hardState, snapshot: undefined, mustSync, hasPeers: this.#deps.hasPeers() };
     this.#persist({ batch, responses: message.responses, received: undefined, durable: undefined });
   }
 
   #setHardState(hardState: HardState): void {
-    const { storage } = this.#parts;
+    const { storage } = this.#deps;
     const before = storage.initialState().hardState;
     check(
-      before === undefined || keepsPromises(before, hardState),
+      before === undefined || isSafeSuccessor(before, hardState),
       'terms, votes and the commit index are never taken back',
     );
     storage.setHardState(hardState);
@@ -198,8 +198,8 @@ export class LogWriter {
     if (fresh.length > 0) last.responses = [...last.responses, ...fresh];
   }
 
-  #complete({ batch: { entries }, responses, durable }: Written): void {
-    if (entries.length > 0) this.#parts.storage.append(entries);
+  #complete({ batch: { entries }, responses, durable }: PendingWrite): void {
+    if (entries.length > 0) this.#deps.storage.append(entries);
     this.#deliver(responses);
     durable?.();
   }
@@ -212,7 +212,7 @@ export class LogWriter {
         this.#unconfirmed?.push(response);
         if (this.#unconfirmed !== undefined) continue;
       }
-      this.#parts.deliver(response);
+      this.#deps.deliver(response);
     }
   }
 
@@ -229,7 +229,7 @@ export class LogWriter {
    * index depends on it. Whenever a start finds one of them, it also finds what that depends on.
    */
   #receive(message: Message, snapshot: Snapshot): void {
-    const { world } = this.#parts;
+    const { world } = this.#deps;
     const { entries, responses, term, vote, commit } = message;
     this.#held = [];
     const hardState = { term, vote, commit };
@@ -243,18 +243,18 @@ export class LogWriter {
     });
   }
 
-  #install(written: Written, snapshot: Snapshot): void {
+  #install(write: PendingWrite, snapshot: Snapshot): void {
     const confirmations: Message[] = [];
-    this.#parts.install(snapshot, {
-      began: () => {
+    this.#deps.install(snapshot, {
+      started: () => {
         this.#unconfirmed = confirmations;
-        this.#parts.storage.applySnapshot(snapshot);
-        this.#complete(written);
+        this.#deps.storage.applySnapshot(snapshot);
+        this.#complete(write);
         this.#writeHeld();
       },
       installed: () => {
         this.#unconfirmed = undefined;
-        for (const confirmation of confirmations) this.#parts.deliver(confirmation);
+        for (const confirmation of confirmations) this.#deps.deliver(confirmation);
         this.#writeHeld();
       },
     });
@@ -276,22 +276,22 @@ const isSame = (a: Message, b: Message): boolean =>
   a.reject === b.reject &&
   a.snapshot === b.snapshot;
 
-const asksForVote = ({ type }: Message): boolean => type === messageType.vote || type === messageType.preVote;
+const isVoteRequest = ({ type }: Message): boolean => type === messageType.vote || type === messageType.preVote;
 
 /**
  * Makes a candidate's requests for votes wait for its log, like responses. Otherwise the others could elect it in a term
  * that it has not stored. After a crash it could then lead that term again, with different entries.
  */
-export function afterOwnVote(messages: readonly Message[]): readonly Message[] {
-  if (!messages.some(asksForVote)) return messages;
+export function deferVoteRequests(messages: readonly Message[]): readonly Message[] {
+  if (!messages.some(isVoteRequest)) return messages;
   const append = messages.find(({ type }) => type === messageType.storageAppend);
   check(append !== undefined, "a candidate's own vote waits for its log");
-  append.responses = [...messages.filter(asksForVote), ...append.responses];
-  return messages.filter((message) => !asksForVote(message));
+  append.responses = [...messages.filter(isVoteRequest), ...append.responses];
+  return messages.filter((message) => !isVoteRequest(message));
 }
 
 /** Raft is safe only if no node ever votes twice in a term, or forgets a term or a commit index. */
-function keepsPromises(before: HardState, { term, vote, commit }: HardState): boolean {
+function isSafeSuccessor(before: HardState, { term, vote, commit }: HardState): boolean {
   if (term < before.term || commit < before.commit) return false;
   return term > before.term || before.vote === noMember || vote === before.vote;
 }

@@ -11,7 +11,7 @@ import { V2Store } from '../../v2/store.js';
 import { plainV2Request, writeV2Request } from '../../wire/messages/v2-request.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { type Entry, entryType } from '../../wire/raftpb/types.js';
-import { carryV2Store, withoutCarriedV2 } from './old-v2-store.js';
+import { migrateV2Store, withoutMigratedV2 } from './old-v2-store.js';
 
 const node = (Path: string, index: number, Value: string, Children: object | null = null) => ({
   Path,
@@ -38,7 +38,7 @@ function carried(): MemoryValues {
   const values = new MemoryValues();
   values.setRecord(buckets.meta, appliedKey, uint64Bytes(11));
   values.setRecord(buckets.meta, termKey, uint64Bytes(2));
-  carryV2Store(values, { image, entries }, 13);
+  migrateV2Store(values, { image, entries }, 13);
   return values;
 }
 
@@ -62,7 +62,7 @@ test('a start finds the keys of the snapshot and of the log, with the indexes th
 test('the log keeps only the requests that the store lacks', () => {
   const later = oldEntry(14, 'PUT', '/1/e');
   const snapshot = { index: 10, term: 1, confState: undefined };
-  const log = withoutCarriedV2({ snapshot, hardState: undefined, entries: [...entries, later] }, carried());
+  const log = withoutMigratedV2({ snapshot, hardState: undefined, entries: [...entries, later] }, carried());
   deepEqual([log.snapshot.index, log.snapshot.term], [11, 2]);
   deepEqual(
     log.entries.map(({ index, data }) => [index, data]),
@@ -75,5 +75,5 @@ test('the log keeps only the requests that the store lacks', () => {
 });
 
 test('a store whose snapshot is lost is not rebuilt from the log alone', () => {
-  throws(() => carryV2Store(new MemoryValues(), { image: undefined, entries }, 13), /cannot be read/);
+  throws(() => migrateV2Store(new MemoryValues(), { image: undefined, entries }, 13), /cannot be read/);
 });

@@ -20,14 +20,14 @@ import type { ValueStore } from '../../mvcc/value-store.js';
 import { escaped } from '../../v2/json-bytes.js';
 import { storeLease } from '../../v2/marker-leases.js';
 import { isValidPath, Node, permanent, privateRoot } from '../../v2/node.js';
-import { isFault, V2Store } from '../../v2/store.js';
+import { isV2Error, V2Store } from '../../v2/store.js';
 import { confChangeType, type Entry, entryType } from '../../wire/raftpb/types.js';
 import {
   applyChange,
-  type History,
+  type EtcdHistory,
   oldRequestIn,
   requestIn,
-  withoutRefusedLearners,
+  withoutRejectedLearners,
 } from '../records/trusted-members.js';
 import type { RecoveredLog } from './recovered-log.js';
 
@@ -38,22 +38,22 @@ import type { RecoveredLog } from './recovered-log.js';
 const timeScale = 1000;
 
 /** `history` ends at `last`, the last committed entry. The caller commits the values. */
-export function carryV2Store(values: ValueStore, history: History, last: number): void {
-  const old = rebuilt({ ...history, entries: withoutRefusedLearners(history.entries, values) });
+export function migrateV2Store(values: ValueStore, history: EtcdHistory, last: number): void {
+  const old = rebuildStore({ ...history, entries: withoutRejectedLearners(history.entries, values) });
   const store = new V2Store(values);
   // A database that was exported earlier still has the records of that time.
   store.close();
   store.open();
-  const left = [...(old.root.children?.values() ?? [])];
-  for (let node = left.pop(); node !== undefined; node = left.pop()) {
+  const stack = [...(old.root.children?.values() ?? [])];
+  for (let node = stack.pop(); node !== undefined; node = stack.pop()) {
     const content = { ...node.content, expiresMs: Math.floor(node.expiresMs / timeScale) };
-    store.place(new Node(node.path, node.children !== undefined, content));
-    for (const child of node.children?.values() ?? []) left.push(child);
+    store.importNode(new Node(node.path, node.children !== undefined, content));
+    for (const child of node.children?.values() ?? []) stack.push(child);
   }
   // The index is stored with the last event. Watchers of earlier ones are told to read again.
   store.index = old.index;
-  const mark = { path: `${privateRoot}/converted`, value: noBytes, isDirectory: false, isRefresh: false };
-  if (isFault(store.set({ ...mark, nowMs: 0, expiresMs: permanent })))
+  const marker = { path: `${privateRoot}/converted`, value: noBytes, isDirectory: false, isRefresh: false };
+  if (isV2Error(store.set({ ...marker, nowMs: 0, expiresMs: permanent })))
     throw unconvertible('is larger than ours may be');
   store.record();
   values.setRecord(buckets.lease, leaseKey(storeLease), encodeLease(storeLease, ttlSecondsMax, 0));
@@ -61,12 +61,12 @@ export function carryV2Store(values: ValueStore, history: History, last: number)
 }
 
 /** The log as raft may use it: it begins at the applied index, and lacks the requests that the store has already. */
-export function withoutCarriedV2(recovered: RecoveredLog, values: ValueStore): RecoveredLog {
-  const carried = readRecordedNumber(values, carriedV2Key, buckets.local);
-  if (carried <= recovered.snapshot.index) return recovered;
+export function withoutMigratedV2(recovered: RecoveredLog, values: ValueStore): RecoveredLog {
+  const migratedIndex = readRecordedNumber(values, carriedV2Key, buckets.local);
+  if (migratedIndex <= recovered.snapshot.index) return recovered;
   const index = readRecordedNumber(values, appliedKey);
-  const isCarried = (entry: Entry) => {
-    const request = entry.index <= carried ? oldRequestIn(requestIn(entry)) : undefined;
+  const isMigrated = (entry: Entry) => {
+    const request = entry.index <= migratedIndex ? oldRequestIn(requestIn(entry)) : undefined;
     return request !== undefined && changesClientData(request);
   };
   return {
@@ -74,20 +74,20 @@ export function withoutCarriedV2(recovered: RecoveredLog, values: ValueStore): R
     hardState: recovered.hardState,
     entries: recovered.entries
       .filter((entry) => entry.index > index)
-      .map((entry) => (isCarried(entry) ? { ...entry, data: noBytes } : entry)),
+      .map((entry) => (isMigrated(entry) ? { ...entry, data: noBytes } : entry)),
   };
 }
 
-function rebuilt({ image, entries }: History): V2Store {
+function rebuildStore({ image, entries }: EtcdHistory): V2Store {
   const store = new V2Store(new MemoryValues(), Number.POSITIVE_INFINITY);
   const found = image instanceof Uint8Array ? readOldStore(image) : undefined;
   if (found === undefined && image !== 'fresh') throw unconvertible('cannot be read, because its .snap file is lost');
   const members = found?.members ?? new MembershipStore(Number.POSITIVE_INFINITY);
-  const left = [...(found?.clientNodes ?? [])];
-  for (let node = left.pop(); node !== undefined; node = left.pop()) {
+  const stack = [...(found?.clientNodes ?? [])];
+  for (let node = stack.pop(); node !== undefined; node = stack.pop()) {
     const path = pathOf(node.Path);
-    if (path !== '') store.place(nodeOf(path, node));
-    for (const child of Object.values(node.Children ?? {})) left.push(child);
+    if (path !== '') store.importNode(nodeOf(path, node));
+    for (const child of Object.values(node.Children ?? {})) stack.push(child);
   }
   store.index = found?.index ?? 0;
   for (const entry of entries) {
@@ -147,8 +147,8 @@ function pathOf(old: string): string {
   return path;
 }
 
-const unconvertible = (why: string): Unservable =>
+const unconvertible = (reason: string): Unservable =>
   new Unservable(
-    `the v2 store of etcd ${why}; nothing was changed`,
+    `the v2 store of etcd ${reason}; nothing was changed`,
     'copy its keys while etcd runs: see docs/reference/v2.md',
   );

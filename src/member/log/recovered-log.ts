@@ -73,7 +73,7 @@ export function appliedPosition(values: ValueStore, { snapshot, entries }: Recov
  * The index of the last applied addition of a learner that was refused, or 0. A restart may have raised `--max-learners`, and
  * a new member would then accept that entry. So it must get a snapshot instead.
  */
-function lastRefusedLearner(entries: readonly Entry[], { index, confState }: Omit<AppliedPosition, 'term'>): number {
+function lastRejectedLearner(entries: readonly Entry[], { index, confState }: Omit<AppliedPosition, 'term'>): number {
   const later: ConfChange[] = [];
   const endsLearner = ({ type, context }: ConfChange) =>
     type === confChangeType.removeNode ||
@@ -98,7 +98,7 @@ export function raftStorage(
   applied: { readonly index: number; readonly confState: ConfState },
 ): MemoryStorage {
   const storage = new MemoryStorage();
-  const omittedTo = Math.max(recovered.omittedTo ?? 0, lastRefusedLearner(recovered.entries, applied));
+  const omittedTo = Math.max(recovered.omittedTo ?? 0, lastRejectedLearner(recovered.entries, applied));
   check(omittedTo <= applied.index, 'entries that are still to be applied have their data');
   const { index, term } = recovered.entries.find((entry) => entry.index === omittedTo) ?? recovered.snapshot;
   storage.applySnapshot({ data: new Uint8Array(0), metadata: { index, term, confState: applied.confState } });

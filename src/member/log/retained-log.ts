@@ -22,7 +22,7 @@ import { EntryReader, type LogFiles } from '../../wire/wal/entry-reader.js';
 const cursorsMax = 8;
 
 /** Consecutive entries on disk that have one term, up to the index `last`. Raft asks for terms often, so they stay in memory. */
-interface Run {
+interface TermRun {
   readonly last: number;
   readonly term: number;
   readonly bytes: number;
@@ -36,7 +36,7 @@ interface Cursor {
   isReading: boolean;
 }
 
-export interface RetainedLogParts {
+export interface RetainedLogDeps {
   readonly memory: MemoryStorage;
   /** Undefined for a member without a data directory, which retains only the entries in memory. */
   readonly files: LogFiles | undefined;
@@ -48,22 +48,22 @@ export interface RetainedLogParts {
 export class RetainedLog implements Storage {
   /** Called when a read has ended, so raft should ask again. */
   onLoaded = (): void => {};
-  readonly #parts: RetainedLogParts;
+  readonly #deps: RetainedLogDeps;
   readonly #memory: MemoryStorage;
   /** Oldest first. They cover the entries on disk and the last compacted entry, whose term raft needs for its first append. */
-  #runs: Run[] = [];
+  #runs: TermRun[] = [];
   /** The index of the last compacted entry. It is valid only while `#runs` leads up to the entries in memory. */
   #compacted = 0;
   /** The least recently used first. */
   #cursors: Cursor[] = [];
 
-  constructor(parts: RetainedLogParts) {
-    this.#parts = parts;
-    this.#memory = parts.memory;
+  constructor(deps: RetainedLogDeps) {
+    this.#deps = deps;
+    this.#memory = deps.memory;
   }
 
   get hasFiles(): boolean {
-    return this.#parts.files !== undefined;
+    return this.#deps.files !== undefined;
   }
 
   initialState() {
@@ -91,7 +91,7 @@ export class RetainedLog implements Storage {
   }
 
   entries(low: number, high: number, maxBytes: number): readonly Entry[] | Unreadable {
-    const { files } = this.#parts;
+    const { files } = this.#deps;
     if (files === undefined || low >= this.#memory.firstIndex() || low < this.firstIndex())
       return this.#memory.entries(low, high, maxBytes);
     const cursor = this.#cursorAt(low, files);
@@ -122,7 +122,7 @@ export class RetainedLog implements Storage {
       const merged = before?.term === term && before.bytes < workSizes.logChunkBytes ? this.#runs.pop() : undefined;
       this.#runs.push({ last, term, bytes: (merged?.bytes ?? 0) + dataBytes - memory.dataBytes });
     }
-    const { ambiguousTo = 0 } = this.#parts;
+    const { ambiguousTo = 0 } = this.#deps;
     if (this.#compacted < ambiguousTo) this.compact(Math.min(index, ambiguousTo), Number.POSITIVE_INFINITY);
   }
 
@@ -166,7 +166,7 @@ export class RetainedLog implements Storage {
       cursor.isReading = false;
       if (typeof entries !== 'string') cursor.entries = entries;
       else if (cursor.reader.next >= this.firstIndex()) {
-        this.#parts.log.warn('failed to read the log for a follower; sending a snapshot instead', { error: entries });
+        this.#deps.log.warn('failed to read the log for a follower; sending a snapshot instead', { error: entries });
         this.#runs = [];
         this.#cursors = [];
       }

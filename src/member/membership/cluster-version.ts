@@ -8,55 +8,55 @@ import { requestField } from '../../apply/request-field.js';
 import { decideClusterVersion, downgradeDone, shortVersion } from '../../cluster/version.js';
 import { ClusterVersionSetRequestSchema, DowngradeInfoSetRequestSchema } from '../../gen/membershippb/membership_pb.js';
 import { errors } from '../../wire/errors.js';
-import { proposeOwn } from '../ports/own-requests.js';
-import { askVersions, type Servers, type VersionParts } from './server-versions.js';
+import { proposeInternal } from '../ports/own-requests.js';
+import { fetchVersions, type ServerVersions, type VersionDeps } from './server-versions.js';
 
 /** Source: etcd `monitorVersionInterval`. */
 const monitorEveryMs = 4000;
 
 export class ClusterVersionMonitor {
-  readonly #parts: VersionParts;
+  readonly #deps: VersionDeps;
   readonly #downgradeCheckMs: number;
-  #asking = false;
-  #setting = false;
+  #isFetching = false;
+  #isProposing = false;
   #nextMs = 0;
   #nextDowngradeMs = 0;
 
   /** `downgradeCheckMs` is the interval at which the leader checks whether a downgrade is complete; 0 for never. */
-  constructor(parts: VersionParts, downgradeCheckMs: number) {
-    this.#parts = parts;
+  constructor(deps: VersionDeps, downgradeCheckMs: number) {
+    this.#deps = deps;
     this.#downgradeCheckMs = downgradeCheckMs;
   }
 
   /** This leader may propose from now on. */
   termOpened(): void {
-    const nowMs = this.#parts.world.nowMs();
+    const nowMs = this.#deps.world.nowMs();
     this.#nextMs = nowMs + monitorEveryMs;
     this.#nextDowngradeMs = nowMs + this.#downgradeCheckMs;
-    this.#ask((servers) => this.#decide(servers));
+    this.#fetchVersions((servers) => this.#decide(servers));
   }
 
   tick(nowMs: number): void {
-    if (this.#asking) return;
+    if (this.#isFetching) return;
     if (nowMs >= this.#nextMs) {
       this.#nextMs = nowMs + monitorEveryMs;
-      this.#ask((servers) => this.#decide(servers));
+      this.#fetchVersions((servers) => this.#decide(servers));
     } else if (this.#downgradeCheckMs > 0 && nowMs >= this.#nextDowngradeMs) {
       this.#nextDowngradeMs = nowMs + this.#downgradeCheckMs;
-      if (this.#parts.members.downgrade.enabled) this.#ask((servers) => this.#endDowngrade(servers));
+      if (this.#deps.members.downgrade.enabled) this.#fetchVersions((servers) => this.#endDowngrade(servers));
     }
   }
 
-  #ask(heard: (servers: Servers) => void): void {
-    this.#asking = true;
-    askVersions(this.#parts, (servers) => {
-      this.#asking = false;
-      if (this.#parts.member.isLeader) heard(servers);
+  #fetchVersions(done: (servers: ServerVersions) => void): void {
+    this.#isFetching = true;
+    fetchVersions(this.#deps, (servers) => {
+      this.#isFetching = false;
+      if (this.#deps.member.isLeader) done(servers);
     });
   }
 
-  #decide(servers: Servers): void {
-    const { members, log } = this.#parts;
+  #decide(servers: ServerVersions): void {
+    const { members, log } = this.#deps;
     const decision = decideClusterVersion({ cluster: members.version, servers, downgrade: members.downgrade });
     if (decision.kind === 'set') return this.#set(decision.version);
     if (decision.kind === 'keep') return;
@@ -67,30 +67,30 @@ export class ClusterVersionMonitor {
   }
 
   #set(version: string): void {
-    if (this.#setting) return;
-    this.#setting = true;
-    const { member, members, log } = this.#parts;
-    const shown = { 'cluster-version': shortVersion(version) };
-    if (members.version === undefined) log.info('setting up initial cluster version using v3 API', shown);
+    if (this.#isProposing) return;
+    this.#isProposing = true;
+    const { member, members, log } = this.#deps;
+    const fields = { 'cluster-version': shortVersion(version) };
+    if (members.version === undefined) log.info('setting up initial cluster version using v3 API', fields);
     else {
       const change = { from: shortVersion(members.version), to: shortVersion(version) };
       log.info('updating cluster version using v3 API', change);
     }
     const bytes = toBinary(ClusterVersionSetRequestSchema, create(ClusterVersionSetRequestSchema, { ver: version }));
-    proposeOwn(member, requestField.clusterVersionSet, bytes, (error) => {
-      this.#setting = false;
-      if (error === undefined) log.info('cluster version is updated', shown);
+    proposeInternal(member, requestField.clusterVersionSet, bytes, (error) => {
+      this.#isProposing = false;
+      if (error === undefined) log.info('cluster version is updated', fields);
       else log.warn('failed to update cluster version', { error: errors[error].text });
     });
   }
 
-  #endDowngrade(servers: Servers): void {
-    const { member, members, log } = this.#parts;
+  #endDowngrade(servers: ServerVersions): void {
+    const { member, members, log } = this.#deps;
     const { enabled, targetVersion } = members.downgrade;
     if (!enabled || !downgradeDone(servers, targetVersion)) return;
     log.info('the cluster has been downgraded', { 'cluster-version': targetVersion });
     const bytes = toBinary(DowngradeInfoSetRequestSchema, create(DowngradeInfoSetRequestSchema, { enabled: false }));
-    proposeOwn(member, requestField.downgradeInfoSet, bytes, (error) => {
+    proposeInternal(member, requestField.downgradeInfoSet, bytes, (error) => {
       if (error !== undefined) log.warn('failed to cancel downgrade', { error: errors[error].text });
     });
   }

@@ -12,95 +12,95 @@ import { apiVersion } from '../../base/version.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import {
   afterCanceledDowngrade,
-  canGoDown,
+  canDowngrade,
   compareVersions,
   type Decision,
   decideClusterVersion,
   downgradeTarget,
-  type Known,
   minorOf,
   parseVersion,
   shortVersion,
   type Version,
+  type VersionState,
   versionText,
 } from '../../cluster/version.js';
 import { ClusterVersionSetRequestSchema, DowngradeInfoSetRequestSchema } from '../../gen/membershippb/membership_pb.js';
 import type { ErrorName } from '../../wire/errors.js';
 import { backgroundContext, type RequestContext } from '../ports/member-api.js';
-import { type Ended, proposeOwn } from '../ports/own-requests.js';
-import { askVersions, type VersionParts } from './server-versions.js';
+import { type OnDone, proposeInternal } from '../ports/own-requests.js';
+import { fetchVersions, type VersionDeps } from './server-versions.js';
 
 const retryMs = 4000;
 
 export class Downgrades {
-  readonly #member: VersionParts['member'];
+  readonly #member: VersionDeps['member'];
   readonly #members: MembershipStore;
-  readonly #parts: VersionParts;
+  readonly #deps: VersionDeps;
   /** The target of a downgrade that was in progress while this server ran, until it is undone. */
   #seenTarget: string | undefined;
   #nextUndoMs = 0;
   #isBusy = false;
 
-  constructor(parts: VersionParts) {
-    this.#parts = parts;
-    this.#member = parts.member;
-    this.#members = parts.members;
+  constructor(deps: VersionDeps) {
+    this.#deps = deps;
+    this.#member = deps.member;
+    this.#members = deps.members;
   }
 
   /** Checks whether the cluster can be downgraded to `version`, which is `x.y` or `x.y.z`. */
-  validate(version: string, ended: Ended, context: RequestContext): void {
+  validate(version: string, done: OnDone, context: RequestContext): void {
     const target = targetOf(version);
-    if (target === undefined) return ended('downgradeVersionFormat');
-    if (this.#members.version === undefined) return ended('clusterVersionMissing');
-    this.#validate(target, context, ended);
+    if (target === undefined) return done('downgradeVersionFormat');
+    if (this.#members.version === undefined) return done('clusterVersionMissing');
+    this.#validate(target, context, done);
   }
 
-  enable(version: string, ended: Ended, context: RequestContext): void {
+  enable(version: string, done: OnDone, context: RequestContext): void {
     const target = targetOf(version);
-    if (target === undefined) return ended('downgradeVersionFormat');
+    if (target === undefined) return done('downgradeVersionFormat');
     this.#validate(target, context, (error) => {
-      if (error !== undefined) return ended(error);
-      this.#set({ enabled: true, ver: versionText(target) }, ended, context);
+      if (error !== undefined) return done(error);
+      this.#set({ enabled: true, ver: versionText(target) }, done, context);
     });
   }
 
-  cancel(ended: Ended, context: RequestContext): void {
-    this.#confirmed(context, ended, () => {
+  cancel(done: OnDone, context: RequestContext): void {
+    this.#afterReadIndex(context, done, () => {
       const { enabled, targetVersion } = this.#members.downgrade;
-      if (!enabled) return ended('noDowngrade');
+      if (!enabled) return done('noDowngrade');
       this.#seenTarget = targetVersion;
-      this.#set({ enabled: false }, ended, context);
+      this.#set({ enabled: false }, done, context);
     });
   }
 
   tick(nowMs: number): void {
     if (this.#isBusy) return;
     const { enabled, targetVersion } = this.#members.downgrade;
-    if (enabled && targetVersion !== this.#seenTarget) this.#noteTarget();
+    if (enabled && targetVersion !== this.#seenTarget) this.#recordTarget();
     if (enabled || this.#seenTarget === undefined || nowMs < this.#nextUndoMs) return;
     this.#nextUndoMs = nowMs + retryMs;
     this.#undo(this.#seenTarget);
   }
 
   /** A member that replays the log also passes through downgrades that were completed long ago. */
-  #noteTarget(): void {
+  #recordTarget(): void {
     this.#isBusy = true;
-    const ended = (error?: ErrorName) => {
+    const done = (error?: ErrorName) => {
       this.#isBusy = false;
       const { enabled, targetVersion } = this.#members.downgrade;
       if (error === undefined && enabled) this.#seenTarget = targetVersion;
     };
-    this.#confirmed(backgroundContext, ended, () => ended());
+    this.#afterReadIndex(backgroundContext, done, () => done());
   }
 
   #undo(target: string): void {
     this.#isBusy = true;
     this.#setVersion(
-      (known) => {
+      (state) => {
         // With a server at the target, this is a move from that version, which only an operator may finalize.
-        if (known.servers.some((server) => server && shortVersion(server) === shortVersion(target)))
+        if (state.servers.some((server) => server && shortVersion(server) === shortVersion(target)))
           this.#seenTarget = undefined;
-        return afterCanceledDowngrade(known, target);
+        return afterCanceledDowngrade(state, target);
       },
       () => {
         this.#isBusy = false;
@@ -111,44 +111,46 @@ export class Downgrades {
   }
 
   /** Raises the cluster's version to that of its oldest server. It stays if a server is silent. */
-  finalize(ended: Ended, context: RequestContext): void {
-    this.#setVersion((known) => decideClusterVersion({ ...known, isFinal: true }), ended, context);
+  finalize(done: OnDone, context: RequestContext): void {
+    this.#setVersion((state) => decideClusterVersion({ ...state, isFinal: true }), done, context);
   }
 
-  #setVersion(decide: (known: Known) => Decision, ended: Ended, context: RequestContext): void {
+  #setVersion(decide: (state: VersionState) => Decision, done: OnDone, context: RequestContext): void {
     const members = this.#members;
-    this.#confirmed(context, ended, () =>
-      askVersions(this.#parts, (servers) => {
+    this.#afterReadIndex(context, done, () =>
+      fetchVersions(this.#deps, (servers) => {
         const { version: cluster, downgrade } = members;
         const decision = decide({ cluster, servers, downgrade });
-        if (decision.kind !== 'set') return ended(undefined);
+        if (decision.kind !== 'set') return done(undefined);
         const request = create(ClusterVersionSetRequestSchema, { ver: decision.version });
         const bytes = toBinary(ClusterVersionSetRequestSchema, request);
-        proposeOwn(this.#member, requestField.clusterVersionSet, bytes, ended, context);
+        proposeInternal(this.#member, requestField.clusterVersionSet, bytes, done, context);
       }),
     );
   }
 
-  #validate(target: Version, context: RequestContext, ended: Ended): void {
-    this.#confirmed(context, ended, () => {
+  #validate(target: Version, context: RequestContext, done: OnDone): void {
+    this.#afterReadIndex(context, done, () => {
       const cluster = parseVersion(this.#members.version ?? '');
-      if (cluster === undefined) return ended('clusterVersionMissing');
-      if (compareVersions(downgradeTarget(cluster), target) !== 0) return ended('downgradeTargetInvalid');
-      if (this.#members.downgrade.enabled) return ended('downgradeInProcess');
-      if (canGoDown([apiVersion], target)) return ended(undefined);
+      if (cluster === undefined) return done('clusterVersionMissing');
+      if (compareVersions(downgradeTarget(cluster), target) !== 0) return done('downgradeTargetInvalid');
+      if (this.#members.downgrade.enabled) return done('downgradeInProcess');
+      if (canDowngrade([apiVersion], target)) return done(undefined);
       // The cluster keeps an older version. A downgrade that cannot begin would still stop that etcd from starting.
-      askVersions(this.#parts, (servers) => ended(canGoDown(servers, target) ? undefined : 'downgradeTargetInvalid'));
+      fetchVersions(this.#deps, (servers) =>
+        done(canDowngrade(servers, target) ? undefined : 'downgradeTargetInvalid'),
+      );
     });
   }
 
   /** Waits until this member has caught up with the leader, because its state may be stale. */
-  #confirmed(context: RequestContext, ended: Ended, act: () => void): void {
-    this.#member.readIndex({ context, confirmed: act, failed: ended });
+  #afterReadIndex(context: RequestContext, done: OnDone, action: () => void): void {
+    this.#member.readIndex({ context, confirmed: action, failed: done });
   }
 
-  #set(request: { readonly enabled: boolean; readonly ver?: string }, ended: Ended, context: RequestContext): void {
+  #set(request: { readonly enabled: boolean; readonly ver?: string }, done: OnDone, context: RequestContext): void {
     const bytes = toBinary(DowngradeInfoSetRequestSchema, create(DowngradeInfoSetRequestSchema, request));
-    proposeOwn(this.#member, requestField.downgradeInfoSet, bytes, ended, context);
+    proposeInternal(this.#member, requestField.downgradeInfoSet, bytes, done, context);
   }
 }
 

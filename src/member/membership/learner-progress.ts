@@ -7,31 +7,34 @@ import { idToHex, type MemberId } from '../../base/ids.js';
 import { fieldOf, jsonText } from '../../base/json.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import { getRequest, jsonOf, type Peers } from '../ports/peers.js';
-import type { Replica } from '../replica/replica.js';
+import type { LocalMember } from '../replica/replica.js';
 
 export const progressPath = '/members/progress';
 /** Older members have the same fields among the metrics for their dashboard. */
 const oldProgressPath = '/quorate/member?seconds=0&minutes=0';
 
 /** The response at `progressPath`. Only a leader lists followers. */
-export function progressJson(member: Pick<Replica, 'committed' | 'isLeader'>, node: Pick<RawNode, 'status'>): string {
+export function progressJson(
+  member: Pick<LocalMember, 'committed' | 'isLeader'>,
+  node: Pick<RawNode, 'status'>,
+): string {
   const followers = member.isLeader ? node.status().progress.map(({ id, match }) => ({ id: idToHex(id), match })) : [];
   return jsonText({ committed: member.committed, followers });
 }
 
 /** Calls `done` with the last index that the learner is known to have, or with undefined if nobody tells. */
-export function askLearnerIndex(
+export function fetchLearnerIndex(
   peers: Peers,
   { leader, learner }: { readonly leader: MemberId; readonly learner: MemberId },
   done: (index: number | undefined) => void,
 ): void {
   const requestTo = (id: MemberId) => getRequest(peers.supports(id, 'progress') ? progressPath : oldProgressPath, 1000);
-  peers.ask(leader, requestTo(leader), (ofLeader) => {
-    const followers = fieldOf(jsonOf(ofLeader), 'followers');
+  peers.request(leader, requestTo(leader), (response) => {
+    const followers = fieldOf(jsonOf(response), 'followers');
     const found = Array.isArray(followers) && followers.find((each) => fieldOf(each, 'id') === idToHex(learner));
     if (found) return done(numberOf(fieldOf(found, 'match')) ?? 0);
     if (peers.activeSinceMs(learner) === undefined) return done(0);
-    peers.ask(learner, requestTo(learner), (ofLearner) => done(numberOf(fieldOf(jsonOf(ofLearner), 'committed'))));
+    peers.request(learner, requestTo(learner), (reply) => done(numberOf(fieldOf(jsonOf(reply), 'committed'))));
   });
 }
 

@@ -16,34 +16,34 @@ import { errors } from '../../wire/errors.js';
 import type { MemberOptions } from '../config/options.js';
 import type { MemberApi } from '../ports/member-api.js';
 import type { Mode } from '../ports/mode.js';
-import { proposeOwn } from '../ports/own-requests.js';
-import type { Replica } from '../replica/replica.js';
-import type { RestoringFollower } from '../snapshot/restoring.js';
+import { proposeInternal } from '../ports/own-requests.js';
+import type { LocalMember } from '../replica/replica.js';
+import type { RestoreListener } from '../snapshot/restoring.js';
 
 type PublishingMember = Pick<MemberApi, 'memberId' | 'clusterId' | 'leader' | 'term' | 'propose'> &
-  Pick<Replica, 'requestTimeoutMs'>;
+  Pick<LocalMember, 'requestTimeoutMs'>;
 
-export interface PublicationParts {
+export interface PublicationDeps {
   readonly member: PublishingMember;
   readonly mode: Mode;
   readonly log: Logger;
-  mayBegin(): boolean;
+  mayStart(): boolean;
 }
 
-export class Publication implements RestoringFollower {
+export class Publication implements RestoreListener {
   readonly #options: Pick<MemberOptions, 'name' | 'clientUrls'>;
   readonly #member: PublishingMember;
   readonly #mode: Mode;
   readonly #log: Logger;
-  readonly #mayBegin: () => boolean;
-  #state: 'no' | 'asked' | 'yes' = 'no';
+  readonly #mayStart: () => boolean;
+  #state: 'idle' | 'proposed' | 'published' = 'idle';
   /** The number of announcements so far, and the term of the last one. */
-  #asks = 0;
-  #askedTerm = 0;
+  #attempts = 0;
+  #proposedTerm = 0;
   readonly #onDone: (() => void)[] = [];
 
-  constructor(options: Pick<MemberOptions, 'name' | 'clientUrls'>, { member, mode, log, mayBegin }: PublicationParts) {
-    this.#mayBegin = mayBegin;
+  constructor(options: Pick<MemberOptions, 'name' | 'clientUrls'>, { member, mode, log, mayStart }: PublicationDeps) {
+    this.#mayStart = mayStart;
     this.#mode = mode;
     this.#options = options;
     this.#member = member;
@@ -51,7 +51,7 @@ export class Publication implements RestoringFollower {
   }
 
   get done(): boolean {
-    return this.#state === 'yes';
+    return this.#state === 'published';
   }
 
   /** Registers a callback that runs once, when the cluster knows this member and it can serve. */
@@ -59,19 +59,19 @@ export class Publication implements RestoringFollower {
     this.#onDone.push(listener);
   }
 
-  ended(): void {
-    this.#askedTerm = 0;
+  restoreEnded(): void {
+    this.#proposedTerm = 0;
     this.tick();
   }
 
   tick(): void {
     const { leader, term } = this.#member;
-    // The leader can change in the middle of a restore, and `ended` asks the new one.
-    if (this.#state === 'yes' || leader === noMember || this.#mode.current === 'restoring') return;
-    if ((this.#state === 'asked' && term === this.#askedTerm) || !this.#mayBegin()) return;
-    const ask = ++this.#asks;
-    this.#state = 'asked';
-    this.#askedTerm = term;
+    // The leader can change in the middle of a restore, and `restoreEnded` asks the new one.
+    if (this.#state === 'published' || leader === noMember || this.#mode.current === 'restoring') return;
+    if ((this.#state === 'proposed' && term === this.#proposedTerm) || !this.#mayStart()) return;
+    const attempt = ++this.#attempts;
+    this.#state = 'proposed';
+    this.#proposedTerm = term;
     const { name, clientUrls } = this.#options;
     const bytes = toBinary(
       ClusterMemberAttrSetRequestSchema,
@@ -80,11 +80,11 @@ export class Publication implements RestoringFollower {
         memberAttributes: { name, clientUrls: [...clientUrls] },
       }),
     );
-    proposeOwn(this.#member, requestField.clusterMemberAttrSet, bytes, (error) => {
-      const isLast = ask === this.#asks;
-      if (this.#state === 'yes' || (error !== undefined && !isLast)) return;
+    proposeInternal(this.#member, requestField.clusterMemberAttrSet, bytes, (error) => {
+      const isLast = attempt === this.#attempts;
+      if (this.#state === 'published' || (error !== undefined && !isLast)) return;
       const fields = this.#fields();
-      this.#state = error === undefined ? 'yes' : 'no';
+      this.#state = error === undefined ? 'published' : 'idle';
       if (error !== undefined) {
         const failed = { ...fields, error: errors[error].text };
         return this.#log.warn('failed to publish local member to cluster through raft', failed);

@@ -3,15 +3,15 @@
 import { deepEqual } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { MemberId } from '../../base/ids.js';
-import type { Surveyed } from '../repair/survey.js';
-import { unfitForChange } from './quorum-check.js';
+import type { SurveyResult } from '../repair/survey.js';
+import { blockingMembers } from './quorum-check.js';
 
 const ids = (numbers: readonly number[]) => numbers.map((n) => BigInt(n) as MemberId);
-type States = Record<number, Partial<Surveyed> | 'away'>;
+type States = Record<number, Partial<SurveyResult> | 'away'>;
 
 /** Member 1 leads. A member in `after` that is not in `before` is promoted, unless it is 9, which is new. */
 function unfit(before: number[], after: number[], states: States): number[] {
-  const survey = new Map<MemberId, Surveyed>();
+  const survey = new Map<MemberId, SurveyResult>();
   for (const n of [...before, ...after]) {
     const state = states[n];
     if (state !== 'away' && n !== 9)
@@ -19,7 +19,7 @@ function unfit(before: number[], after: number[], states: States): number[] {
   }
   const [promoted] = ids(after.filter((n) => n !== 9 && !before.includes(n)));
   const facts = { votersBefore: ids(before), votersAfter: ids(after), promoted, leader: 1n as MemberId, survey };
-  return unfitForChange(facts).map(Number);
+  return blockingMembers(facts).map(Number);
 }
 
 const faults: Record<string, States> = {

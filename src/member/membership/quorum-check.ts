@@ -9,7 +9,7 @@ import type { MemberId } from '../../base/ids.js';
 import { quorumOf } from '../../cluster/readiness.js';
 import { canCommit, type Survey } from '../repair/survey.js';
 
-export interface QuorumFacts {
+export interface QuorumInputs {
   readonly votersBefore: readonly MemberId[];
   /** It includes the member to be added, which is not running yet, or the learner to be promoted. */
   readonly votersAfter: readonly MemberId[];
@@ -20,13 +20,14 @@ export interface QuorumFacts {
 }
 
 /** The members because of which the change must be refused. Voters that are not connected are left to etcd's checks. */
-export function unfitForChange({ votersBefore, votersAfter, promoted, leader, survey }: QuorumFacts): MemberId[] {
-  const hasRoom = (id: MemberId) => canCommit(survey, id, leader) && survey.get(id)?.isFull !== true;
-  const haveQuorum = (voters: readonly MemberId[], isFit: (id: MemberId) => boolean) =>
-    voters.filter(isFit).length >= quorumOf(voters.length);
+export function blockingMembers({ votersBefore, votersAfter, promoted, leader, survey }: QuorumInputs): MemberId[] {
+  const hasSpace = (id: MemberId) => canCommit(survey, id, leader) && survey.get(id)?.isFull !== true;
+  const haveQuorum = (voters: readonly MemberId[], isHealthy: (id: MemberId) => boolean) =>
+    voters.filter(isHealthy).length >= quorumOf(voters.length);
   // If the quorum needs a full voter already, changing the members may be the way out.
-  const needsFullVoter = !haveQuorum(votersBefore, hasRoom);
-  const isFit = (id: MemberId) => (needsFullVoter && id !== promoted ? canCommit(survey, id, leader) : hasRoom(id));
-  if (haveQuorum(votersAfter, isFit)) return [];
-  return votersAfter.filter((id) => (survey.has(id) || id === promoted) && !isFit(id));
+  const needsFullVoter = !haveQuorum(votersBefore, hasSpace);
+  const isHealthy = (id: MemberId) =>
+    needsFullVoter && id !== promoted ? canCommit(survey, id, leader) : hasSpace(id);
+  if (haveQuorum(votersAfter, isHealthy)) return [];
+  return votersAfter.filter((id) => (survey.has(id) || id === promoted) && !isHealthy(id));
 }

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { type MemberId, noMember } from '../../base/ids.js';
 import { MemoryCluster } from '../../server/fixtures/memory-cluster.js';
 import { MemberProbe } from '../../server/member-probe.js';
-import { writeRefusal } from '../../v2/marker-leases.js';
+import { checkWritable } from '../../v2/marker-leases.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import type { MemberOptions } from '../config/options.js';
 import { backgroundContext } from '../ports/member-api.js';
@@ -13,34 +13,37 @@ const id = 4n as MemberId;
 const ignored = { context: backgroundContext, changed() {}, failed() {} };
 
 function withLearner(own: Partial<MemberOptions>, all: Partial<MemberOptions> = {}) {
-  const few = new MemoryCluster(3, { strictReconfigCheck: false, ...all });
-  const leader = few.untilLed();
-  few.settle();
-  const learner = few.join(id, own);
-  leader.parts.reconfiguration.add({ id, peerUrls: ['http://4'], isLearner: true, name: '', clientUrls: [] }, ignored);
-  const published = () => few.until(() => learner.parts.background.publication.done, 'a published learner');
-  return { few, leader, learner, published };
+  const cluster = new MemoryCluster(3, { strictReconfigCheck: false, ...all });
+  const leader = cluster.untilLeader();
+  cluster.settle();
+  const learner = cluster.join(id, own);
+  leader.assembled.reconfiguration.add(
+    { id, peerUrls: ['http://4'], isLearner: true, name: '', clientUrls: [] },
+    ignored,
+  );
+  const published = () => cluster.until(() => learner.assembled.background.publication.done, 'a published learner');
+  return { cluster, leader, learner, published };
 }
 
 test('only a replica is ready, and drops a silent leader within an election timeout', () => {
   for (const readReplica of [true, false]) {
-    const { few, leader, learner, published } = withLearner({ readReplica });
+    const { cluster, leader, learner, published } = withLearner({ readReplica });
     published();
-    equal(new MemberProbe(learner.parts).isLearner(), !readReplica);
-    few.isolate(4);
-    few.pass(1100);
-    equal(learner.replica.leader, readReplica ? noMember : leader.id);
+    equal(new MemberProbe(learner.assembled).isLearner(), !readReplica);
+    cluster.isolate(4);
+    cluster.pass(1100);
+    equal(learner.localMember.leader, readReplica ? noMember : leader.id);
     leader.put('key', 'n');
-    few.heal();
-    few.pass(200);
+    cluster.heal();
+    cluster.pass(200);
     const read = learner.read('key');
-    few.pass(500);
+    cluster.pass(500);
     deepEqual(read, ['n']);
   }
 });
 
 test('a replica does not take up a learner that was refused before the limit was raised', () => {
-  const { few, leader, published } = withLearner({});
+  const { cluster, leader, published } = withLearner({});
   published();
   const learnerOf = (n: bigint) => ({
     id: n as MemberId,
@@ -49,35 +52,35 @@ test('a replica does not take up a learner that was refused before the limit was
     name: '',
     clientUrls: [],
   });
-  leader.parts.reconfiguration.add(learnerOf(9n), ignored);
-  few.pass(2000);
-  for (const member of few.members) {
+  leader.assembled.reconfiguration.add(learnerOf(9n), ignored);
+  cluster.pass(2000);
+  for (const member of cluster.members) {
     member.crash();
     member.options = { ...member.options, learnersMax: 6 };
     member.restart();
   }
-  few.untilLed();
-  few.settle();
-  const replica = few.join(5n as MemberId, { learnersMax: 6, readReplica: true });
-  few.leader?.parts.reconfiguration.add(learnerOf(5n), ignored);
-  few.until(() => replica.parts.background.publication.done, 'a published replica');
+  cluster.untilLeader();
+  cluster.settle();
+  const replica = cluster.join(5n as MemberId, { learnersMax: 6, readReplica: true });
+  cluster.leader?.assembled.reconfiguration.add(learnerOf(5n), ignored);
+  cluster.until(() => replica.assembled.background.publication.done, 'a published replica');
   deepEqual(
-    replica.parts.members.list().map((each) => each.id),
+    replica.assembled.members.list().map((each) => each.id),
     [1n, 2n, 3n, 4n, 5n],
   );
 });
 
 test('a read sends no heartbeat to a learner', () => {
-  const { few, leader, published } = withLearner({ readReplica: true });
+  const { cluster, leader, published } = withLearner({ readReplica: true });
   published();
   const heartbeats = new Map<MemberId, number>();
-  few.lose = ({ type, to }) => {
+  cluster.lose = ({ type, to }) => {
     if (type === messageType.heartbeat) heartbeats.set(to, (heartbeats.get(to) ?? 0) + 1);
     return false;
   };
   for (let turn = 0; turn < 100; turn++) {
     leader.read('key');
-    few.turn();
+    cluster.turn();
   }
   equal(heartbeats.get(id), 10);
   ok([...heartbeats.values()].filter((count) => count > 25).length === 2, `${[...heartbeats.values()]}`);
@@ -85,54 +88,54 @@ test('a read sends no heartbeat to a learner', () => {
 
 test('the leader waits for a learner that lags, but not for a replica', () => {
   for (const readReplica of [true, false]) {
-    const { few, leader, learner, published } = withLearner({ readReplica });
+    const { cluster, leader, learner, published } = withLearner({ readReplica });
     published();
     learner.isStalled = true;
     leader.put('key');
-    few.pass(500);
-    equal(leader.parts.loop.neededAfter('followers') < leader.replica.committed, !readReplica);
+    cluster.pass(500);
+    equal(leader.assembled.loop.neededAfter('followers') < leader.localMember.committed, !readReplica);
   }
 });
 
 test('the leader keeps its log for an absent replica, but only for a while', () => {
-  const { few, leader, learner, published } = withLearner({ readReplica: true });
-  const { loop } = leader.parts;
+  const { cluster, leader, learner, published } = withLearner({ readReplica: true });
+  const { loop } = leader.assembled;
   published();
-  few.settle();
-  few.isolate(4);
+  cluster.settle();
+  cluster.isolate(4);
   leader.put('key');
-  few.pass(3000);
+  cluster.pass(3000);
   loop.unreachable(id);
-  equal(loop.neededAfter('replicas'), learner.replica.committed);
-  few.nowMs += 15 * 60_000;
+  equal(loop.neededAfter('replicas'), learner.localMember.committed);
+  cluster.nowMs += 15 * 60_000;
   equal(loop.neededAfter('replicas'), Number.POSITIVE_INFINITY);
 });
 
 test('a replica that exceeds its quota raises no alarm', () => {
   for (const readReplica of [true, false]) {
-    const { few, leader, published } = withLearner({ readReplica, quotaBytes: 1 });
+    const { cluster, leader, published } = withLearner({ readReplica, quotaBytes: 1 });
     published();
     leader.put('key');
-    few.settle();
-    equal(leader.parts.alarms.noSpace, !readReplica);
+    cluster.settle();
+    equal(leader.assembled.alarms.noSpace, !readReplica);
   }
 });
 
 test('v2 writes go on while a new replica catches up', () => {
-  const { few, leader, learner } = withLearner({ readReplica: true, servesV2: false }, { servesV2: true });
+  const { cluster, leader, learner } = withLearner({ readReplica: true, servesV2: false }, { servesV2: true });
   learner.diskMs = 300;
-  few.until(() => {
-    equal(writeRefusal(leader.parts), undefined);
-    return learner.parts.background.publication.done;
+  cluster.until(() => {
+    equal(checkWritable(leader.assembled), undefined);
+    return learner.assembled.background.publication.done;
   }, 'a published replica');
 });
 
 test('a promoted replica is a voter like any other', () => {
-  const { few, leader, learner, published } = withLearner({ readReplica: true });
+  const { cluster, leader, learner, published } = withLearner({ readReplica: true });
   published();
-  leader.parts.reconfiguration.promote(id, undefined, ignored);
-  few.settle();
-  equal(learner.parts.events.isReadReplica, false);
-  leader.parts.loop.transferLeader(id);
-  few.until(() => few.leader === learner, 'a transfer');
+  leader.assembled.reconfiguration.promote(id, undefined, ignored);
+  cluster.settle();
+  equal(learner.assembled.events.isReadReplica, false);
+  leader.assembled.loop.transferLeader(id);
+  cluster.until(() => cluster.leader === learner, 'a transfer');
 });

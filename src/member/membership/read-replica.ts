@@ -14,11 +14,11 @@ import type { MemberOptions } from '../config/options.js';
 import type { V2Tasks } from '../leases/v2-tasks.js';
 import { backgroundContext } from '../ports/member-api.js';
 import type { RaftLoop } from '../replica/raft-loop.js';
-import type { Replica } from '../replica/replica.js';
+import type { LocalMember } from '../replica/replica.js';
 import type { ClusterEvents } from '../state/cluster-events.js';
 
-export interface ReadReplicaParts {
-  readonly member: Pick<Replica, 'memberId' | 'leader' | 'readIndex'>;
+export interface ReadReplicaDeps {
+  readonly member: Pick<LocalMember, 'memberId' | 'leader' | 'readIndex'>;
   readonly node: Pick<RawNode, 'silentTicks'>;
   readonly loop: Pick<RaftLoop, 'forgetLeader'>;
   readonly members: Pick<MembershipStore, 'member'>;
@@ -27,27 +27,27 @@ export interface ReadReplicaParts {
 }
 
 export class ReadReplica {
-  readonly #parts: ReadReplicaParts;
+  readonly #deps: ReadReplicaDeps;
   readonly #electionTicks: number;
   #catchUp: 'behind' | 'reading' | 'done' = 'behind';
 
-  constructor({ electionMs, heartbeatMs }: Pick<MemberOptions, 'electionMs' | 'heartbeatMs'>, parts: ReadReplicaParts) {
-    this.#parts = parts;
+  constructor({ electionMs, heartbeatMs }: Pick<MemberOptions, 'electionMs' | 'heartbeatMs'>, deps: ReadReplicaDeps) {
+    this.#deps = deps;
     this.#electionTicks = Math.floor(electionMs / heartbeatMs);
   }
 
   /** Must not be read while a snapshot replaces the state. */
   get mayPublish(): boolean {
-    return !this.#isNew || (this.#catchUp === 'done' && this.#parts.v2.isSettled);
+    return !this.#isNew || (this.#catchUp === 'done' && this.#deps.v2.isSettled);
   }
 
   get #isNew(): boolean {
-    const { member, members, events } = this.#parts;
+    const { member, members, events } = this.#deps;
     return events.isReadReplica && (members.member(member.memberId)?.name ?? '') === '';
   }
 
   tick(): void {
-    const { member, node, loop, events } = this.#parts;
+    const { member, node, loop, events } = this.#deps;
     if (!events.isReadReplica || member.leader === noMember) return;
     if (node.silentTicks >= this.#electionTicks) return loop.forgetLeader();
     if (this.#catchUp !== 'behind' || !this.#isNew) return;

@@ -20,17 +20,17 @@ import { memberIdOf } from '../../cluster/ids.js';
 import { type Member as ClusterMember, encodeContext, membersOfJson } from '../../cluster/member.js';
 import { quorumOf, readyToAddVoter, readyToPromote, readyToRemoveVoter } from '../../cluster/readiness.js';
 import type { MembershipStore } from '../../cluster/store.js';
-import { membershipTexts } from '../../cluster/texts.js';
+import { membershipErrors } from '../../cluster/texts.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import { type ErrorName, errors } from '../../wire/errors.js';
 import { type ConfChange, type ConfChangeType, confChangeType } from '../../wire/raftpb/types.js';
 import { backgroundContext, type MemberApi, rejectIfStale, type Waiter } from '../ports/member-api.js';
-import type { PeerAnswer } from '../ports/peers.js';
+import type { PeerResponse } from '../ports/peers.js';
 import type { World } from '../ports/world.js';
 import type { Survey } from '../repair/survey.js';
-import type { Replica } from '../replica/replica.js';
-import { askLearnerIndex } from './learner-progress.js';
-import { unfitForChange } from './quorum-check.js';
+import type { LocalMember } from '../replica/replica.js';
+import { fetchLearnerIndex } from './learner-progress.js';
+import { blockingMembers } from './quorum-check.js';
 
 export interface ChangeWaiter extends Waiter {
   /** The members after the change. */
@@ -42,10 +42,10 @@ const healthyMs = 5000;
 /** The share of the leader's log that a learner must have before it may vote. */
 const learnerReadyShare = 0.9;
 
-export interface ReconfigurationParts {
-  readonly guard: Pick<Guard, 'isOpen'>;
+export interface ReconfigurationDeps {
+  readonly guard: Pick<Guard, 'allowsAll'>;
   readonly member: MemberApi &
-    Pick<Replica, 'committed' | 'requestTimeoutMs' | 'hasPendingChange' | 'proposeConfChange'>;
+    Pick<LocalMember, 'committed' | 'requestTimeoutMs' | 'hasPendingChange' | 'proposeConfChange'>;
   readonly node: Pick<RawNode, 'status'>;
   readonly world: World;
   readonly log: Logger;
@@ -56,12 +56,12 @@ export interface ReconfigurationParts {
 }
 
 /** A promotion that the leader must decide on. */
-interface Forwarded {
+interface Promotion {
   readonly id: MemberId;
   readonly token: string | undefined;
   readonly waiter: ChangeWaiter;
   readonly untilMs: number;
-  asking: boolean;
+  isInFlight: boolean;
 }
 
 const typeNames: Readonly<Record<ConfChangeType, string>> = {
@@ -72,65 +72,66 @@ const typeNames: Readonly<Record<ConfChangeType, string>> = {
 };
 
 export class Reconfiguration {
-  readonly #parts: ReconfigurationParts;
+  readonly #deps: ReconfigurationDeps;
   readonly #strict: boolean;
-  #forwarded: Forwarded[] = [];
+  #forwarded: Promotion[] = [];
   /** Each begins a change again that has met a pending one. */
   readonly #postponed: (() => void)[] = [];
   readonly #postponedUntilMs = new WeakMap<ChangeWaiter, number>();
 
   /** `strict` refuses changes that would leave too few running members for a quorum. */
-  constructor(parts: ReconfigurationParts, strict: boolean) {
-    this.#parts = parts;
+  constructor(deps: ReconfigurationDeps, strict: boolean) {
+    this.#deps = deps;
     this.#strict = strict;
   }
 
   /** Creates a member that can be added now. Its id includes the time, so the same URLs can be added again later. */
   newMember(peerUrls: readonly string[], isLearner: boolean): ClusterMember {
-    const seconds = Math.floor(this.#parts.world.wallMs() / 1000);
+    const seconds = Math.floor(this.#deps.world.wallMs() / 1000);
     return { id: memberIdOf(peerUrls, '', seconds), peerUrls, isLearner, name: '', clientUrls: [] };
   }
 
   add(added: ClusterMember, waiter: ChangeWaiter): void {
-    const refusal = () => (this.#strict ? this.#refusalToAdd(added) : undefined);
+    const validate = () => (this.#strict ? this.#checkAdd(added) : undefined);
     const type = added.isLearner ? confChangeType.addLearnerNode : confChangeType.addNode;
     const context = encodeContext({ member: added, isPromote: false });
-    this.#proposeIfHealthy({ type, nodeId: added.id, context }, refusal, waiter);
+    this.#proposeIfHealthy({ type, nodeId: added.id, context }, validate, waiter);
   }
 
   remove(id: MemberId, waiter: ChangeWaiter): void {
-    const refusal = () => (this.#strict || this.#isLastVoter(id) ? this.#refusalToRemove(id) : undefined);
-    this.#proposeIfHealthy({ type: confChangeType.removeNode, nodeId: id, context: undefined }, refusal, waiter);
+    const validate = () => (this.#strict || this.#isLastVoter(id) ? this.#checkRemove(id) : undefined);
+    this.#proposeIfHealthy({ type: confChangeType.removeNode, nodeId: id, context: undefined }, validate, waiter);
   }
 
   update(id: MemberId, peerUrls: readonly string[], waiter: ChangeWaiter): void {
     const member = { id, peerUrls, isLearner: false, name: '', clientUrls: [] };
     const context = encodeContext({ member, isPromote: false });
-    const again = () => this.update(id, peerUrls, waiter);
-    if (!this.#postpones(again, waiter))
+    const retry = () => this.update(id, peerUrls, waiter);
+    if (!this.#postponeIfBusy(retry, waiter))
       this.#propose({ type: confChangeType.updateNode, nodeId: id, context }, waiter);
   }
 
   /** The caller must have the role root. `token` is its auth token, which the leader checks again. */
   promote(id: MemberId, token: string | undefined, waiter: ChangeWaiter): void {
-    const { member } = this.#parts;
+    const { member } = this.#deps;
     if (!member.isLeader) {
       const untilMs = member.nowMs() + member.requestTimeoutMs;
-      this.#forwarded.push({ id, token, waiter, untilMs, asking: false });
-      return this.#askForwarded(member.nowMs());
+      this.#forwarded.push({ id, token, waiter, untilMs, isInFlight: false });
+      return this.#retryForwarded(member.nowMs());
     }
-    const { progress } = this.#parts.node.status();
+    const { progress } = this.#deps.node.status();
     const matchOf = (of: MemberId) => progress.find((each) => each.id === of)?.match;
     const match = matchOf(id);
     if (match !== undefined)
       return this.#decidePromotion(id, match / (matchOf(member.memberId) ?? member.committed), waiter);
     // A follower may have acknowledged the addition before this leader has applied it.
-    if (!this.#postpones(() => this.promote(id, token, waiter), waiter)) this.#counted(waiter).failed('memberNotFound');
+    if (!this.#postponeIfBusy(() => this.promote(id, token, waiter), waiter))
+      this.#withMetrics(waiter).failed('memberNotFound');
   }
 
   /** The member that forwards a promotion gives up after the request timeout, so it must not wait for a later leader here. */
   promoteForPeer(id: MemberId, token: string | undefined, waiter: ChangeWaiter): void {
-    const { member } = this.#parts;
+    const { member } = this.#deps;
     const untilMs = member.nowMs() + member.requestTimeoutMs;
     const context = {
       ...backgroundContext,
@@ -144,15 +145,15 @@ export class Reconfiguration {
 
   /** `share` is how much of the log the learner has. */
   #decidePromotion(id: MemberId, share: number, waiter: ChangeWaiter): void {
-    const refusal = () => this.#refusalToPromote(id, share);
+    const validate = () => this.#checkPromote(id, share);
     const promoted = { id, peerUrls: [], isLearner: false, name: '', clientUrls: [] };
     const context = encodeContext({ member: promoted, isPromote: true });
-    this.#proposeIfHealthy({ type: confChangeType.addNode, nodeId: id, context }, refusal, this.#counted(waiter));
+    this.#proposeIfHealthy({ type: confChangeType.addNode, nodeId: id, context }, validate, this.#withMetrics(waiter));
   }
 
   /** Wraps a waiter to count the outcome. Only the member that decides on a promotion counts it. */
-  #counted(waiter: ChangeWaiter): ChangeWaiter {
-    const { counters } = this.#parts;
+  #withMetrics(waiter: ChangeWaiter): ChangeWaiter {
+    const { counters } = this.#deps;
     return {
       context: waiter.context,
       changed(members) {
@@ -169,95 +170,95 @@ export class Reconfiguration {
   }
 
   tick(nowMs: number): void {
-    for (const again of this.#postponed.splice(0)) again();
-    this.#askForwarded(nowMs);
+    for (const retry of this.#postponed.splice(0)) retry();
+    this.#retryForwarded(nowMs);
   }
 
   /** Asks the leader again for the promotions that it has not answered. */
-  #askForwarded(nowMs: number): void {
+  #retryForwarded(nowMs: number): void {
     if (this.#forwarded.length === 0) return;
-    const { leader } = this.#parts.member;
-    for (const forwarded of this.#forwarded) {
-      if (forwarded.asking) continue;
-      if (rejectIfStale(forwarded.waiter, nowMs)) this.#forget(forwarded);
-      else if (nowMs >= forwarded.untilMs) this.#end(forwarded, leader === noMember ? 'noLeader' : 'timeout');
-      else if (leader !== noMember) this.#ask(forwarded, nowMs);
+    const { leader } = this.#deps.member;
+    for (const promotion of this.#forwarded) {
+      if (promotion.isInFlight) continue;
+      if (rejectIfStale(promotion.waiter, nowMs)) this.#dequeue(promotion);
+      else if (nowMs >= promotion.untilMs) this.#fail(promotion, leader === noMember ? 'noLeader' : 'timeout');
+      else if (leader !== noMember) this.#forward(promotion, nowMs);
     }
   }
 
-  #ask(forwarded: Forwarded, nowMs: number): void {
-    const { member, world } = this.#parts;
-    const { id, token, waiter, untilMs } = forwarded;
+  #forward(promotion: Promotion, nowMs: number): void {
+    const { member, world } = this.#deps;
+    const { id, token, waiter, untilMs } = promotion;
     if (member.isLeader) {
-      this.#forget(forwarded);
+      this.#dequeue(promotion);
       return this.promote(id, token, waiter);
     }
-    forwarded.asking = true;
-    if (token === undefined && !this.#parts.guard.isOpen) return this.#promoteHere(forwarded);
+    promotion.isInFlight = true;
+    if (token === undefined && !this.#deps.guard.allowsAll) return this.#promoteLocally(promotion);
     const headers: Record<string, string> = token === undefined ? {} : { Authorization: token };
     const path = `/members/promote/${id}`;
     const request = { method: 'POST', path, headers, body: noBytes, timeoutMs: untilMs - nowMs } as const;
-    world.peers.ask(member.leader, request, (answer) => {
+    world.peers.request(member.leader, request, (response) => {
       // A leader that has restarted has forgotten the token, and does not tell that this is the reason.
-      if (token !== undefined && answer?.status === 500) return this.#promoteHere(forwarded);
-      forwarded.asking = false;
-      const heard = promotionAnswer(answer);
-      if (heard.kind === 'again') return;
-      if (heard.kind === 'refused') return this.#end(forwarded, heard.error);
-      this.#forget(forwarded);
-      waiter.changed(heard.members);
+      if (token !== undefined && response?.status === 500) return this.#promoteLocally(promotion);
+      promotion.isInFlight = false;
+      const result = parsePromotion(response);
+      if (result.kind === 'retry') return;
+      if (result.kind === 'rejected') return this.#fail(promotion, result.error);
+      this.#dequeue(promotion);
+      waiter.changed(result.members);
     });
   }
 
-  #promoteHere(forwarded: Forwarded): void {
-    const { member, members, world } = this.#parts;
-    const { id, token, waiter } = forwarded;
-    const later = () => {
-      forwarded.asking = false;
+  #promoteLocally(promotion: Promotion): void {
+    const { member, members, world } = this.#deps;
+    const { id, token, waiter } = promotion;
+    const retryLater = () => {
+      promotion.isInFlight = false;
     };
     const confirmed = () => {
       const { leader, committed } = member;
       const learner = members.member(id);
-      if (learner?.isLearner !== true) return this.#end(forwarded, learner ? 'memberNotLearner' : 'memberNotFound');
-      if (leader === noMember || member.isLeader) return later();
-      askLearnerIndex(world.peers, { leader, learner: id }, (index) => {
-        if (index === undefined) return token === undefined ? this.#end(forwarded, 'notLeader') : later();
-        this.#forget(forwarded);
+      if (learner?.isLearner !== true) return this.#fail(promotion, learner ? 'memberNotLearner' : 'memberNotFound');
+      if (leader === noMember || member.isLeader) return retryLater();
+      fetchLearnerIndex(world.peers, { leader, learner: id }, (index) => {
+        if (index === undefined) return token === undefined ? this.#fail(promotion, 'notLeader') : retryLater();
+        this.#dequeue(promotion);
         this.#decidePromotion(id, index / committed, waiter);
       });
     };
-    member.readIndex({ context: waiter.context, confirmed, failed: later });
+    member.readIndex({ context: waiter.context, confirmed, failed: retryLater });
   }
 
-  #end(forwarded: Forwarded, error: ErrorName): void {
-    this.#forget(forwarded);
-    forwarded.waiter.failed(error);
+  #fail(promotion: Promotion, error: ErrorName): void {
+    this.#dequeue(promotion);
+    promotion.waiter.failed(error);
   }
 
-  #forget(forwarded: Forwarded): void {
-    this.#forwarded = this.#forwarded.filter((other) => other !== forwarded);
+  #dequeue(promotion: Promotion): void {
+    this.#forwarded = this.#forwarded.filter((other) => other !== promotion);
   }
 
   /**
-   * `refusal` makes etcd's checks. A refusal comes as early as possible, because it needs no quorum. But a change is
+   * `validate` makes etcd's checks. A refusal comes as early as possible, because it needs no quorum. But a change is
    * proposed only if it passes once more after a read index, because this member's list of members may have been stale,
    * and because a survey may take seconds.
    */
-  #proposeIfHealthy(change: Omit<ConfChange, 'id'>, refusal: () => ErrorName | undefined, waiter: ChangeWaiter): void {
-    const { member, members } = this.#parts;
+  #proposeIfHealthy(change: Omit<ConfChange, 'id'>, validate: () => ErrorName | undefined, waiter: ChangeWaiter): void {
+    const { member, members } = this.#deps;
     const changesVoters = () =>
       change.type === confChangeType.addNode || members.member(change.nodeId)?.isLearner === false;
     const passes = (survey?: Survey): boolean => {
-      const error = refusal() ?? (survey && this.#refusalOfUnfit(change, survey));
+      const error = validate() ?? (survey && this.#checkQuorum(change, survey));
       if (error !== undefined) waiter.failed(error);
       return error === undefined;
     };
-    const again = () => this.#proposeIfHealthy(change, refusal, waiter);
+    const retry = () => this.#proposeIfHealthy(change, validate, waiter);
     const confirm = (survey?: Survey) => {
       const confirmed = () => {
-        if (this.#postpones(again, waiter)) return;
+        if (this.#postponeIfBusy(retry, waiter)) return;
         // The learner that is to be removed has been promoted.
-        if (survey === undefined && changesVoters()) again();
+        if (survey === undefined && changesVoters()) retry();
         else if (passes(survey)) this.#propose(change, waiter);
       };
       // Nothing was proposed, so Go's client may repeat the change.
@@ -267,40 +268,42 @@ export class Reconfiguration {
         failed: (error) => waiter.failed(error === 'timeout' ? 'contextDeadlineExceeded' : error),
       });
     };
-    if (!passes() || this.#postpones(again, waiter)) return;
+    if (!passes() || this.#postponeIfBusy(retry, waiter)) return;
     if (!this.#strict) this.#propose(change, waiter);
-    else if (changesVoters()) this.#parts.survey((survey) => passes(survey) && confirm(survey));
+    else if (changesVoters()) this.#deps.survey((survey) => passes(survey) && confirm(survey));
     else confirm();
   }
 
-  /** Returns true if the change must not go on now. The next tick calls `again`, unless the call has ended or timed out. */
-  #postpones(again: () => void, waiter: ChangeWaiter): boolean {
-    const { member } = this.#parts;
+  /**
+   * Returns true if the change must not go on now. The next tick calls `retry`, unless the call has ended or timed out.
+   */
+  #postponeIfBusy(retry: () => void, waiter: ChangeWaiter): boolean {
+    const { member } = this.#deps;
     if (rejectIfStale(waiter, member.nowMs())) return true;
     if (!member.hasPendingChange) return false;
     const untilMs = this.#postponedUntilMs.get(waiter) ?? member.nowMs() + member.requestTimeoutMs;
     this.#postponedUntilMs.set(waiter, untilMs);
-    if (member.nowMs() < untilMs) this.#postponed.push(again);
+    if (member.nowMs() < untilMs) this.#postponed.push(retry);
     else waiter.failed('contextDeadlineExceeded');
     return true;
   }
 
-  #refusalOfUnfit({ type, nodeId }: Omit<ConfChange, 'id'>, survey: Survey): ErrorName | undefined {
-    const { member, members } = this.#parts;
+  #checkQuorum({ type, nodeId }: Omit<ConfChange, 'id'>, survey: Survey): ErrorName | undefined {
+    const { member, members } = this.#deps;
     const addsVoter = type === confChangeType.addNode;
     const votersBefore = members.list().flatMap(({ id, isLearner }) => (isLearner ? [] : id));
-    const staying = votersBefore.filter((id) => id !== nodeId);
-    const votersAfter = addsVoter ? [...staying, nodeId] : staying;
+    const remaining = votersBefore.filter((id) => id !== nodeId);
+    const votersAfter = addsVoter ? [...remaining, nodeId] : remaining;
     const promoted = addsVoter && members.member(nodeId)?.isLearner === true ? nodeId : undefined;
-    const unfit = unfitForChange({ votersBefore, votersAfter, promoted, leader: member.leader, survey });
-    if (unfit.length === 0) return undefined;
-    const asked = { 'member-id': idToHex(nodeId), 'unhealthy-members': unfit.map(idToHex).join() };
-    const error = promoted !== undefined && unfit.includes(promoted) ? 'learnerNotReady' : 'unhealthy';
-    return this.#reject('rejecting membership change; not enough healthy members', asked, error);
+    const unhealthy = blockingMembers({ votersBefore, votersAfter, promoted, leader: member.leader, survey });
+    if (unhealthy.length === 0) return undefined;
+    const fields = { 'member-id': idToHex(nodeId), 'unhealthy-members': unhealthy.map(idToHex).join() };
+    const error = promoted !== undefined && unhealthy.includes(promoted) ? 'learnerNotReady' : 'unhealthy';
+    return this.#reject('rejecting membership change; not enough healthy members', fields, error);
   }
 
   #propose(change: Omit<ConfChange, 'id'>, waiter: ChangeWaiter): void {
-    const { member, members, log } = this.#parts;
+    const { member, members, log } = this.#deps;
     member.proposeConfChange(change, {
       applied(outcome) {
         log.info('applied a configuration change through raft', {
@@ -308,7 +311,7 @@ export class Reconfiguration {
           'raft-conf-change': typeNames[change.type],
           'raft-conf-change-node-id': idToHex(change.nodeId),
         });
-        if (outcome.kind === 'refused') waiter.failed(outcome.error);
+        if (outcome.kind === 'rejected') waiter.failed(outcome.error);
         else waiter.changed(members.list());
       },
       failed: (error) => waiter.failed(error),
@@ -316,18 +319,18 @@ export class Reconfiguration {
     });
   }
 
-  #refusalToAdd(added: ClusterMember): ErrorName | undefined {
-    const members = this.#parts.members.list();
-    const asked = { 'requested-member-add': `${idToHex(added.id)} [${added.peerUrls.join(' ')}]` };
+  #checkAdd(added: ClusterMember): ErrorName | undefined {
+    const members = this.#deps.members.list();
+    const fields = { 'requested-member-add': `${idToHex(added.id)} [${added.peerUrls.join(' ')}]` };
     if (!added.isLearner && !readyToAddVoter(members)) {
-      return this.#reject('rejecting member add request; not enough healthy members', asked, 'notEnoughStarted');
+      return this.#reject('rejecting member add request; not enough healthy members', fields, 'notEnoughStarted');
     }
     const voters = members.filter(({ isLearner }) => !isLearner);
     // The new member counts for the quorum, although it is not running yet.
-    if (voters.length === 1 || this.#connected(voters) >= quorumOf(voters.length + 1)) return undefined;
-    const why =
+    if (voters.length === 1 || this.#countConnected(voters) >= quorumOf(voters.length + 1)) return undefined;
+    const message =
       'rejecting member add request; local member has not been connected to majority peers, reconfigure breaks active quorum';
-    return this.#reject(why, asked, 'unhealthy');
+    return this.#reject(message, fields, 'unhealthy');
   }
 
   /**
@@ -335,48 +338,48 @@ export class Reconfiguration {
    * the checks are not strict.
    */
   #isLastVoter(id: MemberId): boolean {
-    const voters = this.#parts.members.list().filter(({ isLearner }) => !isLearner);
+    const voters = this.#deps.members.list().filter(({ isLearner }) => !isLearner);
     return voters.length === 1 && voters[0]?.id === id;
   }
 
-  #refusalToRemove(id: MemberId): ErrorName | undefined {
-    const { member, members, world } = this.#parts;
+  #checkRemove(id: MemberId): ErrorName | undefined {
+    const { member, members, world } = this.#deps;
     if (members.member(id)?.isLearner === true) return undefined;
-    const asked = { 'requested-member-remove-id': idToHex(id) };
+    const fields = { 'requested-member-remove-id': idToHex(id) };
     if (!readyToRemoveVoter(members.list(), id)) {
-      return this.#reject('rejecting member remove request; not enough healthy members', asked, 'notEnoughStarted');
+      return this.#reject('rejecting member remove request; not enough healthy members', fields, 'notEnoughStarted');
     }
     // A member that is down does not belong to the active quorum, so removing it does no harm.
     if (id !== member.memberId && world.peers.activeSinceMs(id) === undefined) return undefined;
     const voters = members.list().filter(({ isLearner }) => !isLearner);
-    const active = this.#connected(voters);
+    const active = this.#countConnected(voters);
     if (active - 1 >= quorumOf(voters.length - 1)) return undefined;
-    const why =
+    const message =
       'rejecting member remove request; local member has not been connected to all peers, reconfigure breaks active quorum';
-    return this.#reject(why, { ...asked, 'active-peers': active }, 'unhealthy');
+    return this.#reject(message, { ...fields, 'active-peers': active }, 'unhealthy');
   }
 
-  #refusalToPromote(id: MemberId, share: number): ErrorName | undefined {
-    const { members, log } = this.#parts;
+  #checkPromote(id: MemberId, share: number): ErrorName | undefined {
+    const { members, log } = this.#deps;
     if (share < learnerReadyShare) {
       const shares = { 'learner-ready-percent': share, 'ready-percent-threshold': learnerReadyShare };
       log.error('rejecting promote learner: learner is not ready', shares);
       return 'learnerNotReady';
     }
     if (!this.#strict || readyToPromote(members.list())) return undefined;
-    const asked = { 'requested-member-remove-id': idToHex(id) };
-    return this.#reject('rejecting member promote request; not enough healthy members', asked, 'notEnoughStarted');
+    const fields = { 'requested-member-remove-id': idToHex(id) };
+    return this.#reject('rejecting member promote request; not enough healthy members', fields, 'notEnoughStarted');
   }
 
-  #reject(msg: string, asked: Readonly<Record<string, string | number>>, error: ErrorName): ErrorName {
-    const { member, log } = this.#parts;
-    log.warn(msg, { 'local-member-id': idToHex(member.memberId), ...asked, error: errors[error].text });
+  #reject(msg: string, fields: Readonly<Record<string, string | number>>, error: ErrorName): ErrorName {
+    const { member, log } = this.#deps;
+    log.warn(msg, { 'local-member-id': idToHex(member.memberId), ...fields, error: errors[error].text });
     return error;
   }
 
   /** Counts this member and those that have been connected for a while. */
-  #connected(members: readonly ClusterMember[]): number {
-    const { member, world } = this.#parts;
+  #countConnected(members: readonly ClusterMember[]): number {
+    const { member, world } = this.#deps;
     const beforeMs = world.nowMs() - healthyMs;
     return members.filter(({ id }) => {
       return id === member.memberId || (world.peers.activeSinceMs(id) ?? Number.POSITIVE_INFINITY) < beforeMs;
@@ -384,19 +387,19 @@ export class Reconfiguration {
   }
 }
 
-type PromotionAnswer =
+type PromotionResult =
   | { readonly kind: 'done'; readonly members: readonly ClusterMember[] }
-  | { readonly kind: 'refused'; readonly error: ErrorName }
+  | { readonly kind: 'rejected'; readonly error: ErrorName }
   /** There was no answer, or it says nothing about the learner. The next leader may know. */
-  | { readonly kind: 'again' };
+  | { readonly kind: 'retry' };
 
-function promotionAnswer(answer: PeerAnswer | undefined): PromotionAnswer {
-  if (answer === undefined) return { kind: 'again' };
-  const body = text(answer.body);
-  const refused = (error: ErrorName): PromotionAnswer => ({ kind: 'refused', error });
-  if (answer.status === 404) return refused('memberNotFound');
-  if (answer.status === 412 && body.includes(errors.learnerNotReady.text)) return refused('learnerNotReady');
-  if (answer.status === 412 && body.includes(membershipTexts.memberNotLearner)) return refused('memberNotLearner');
-  const members = answer.status === 200 ? membersOfJson(parseJson(body)) : undefined;
-  return members === undefined ? { kind: 'again' } : { kind: 'done', members };
+function parsePromotion(response: PeerResponse | undefined): PromotionResult {
+  if (response === undefined) return { kind: 'retry' };
+  const body = text(response.body);
+  const rejected = (error: ErrorName): PromotionResult => ({ kind: 'rejected', error });
+  if (response.status === 404) return rejected('memberNotFound');
+  if (response.status === 412 && body.includes(errors.learnerNotReady.text)) return rejected('learnerNotReady');
+  if (response.status === 412 && body.includes(membershipErrors.memberNotLearner)) return rejected('memberNotLearner');
+  const members = response.status === 200 ? membersOfJson(parseJson(body)) : undefined;
+  return members === undefined ? { kind: 'retry' } : { kind: 'done', members };
 }

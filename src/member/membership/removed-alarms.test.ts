@@ -14,13 +14,14 @@ function raise(member: TestMember, memberID: bigint, alarm: AlarmType): void {
   member.propose(requestField.alarm, toBinary(AlarmRequestSchema, request));
 }
 
-const alarmsOf = ({ parts }: TestMember) => parts.alarms.list(NONE).map(({ memberId, alarm }) => [memberId, alarm]);
+const alarmsOf = ({ assembled }: TestMember) =>
+  assembled.alarms.list(NONE).map(({ memberId, alarm }) => [memberId, alarm]);
 
 for (const role of ['follower', 'leader'])
   test(`a removed ${role} takes its alarms along`, () => {
-    const few = new MemoryCluster(3, { strictReconfigCheck: false });
-    const leader = few.untilLed();
-    const [one, other] = few.members.filter((member) => member !== leader) as [TestMember, TestMember];
+    const cluster = new MemoryCluster(3, { strictReconfigCheck: false });
+    const leader = cluster.untilLeader();
+    const [one, other] = cluster.members.filter((member) => member !== leader) as [TestMember, TestMember];
     const [removed, staying] = role === 'leader' ? [leader, [one, other]] : [other, [one, leader]];
     for (const alarm of [NOSPACE, CORRUPT]) raise(leader, removed.id, alarm);
     // 0 stands for a corrupt member that could not be identified.
@@ -29,13 +30,13 @@ for (const role of ['follower', 'leader'])
       [0n as MemberId, CORRUPT],
     ] as const;
     for (const [id, alarm] of kept) raise(leader, id, alarm);
-    few.settle();
-    one.parts.reconfiguration.remove(removed.id, { context: backgroundContext, changed() {}, failed() {} });
-    few.until(() => staying.every((member) => alarmsOf(member).length === 2), 'two alarms are left');
+    cluster.settle();
+    one.assembled.reconfiguration.remove(removed.id, { context: backgroundContext, changed() {}, failed() {} });
+    cluster.until(() => staying.every((member) => alarmsOf(member).length === 2), 'two alarms are left');
 
     // As by a corruption check that was still running.
     raise(one, removed.id, CORRUPT);
-    few.until(() => alarmsOf(one).length === 3, 'the late alarm is raised');
-    few.pass(1_000);
+    cluster.until(() => alarmsOf(one).length === 3, 'the late alarm is raised');
+    cluster.pass(1_000);
     deepEqual(staying.map(alarmsOf), [kept, kept]);
   });

@@ -15,7 +15,7 @@ import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/et
 import type { MemberApi } from '../ports/member-api.js';
 import { proposeAlarm } from '../ports/own-requests.js';
 
-export interface RemovedAlarmsParts {
+export interface RemovedAlarmsDeps {
   readonly member: Pick<MemberApi, 'memberId' | 'propose'>;
   readonly alarms: Pick<AlarmStore, 'list'>;
   readonly members: Pick<MembershipStore, 'isRemoved'>;
@@ -23,23 +23,23 @@ export interface RemovedAlarmsParts {
 }
 
 export class RemovedAlarms {
-  readonly #parts: RemovedAlarmsParts;
+  readonly #deps: RemovedAlarmsDeps;
   /** Proposals that have not ended. */
   #pending = 0;
 
-  constructor(parts: RemovedAlarmsParts) {
-    this.#parts = parts;
+  constructor(deps: RemovedAlarmsDeps) {
+    this.#deps = deps;
   }
 
   /** Must be called regularly, because a proposal may get lost, and an alarm may be raised after its member's removal. */
   check(): void {
-    const { member, alarms, members } = this.#parts;
+    const { member, alarms, members } = this.#deps;
     if (this.#pending > 0 || members.isRemoved(member.memberId)) return;
     for (const alarm of alarms.list(AlarmType.NONE)) if (members.isRemoved(alarm.memberId)) this.#disarm(alarm);
   }
 
   #disarm({ memberId, alarm }: Alarm): void {
-    const { member, log } = this.#parts;
+    const { member, log } = this.#deps;
     this.#pending++;
     proposeAlarm(member, { action: AlarmAction.DEACTIVATE, memberId, alarm }, (error) => {
       this.#pending--;

@@ -7,26 +7,29 @@ import { apiVersion } from '../../base/version.js';
 import type { Member } from '../../cluster/member.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import { compareVersions, parseVersion } from '../../cluster/version.js';
-import { askEach, getRequest, jsonOf, type PeerAnswer } from '../ports/peers.js';
+import { fanOut, getRequest, jsonOf, type PeerResponse } from '../ports/peers.js';
 import type { World } from '../ports/world.js';
-import type { Replica } from '../replica/replica.js';
+import type { LocalMember } from '../replica/replica.js';
 
-export interface VersionParts {
-  readonly member: Pick<Replica, 'memberId' | 'isLeader' | 'requestTimeoutMs' | 'propose' | 'readIndex' | 'nowMs'>;
+export interface VersionDeps {
+  readonly member: Pick<LocalMember, 'memberId' | 'isLeader' | 'requestTimeoutMs' | 'propose' | 'readIndex' | 'nowMs'>;
   readonly world: World;
   readonly log: Logger;
   readonly members: MembershipStore;
 }
 
 /** The version that each server reports; undefined if it did not answer. */
-export type Servers = readonly (string | undefined)[];
+export type ServerVersions = readonly (string | undefined)[];
 
-/** Asks all members at once. Calls `heard` when each of them has answered or timed out. */
-export function askVersions({ member, members, world, log }: VersionParts, heard: (servers: Servers) => void): void {
+/** Asks all members at once. Calls `done` when each of them has answered or timed out. */
+export function fetchVersions(
+  { member, members, world, log }: VersionDeps,
+  done: (servers: ServerVersions) => void,
+): void {
   const others = members.list().filter(({ id }) => id !== member.memberId);
-  const ask = ({ id }: Member, answered: (server: string | undefined) => void) =>
-    world.peers.ask(id, getRequest('/version', member.requestTimeoutMs), (answer) => {
-      const server = serverVersion(answer);
+  const fetch = ({ id }: Member, onResult: (server: string | undefined) => void) =>
+    world.peers.request(id, getRequest('/version', member.requestTimeoutMs), (response) => {
+      const server = serverVersion(response);
       if (server === undefined) log.warn('failed to get version', { 'remote-member-id': idToHex(id) });
       else if (isHigher(server)) {
         log.warn('leader found higher-versioned member', {
@@ -35,9 +38,9 @@ export function askVersions({ member, members, world, log }: VersionParts, heard
           'remote-member-version': server,
         });
       }
-      answered(server);
+      onResult(server);
     });
-  askEach(others, ask, (servers) => heard([apiVersion, ...servers.values()]));
+  fanOut(others, fetch, (servers) => done([apiVersion, ...servers.values()]));
 }
 
 function isHigher(server: string): boolean {
@@ -45,7 +48,7 @@ function isHigher(server: string): boolean {
   return own !== undefined && other !== undefined && compareVersions(own, other) < 0;
 }
 
-function serverVersion(answer: PeerAnswer | undefined): string | undefined {
-  const version = fieldOf(jsonOf(answer), 'etcdserver');
+function serverVersion(response: PeerResponse | undefined): string | undefined {
+  const version = fieldOf(jsonOf(response), 'etcdserver');
   return typeof version === 'string' ? version : undefined;
 }

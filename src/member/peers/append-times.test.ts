@@ -15,24 +15,24 @@ test('an entry is followed until it is committed, and until each follower answer
   // Later entries and earlier answers say nothing about entry 7.
   times.appended(9);
   times.sent(follower, 9);
-  times.answered(follower, 6);
+  times.acknowledged(follower, 6);
   times.committed(6);
   nowMs = 2;
   times.committed(7);
   nowMs = 4;
-  times.answered(follower, 9);
-  times.answered(follower, 9);
-  const [commits, answers] = [times.commits.take(), times.of(follower)?.take()];
+  times.acknowledged(follower, 9);
+  times.acknowledged(follower, 9);
+  const [commits, acks] = [times.commits.take(), times.of(follower)?.take()];
   equal(commits.count, 1);
   equal(Math.round(commits.p50Ms), 2);
-  equal(answers?.count, 1);
-  equal(Math.round(answers?.p50Ms ?? 0), 4);
+  equal(acks?.count, 1);
+  equal(Math.round(acks?.p50Ms ?? 0), 4);
 });
 
 test('a lost message is not measured', () => {
   const times = new AppendTimes(() => 0);
   times.sent(follower, 7);
   times.lost(follower);
-  times.answered(follower, 7);
+  times.acknowledged(follower, 7);
   equal(times.of(follower)?.take().count, 0);
 });

@@ -24,7 +24,7 @@ class TimedEntry {
     return Math.max(this.#lastMs, this.#index === 0 ? 0 : nowMs - this.#sinceMs);
   }
 
-  begin(index: number, nowMs: () => number): void {
+  start(index: number, nowMs: () => number): void {
     if (this.#index !== 0) return;
     this.#index = index;
     this.#sinceMs = nowMs();
@@ -37,7 +37,7 @@ class TimedEntry {
     this.#index = 0;
   }
 
-  forget(): void {
+  reset(): void {
     this.#lastMs = Number.POSITIVE_INFINITY;
     this.#index = 0;
   }
@@ -69,7 +69,7 @@ export class AppendTimes {
 
   /** The leader has appended entries up to `index` to its own log, and writes them. */
   appended(index: number): void {
-    this.#commit.begin(index, this.#nowMs);
+    this.#commit.start(index, this.#nowMs);
   }
 
   committed(index: number): void {
@@ -77,26 +77,26 @@ export class AppendTimes {
   }
 
   sent(to: MemberId, index: number): void {
-    let followed = this.#followers.get(to);
-    if (followed === undefined) {
-      followed = new TimedEntry();
-      this.#followers.set(to, followed);
+    let timed = this.#followers.get(to);
+    if (timed === undefined) {
+      timed = new TimedEntry();
+      this.#followers.set(to, timed);
     }
-    followed.begin(index, this.#nowMs);
+    timed.start(index, this.#nowMs);
   }
 
-  answered(from: MemberId, index: number): void {
+  acknowledged(from: MemberId, index: number): void {
     this.#followers.get(from)?.reached(index, this.#nowMs);
   }
 
   /** What was sent to `id` was probably lost. The time until it is sent again says nothing about the follower. */
   lost(id: MemberId): void {
-    this.#followers.get(id)?.forget();
+    this.#followers.get(id)?.reset();
   }
 
   /** Another leader, or another term: earlier entries may never be committed. */
   reset(): void {
-    this.#commit.forget();
+    this.#commit.reset();
     this.#followers.clear();
   }
 }

@@ -58,10 +58,13 @@ test('a follower whose clients wait gets the notice at once', () => {
 
 test('a follower leaves out one repeated acknowledgement, and only in answer to a notice', () => {
   const { notices, add } = setUp();
-  const answers = (received: Message, index: number) => {
+  const responds = (received: Message, index: number) => {
     notices.received(received);
     return add(acknowledgement(index)).length;
   };
-  deepEqual([answers(append(5), 5), answers(notice(5), 5), answers(notice(5), 5), answers(notice(5), 5)], [1, 0, 1, 1]);
-  deepEqual([answers(append(6), 6), answers(notice(6, 7), 6), answers(notice(6, 8), 6)], [1, 0, 1]);
+  deepEqual(
+    [responds(append(5), 5), responds(notice(5), 5), responds(notice(5), 5), responds(notice(5), 5)],
+    [1, 0, 1, 1],
+  );
+  deepEqual([responds(append(6), 6), responds(notice(6, 7), 6), responds(notice(6, 8), 6)], [1, 0, 1]);
 });

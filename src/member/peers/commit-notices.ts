@@ -24,7 +24,7 @@ class Follower {
   /** It has forwarded writes that were not sent back to it yet. */
   hasForwarded = false;
   /** Its clients wait for the commit of the entries up to here. */
-  awaited = 0;
+  awaitedIndex = 0;
   appendedMs = Number.NEGATIVE_INFINITY;
   isInBurst = false;
   held: Message | undefined;
@@ -93,9 +93,9 @@ export class CommitNotices {
     if (newest !== undefined) {
       follower.isInBurst = nowMs - follower.appendedMs <= burstMs;
       follower.appendedMs = nowMs;
-      if (follower.hasForwarded) follower.awaited = newest.index;
+      if (follower.hasForwarded) follower.awaitedIndex = newest.index;
       follower.hasForwarded = false;
-    } else if (follower.isInBurst && message.commit > follower.commit && follower.awaited <= follower.commit) {
+    } else if (follower.isInBurst && message.commit > follower.commit && follower.awaitedIndex <= follower.commit) {
       if (follower.held === undefined) follower.dueMs = nowMs + holdMs;
       follower.held = message;
       return;

@@ -5,23 +5,23 @@ import type { ServerCounters } from '../../base/counters.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 
-export interface HeartbeatTimesParts {
+export interface HeartbeatTimesDeps {
   readonly heartbeatMs: number;
   readonly log: Logger;
   readonly counters: Pick<ServerCounters, 'heartbeatSendFailures'>;
 }
 
 export class HeartbeatTimes {
-  readonly #parts: HeartbeatTimesParts;
+  readonly #deps: HeartbeatTimesDeps;
   /** When each member was last sent a heartbeat. */
   readonly #sentMs = new Map<MemberId, number>();
 
-  constructor(parts: HeartbeatTimesParts) {
-    this.#parts = parts;
+  constructor(deps: HeartbeatTimesDeps) {
+    this.#deps = deps;
   }
 
   sent(to: MemberId, nowMs: number): void {
-    const { heartbeatMs, log, counters } = this.#parts;
+    const { heartbeatMs, log, counters } = this.#deps;
     const before = this.#sentMs.get(to);
     this.#sentMs.set(to, nowMs);
     if (before === undefined) return;

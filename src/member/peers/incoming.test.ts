@@ -7,14 +7,14 @@ import { newMessage } from '../../raft/message.js';
 import { RequestHeader, raftRequestSize, writeRaftRequest } from '../../wire/messages/raft-request.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { type Entry, type MessageType, messageType } from '../../wire/raftpb/types.js';
-import { faultOf } from './incoming.js';
+import { validateMessage } from './incoming.js';
 
 const own = 1n as MemberId;
 const members = { isRemoved: () => false };
 
 function fromOurselves(type: MessageType, data: Uint8Array): string | undefined {
   const entry: Entry = { type: 0, term: 0, index: 0, data };
-  return faultOf({ ...newMessage(type, own), from: own, entries: [entry] }, own, members);
+  return validateMessage({ ...newMessage(type, own), from: own, entries: [entry] }, own, members);
 }
 
 /** An empty put, unless something else is asked for. */
@@ -31,19 +31,19 @@ test('a returned proposal and a returned read are accepted', () => {
 });
 
 test('a forwarded proposal that a member could not apply does not reach the log', () => {
-  const fault = 'rejected Raft proposal that cannot be read';
+  const error = 'rejected Raft proposal that cannot be read';
   const cutOff = Uint8Array.of(0x0a, 9, 97);
   for (const field of [requestField.put, requestField.deleteRange, requestField.txn, requestField.leaseGrant])
-    equal(fromOurselves(messageType.prop, proposal(field, cutOff)), fault);
-  equal(fromOurselves(messageType.prop, proposal(2000 as RequestField)), fault);
+    equal(fromOurselves(messageType.prop, proposal(field, cutOff)), error);
+  equal(fromOurselves(messageType.prop, proposal(2000 as RequestField)), error);
   const headerWithLatin1User = Uint8Array.of(0xa2, 6, 3, 0x12, 1, 0xe9);
-  equal(fromOurselves(messageType.prop, Uint8Array.of(...proposal(), ...headerWithLatin1User)), fault);
+  equal(fromOurselves(messageType.prop, Uint8Array.of(...proposal(), ...headerWithLatin1User)), error);
 });
 
 test('a message type of a later version does not reach raft', () => {
   for (const type of [-1, 24, 92]) {
     const message = { ...newMessage(type as MessageType, own), from: 2n as MemberId, term: 1 };
-    equal(faultOf(message, own, members), 'ignored Raft message of an unknown type');
+    equal(validateMessage(message, own, members), 'ignored Raft message of an unknown type');
   }
 });
 

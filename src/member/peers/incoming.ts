@@ -17,13 +17,13 @@ import { hasRawBytes } from '../../wire/proto/raw-text.js';
 import { type Entry, entryType, type Message, messageType } from '../../wire/raftpb/types.js';
 
 /** No cluster ever counts this far, and a peer must not make this one continue from there. */
-const countedMax = 2 ** 50;
+const termOrIndexMax = 2 ** 50;
 /** Length of the id that names a read index request, as in etcd. */
-const readNameBytes = 8;
+const readIdBytes = 8;
 
 const request = new InternalRaftRequest();
 
-export function faultOf(
+export function validateMessage(
   message: Message,
   own: MemberId,
   members: Pick<MembershipStore, 'isRemoved'>,
@@ -33,20 +33,20 @@ export function faultOf(
   if (members.isRemoved(from)) return 'rejected Raft message from removed member';
   if (!isKnownType(type)) return 'ignored Raft message of an unknown type';
   if (isLocalTarget(from) || isLocalMessage(type)) return 'rejected local Raft message from a peer';
-  if (from === own && !comesBack(type)) return 'rejected local Raft message from a peer';
-  if (message.term > countedMax || message.index > countedMax || message.commit > countedMax)
+  if (from === own && !mayLoopBack(type)) return 'rejected local Raft message from a peer';
+  if (message.term > termOrIndexMax || message.index > termOrIndexMax || message.commit > termOrIndexMax)
     return 'rejected Raft message with an impossible term or index';
   const { entries } = message;
   switch (type) {
     case messageType.prop:
-      return entries.every(isReadable) ? undefined : 'rejected Raft proposal that cannot be read';
+      return entries.every(isDecodable) ? undefined : 'rejected Raft proposal that cannot be read';
     case messageType.readIndex:
     case messageType.readIndexResp:
-      return entries.length === 1 && entries[0]?.data.length === readNameBytes
+      return entries.length === 1 && entries[0]?.data.length === readIdBytes
         ? undefined
         : 'rejected Raft read index without a name';
     case messageType.snap:
-      return message.snapshot !== undefined && message.snapshot.metadata.index <= countedMax
+      return message.snapshot !== undefined && message.snapshot.metadata.index <= termOrIndexMax
         ? undefined
         : 'rejected Raft snapshot message without a snapshot';
     default:
@@ -58,12 +58,12 @@ export function faultOf(
  * This member's own proposals and reads can return to it: it forwarded them to a leader, and became the leader itself.
  * The old leader then forwards them again, with the original sender.
  */
-function comesBack(type: Message['type']): boolean {
+function mayLoopBack(type: Message['type']): boolean {
   return type === messageType.prop || type === messageType.readIndex;
 }
 
 /** An entry that a member cannot decode would end it, at every start, once the entry is committed. */
-function isReadable(entry: Entry): boolean {
+function isDecodable(entry: Entry): boolean {
   if (entry.type === entryType.normal) {
     if (request.decode(entry.data, 0, entry.data.length) !== decodeFailure.none || request.field === 0) return false;
     // This version can apply such a name, but 0.6.0 cannot.

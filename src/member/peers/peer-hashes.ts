@@ -6,43 +6,43 @@ import type { Logger } from '../../base/logger.js';
 import type { Member } from '../../cluster/member.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import { decodeHashKvResponse, encodeHashKvRequest, type PeerHash } from '../../wire/messages/hash-kv-json.js';
-import { askEach, type PeerAnswer, type Peers } from '../ports/peers.js';
+import { fanOut, type PeerResponse, type Peers } from '../ports/peers.js';
 
 export const hashKvPath = '/members/hashkv';
 /** The reasons for which a member refuses to return a hash. Members recognize etcd's exact texts. */
-export const hashKvRefusals = {
+export const hashKvErrors = {
   compacted: 'mvcc: required revision has been compacted',
   futureRevision: 'mvcc: required revision is a future revision',
   clusterIdMismatch: 'cluster ID mismatch',
 } as const;
-export type HashKvRefusal = keyof typeof hashKvRefusals;
+export type HashKvError = keyof typeof hashKvErrors;
 
-export type PeerHashAnswer = {
+export type PeerHashResult = {
   readonly id: MemberId;
   readonly peerUrls: readonly string[];
 } & (
   | { readonly kind: 'hash'; readonly hash: PeerHash }
-  | { readonly kind: HashKvRefusal }
+  | { readonly kind: HashKvError }
   /** The member did not answer, or not in a known form. */
-  | { readonly kind: 'silent' }
+  | { readonly kind: 'unresponsive' }
 );
 
-export interface PeerHashParts {
+export interface PeerHashDeps {
   readonly memberId: MemberId;
   readonly clusterId: ClusterId;
   readonly members: Pick<MembershipStore, 'list'>;
-  readonly peers: Pick<Peers, 'ask'>;
+  readonly peers: Pick<Peers, 'request'>;
   readonly log: Logger;
   readonly requestTimeoutMs: number;
 }
 
 /** Asks all other members at once. Calls `done` when each of them has answered or timed out. */
-export function askPeerHashes(
-  parts: PeerHashParts,
+export function fetchPeerHashes(
+  deps: PeerHashDeps,
   revision: number,
-  done: (answers: readonly PeerHashAnswer[]) => void,
+  done: (results: readonly PeerHashResult[]) => void,
 ): void {
-  const { memberId, clusterId, members, peers, requestTimeoutMs } = parts;
+  const { memberId, clusterId, members, peers, requestTimeoutMs } = deps;
   const others = members.list().filter(({ id, peerUrls }) => id !== memberId && peerUrls.length > 0);
   const body = encodeHashKvRequest(revision);
   const headers = {
@@ -51,42 +51,42 @@ export function askPeerHashes(
     'X-Etcd-Cluster-ID': idToHex(clusterId),
   };
   const request = { method: 'GET', path: hashKvPath, headers, body, timeoutMs: requestTimeoutMs } as const;
-  const ask = ({ id, peerUrls }: Member, answered: (found: PeerHashAnswer) => void) =>
-    peers.ask(id, request, (answer) => {
-      const found = hashAnswerOf(answer, revision);
-      if (found.kind !== 'hash') logFailure(parts, revision, peerUrls, answer);
-      answered({ id, peerUrls, ...found });
+  const fetch = ({ id, peerUrls }: Member, onResult: (result: PeerHashResult) => void) =>
+    peers.request(id, request, (response) => {
+      const result = parseHashResponse(response, revision);
+      if (result.kind !== 'hash') logFailure(deps, revision, peerUrls, response);
+      onResult({ id, peerUrls, ...result });
     });
-  askEach(others, ask, (answers) => done([...answers.values()]));
+  fanOut(others, fetch, (results) => done([...results.values()]));
 }
 
-type HashAnswer = { readonly kind: 'hash'; readonly hash: PeerHash } | { readonly kind: HashKvRefusal | 'silent' };
+type HashResult = { readonly kind: 'hash'; readonly hash: PeerHash } | { readonly kind: HashKvError | 'unresponsive' };
 
-function hashAnswerOf(answer: PeerAnswer | undefined, asked: number): HashAnswer {
-  if (answer === undefined) return { kind: 'silent' };
-  if (answer.status === 200) {
-    const hash = decodeHashKvResponse(answer.body);
-    if (hash === undefined) return { kind: 'silent' };
+function parseHashResponse(response: PeerResponse | undefined, requested: number): HashResult {
+  if (response === undefined) return { kind: 'unresponsive' };
+  if (response.status === 200) {
+    const hash = decodeHashKvResponse(response.body);
+    if (hash === undefined) return { kind: 'unresponsive' };
     // etcd 3.5 does not say which revision it has hashed.
-    return { kind: 'hash', hash: { ...hash, revision: hash.revision || asked || hash.current } };
+    return { kind: 'hash', hash: { ...hash, revision: hash.revision || requested || hash.current } };
   }
-  const message = text(answer.body);
-  if (answer.status === 400 && message.includes(hashKvRefusals.compacted)) return { kind: 'compacted' };
-  if (answer.status === 400 && message.includes(hashKvRefusals.futureRevision)) return { kind: 'futureRevision' };
-  if (answer.status === 412 && message.includes(hashKvRefusals.clusterIdMismatch)) return { kind: 'clusterIdMismatch' };
-  return { kind: 'silent' };
+  const message = text(response.body);
+  if (response.status === 400 && message.includes(hashKvErrors.compacted)) return { kind: 'compacted' };
+  if (response.status === 400 && message.includes(hashKvErrors.futureRevision)) return { kind: 'futureRevision' };
+  if (response.status === 412 && message.includes(hashKvErrors.clusterIdMismatch)) return { kind: 'clusterIdMismatch' };
+  return { kind: 'unresponsive' };
 }
 
 function logFailure(
-  { log, memberId }: PeerHashParts,
+  { log, memberId }: PeerHashDeps,
   revision: number,
   peerUrls: readonly string[],
-  answer: PeerAnswer | undefined,
+  response: PeerResponse | undefined,
 ): void {
   log.warn('failed hash kv request', {
     'local-member-id': idToHex(memberId),
     'requested-revision': revision,
     'remote-peer-endpoint': peerUrls.join(','),
-    error: answer === undefined ? 'no answer' : `${answer.status}: ${text(answer.body).trim().slice(0, 200)}`,
+    error: response === undefined ? 'no answer' : `${response.status}: ${text(response.body).trim().slice(0, 200)}`,
   });
 }

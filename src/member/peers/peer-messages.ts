@@ -12,22 +12,22 @@ import type { MembershipStore } from '../../cluster/store.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { MemberOptions } from '../config/options.js';
 import type { World } from '../ports/world.js';
-import type { SnapshotSends } from '../snapshot/snapshot-sends.js';
+import type { OutgoingSnapshots } from '../snapshot/snapshot-sends.js';
 import { AppendTimes } from './append-times.js';
 import { CommitNotices } from './commit-notices.js';
 import { HeartbeatTimes } from './heartbeat-times.js';
-import { faultOf } from './incoming.js';
+import { validateMessage } from './incoming.js';
 import { Outbox } from './outbox.js';
 
 /** The context of a `MsgTimeoutNow` that `move-leader` has caused. */
-const chosenContext = utf8('MoveLeader');
+const moveLeaderContext = utf8('MoveLeader');
 
 export type PeerOptions = Pick<MemberOptions, 'memberId' | 'heartbeatMs' | 'electionMs'>;
 
-export interface PeerMessagesParts {
+export interface PeerMessagesDeps {
   readonly world: World;
   readonly members: MembershipStore;
-  readonly snapshotSends: SnapshotSends;
+  readonly snapshotSends: OutgoingSnapshots;
   readonly log: Logger;
   readonly counters: ServerCounters;
 }
@@ -35,51 +35,51 @@ export interface PeerMessagesParts {
 export class PeerMessages {
   readonly appendTimes: AppendTimes;
   /** The target of the last transfer of leadership, if an operator asked for that. */
-  chosen = noMember;
+  manualTransferee = noMember;
   readonly #options: PeerOptions;
-  readonly #parts: PeerMessagesParts;
+  readonly #deps: PeerMessagesDeps;
   /** Whether this member answers no appends for now, because of a snapshot. */
-  readonly #isSilent: () => boolean;
+  readonly #ignoresAppends: () => boolean;
   readonly #heartbeats: HeartbeatTimes;
   readonly #notices = new CommitNotices(
     (message) => this.#send(message),
-    () => this.#parts.world.nowMs(),
+    () => this.#deps.world.nowMs(),
   );
   readonly #outbox = new Outbox((message) => this.#notices.add(message));
-  #ended = false;
+  #isStopped = false;
   #respondAtMs = 0;
 
-  constructor(options: PeerOptions, parts: PeerMessagesParts, isSilent: () => boolean) {
+  constructor(options: PeerOptions, deps: PeerMessagesDeps, ignoresAppends: () => boolean) {
     this.#options = options;
-    this.#isSilent = isSilent;
-    this.#parts = parts;
+    this.#ignoresAppends = ignoresAppends;
+    this.#deps = deps;
     this.#heartbeats = new HeartbeatTimes({
       heartbeatMs: options.heartbeatMs,
-      log: parts.log,
-      counters: parts.counters,
+      log: deps.log,
+      counters: deps.counters,
     });
-    this.appendTimes = new AppendTimes(() => parts.world.nowMs());
+    this.appendTimes = new AppendTimes(() => deps.world.nowMs());
   }
 
   /** Whether raft may see a message that was received. If not, the reason is logged. */
   accepts(message: Message): boolean {
     const { memberId } = this.#options;
-    const { members, log, counters } = this.#parts;
-    const fault = faultOf(message, memberId, members);
-    if (fault !== undefined) {
-      log.warn(fault, { 'local-member-id': idToHex(memberId), from: idToHex(message.from), to: idToHex(message.to) });
+    const { members, log, counters } = this.#deps;
+    const problem = validateMessage(message, memberId, members);
+    if (problem !== undefined) {
+      log.warn(problem, { 'local-member-id': idToHex(memberId), from: idToHex(message.from), to: idToHex(message.to) });
       return false;
     }
     this.#notices.received(message);
     if (message.type === messageType.app) counters.appendsReceived++;
     else if (message.type === messageType.appResp && !message.reject)
-      this.appendTimes.answered(message.from, message.index);
+      this.appendTimes.acknowledged(message.from, message.index);
     return true;
   }
 
   /** Whether an operator may have asked for the transfer that `timeoutNow` ends. etcd and older releases do not say. */
-  mayBeChosen({ from, context }: Message): boolean {
-    return context?.length === chosenContext.length || !this.#parts.world.peers.supports(from, 'chosen-leader');
+  mayBeManual({ from, context }: Message): boolean {
+    return context?.length === moveLeaderContext.length || !this.#deps.world.peers.supports(from, 'chosen-leader');
   }
 
   /** Sends a message, at the latest when the turn ends. */
@@ -94,14 +94,14 @@ export class PeerMessages {
   }
 
   /** Sends all that is held back, including the commit notices that are not due yet. */
-  hurry(): void {
+  flushAll(): void {
     this.#outbox.flush();
     this.#notices.releaseAll();
   }
 
   /** When `flush` must be called even if nothing else happens, or `Infinity`. */
   get dueMs(): number {
-    return this.#ended ? Number.POSITIVE_INFINITY : this.#notices.dueMs;
+    return this.#isStopped ? Number.POSITIVE_INFINITY : this.#notices.dueMs;
   }
 
   /** Called when the leader has changed. Messages of the previous one are no longer timed. */
@@ -112,21 +112,21 @@ export class PeerMessages {
   }
 
   /** Sends nothing from now on. */
-  end(): void {
-    this.#ended = true;
+  stop(): void {
+    this.#isStopped = true;
   }
 
   #send(message: Message): void {
-    const { world, members, snapshotSends, counters } = this.#parts;
-    if (this.#ended || members.isRemoved(message.to)) return;
+    const { world, members, snapshotSends, counters } = this.#deps;
+    if (this.#isStopped || members.isRemoved(message.to)) return;
     if (message.type === messageType.snap) return snapshotSends.send(message);
-    if (message.type === messageType.heartbeatResp && this.#isSilent()) {
+    if (message.type === messageType.heartbeatResp && this.#ignoresAppends()) {
       // A Go leader answers each with the same megabyte of entries, which would clog a slow link. Reads cause many.
       if (world.nowMs() < this.#respondAtMs) return;
       this.#respondAtMs = world.nowMs() + this.#options.electionMs / 3;
     }
-    if (message.type === messageType.timeoutNow && message.to === this.chosen)
-      if (world.peers.supports(message.to, 'chosen-leader')) message.context = chosenContext;
+    if (message.type === messageType.timeoutNow && message.to === this.manualTransferee)
+      if (world.peers.supports(message.to, 'chosen-leader')) message.context = moveLeaderContext;
     if (message.type === messageType.heartbeat) this.#heartbeats.sent(message.to, world.nowMs());
     if (message.type === messageType.app) {
       counters.appendsSent++;

@@ -40,12 +40,12 @@ export interface DatabaseDump {
 
 /** Measures how long a database dump is open, for the metrics. */
 export function timedDump(dump: DatabaseDump, nowMs: () => number, seconds: Histogram): DatabaseDump {
-  const beganMs = nowMs();
+  const startedMs = nowMs();
   const close = dump.close.bind(dump);
   let isOpen = true;
   return Object.assign(dump, {
     close() {
-      if (isOpen) seconds.observe((nowMs() - beganMs) / 1000);
+      if (isOpen) seconds.observe((nowMs() - startedMs) / 1000);
       isOpen = false;
       close();
     },

@@ -90,7 +90,7 @@ export interface MemberApi {
    */
   propose(field: RequestField, bytes: Bytes, start: number, end: number, waiter: ProposalWaiter): void;
   /** True if this member can answer a linearizable read from its state right now, without a round. */
-  readonly readsNow: boolean;
+  readonly canReadLocally: boolean;
   /** Waits until a linearizable read can be answered. All reads of a turn share one read-index round. */
   readIndex(waiter: ReadWaiter): void;
 

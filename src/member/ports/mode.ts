@@ -3,7 +3,7 @@
  *
  *     work              decided in                                   while restoring                 once halted
  *     a request         `ServedMethod`, or the route of HTTP         it waits, or HTTP refuses it    it is refused
- *     a peer's message  `Server.received`, through `Boundary.run`    raft gets it, and applies none  it is dropped
+ *     a peer's message  `Server.received`, through `ErrorBoundary.run`    raft gets it, and applies none  it is dropped
  *     a scheduled task  `Scheduler`                                  held, with a few exceptions     it never runs
  *
  * Lease renewals and logins do not wait. Code behind these places tests the mode only if it can have changed since the work began, and says so.

@@ -11,24 +11,24 @@ import { type ErrorName, errors } from '../../wire/errors.js';
 import { backgroundContext, type MemberApi } from './member-api.js';
 
 /** Called with the error if the request was refused or failed, and otherwise with undefined. */
-export type Ended = (error: ErrorName | undefined) => void;
+export type OnDone = (error: ErrorName | undefined) => void;
 
-export function proposeOwn(
+export function proposeInternal(
   member: Pick<MemberApi, 'propose'>,
   field: RequestField,
   bytes: Bytes,
-  ended: Ended,
+  done: OnDone,
   context = backgroundContext,
 ): void {
   member.propose(field, bytes, 0, bytes.length, {
     context,
-    applied: (outcome: Outcome) => ended(outcome.kind === 'refused' ? outcome.error : undefined),
-    failed: ended,
+    applied: (outcome: Outcome) => done(outcome.kind === 'rejected' ? outcome.error : undefined),
+    failed: done,
   });
 }
 
-export function proposeAlarm(member: Pick<MemberApi, 'propose'>, change: AlarmChange, ended: Ended): void {
-  proposeOwn(member, requestField.alarm, encodeAlarmRequest(change), ended);
+export function proposeAlarm(member: Pick<MemberApi, 'propose'>, change: AlarmChange, done: OnDone): void {
+  proposeInternal(member, requestField.alarm, encodeAlarmRequest(change), done);
 }
 
 export function raiseCorrupt(member: Pick<MemberApi, 'propose'>, memberId: MemberId, log: Logger): void {

@@ -23,7 +23,7 @@ export interface PeerRequest {
   readonly triesAnnouncedUrls?: boolean;
 }
 
-export interface PeerAnswer {
+export interface PeerResponse {
   readonly status: number;
   readonly body: Bytes;
 }
@@ -63,7 +63,7 @@ export interface Peers {
   /** The `--leader-priority` that the peer announced when it last connected, or 0. */
   priorityOf(id: MemberId): number;
   /** Calls `answered` once. The answer is undefined if none arrived in time. */
-  ask(id: MemberId, request: PeerRequest, answered: (answer: PeerAnswer | undefined) => void): void;
+  request(id: MemberId, request: PeerRequest, onResponse: (response: PeerResponse | undefined) => void): void;
 }
 
 /** For a member that is always alone. */
@@ -74,7 +74,7 @@ export const noPeers: Peers = {
   activeSinceMs: () => undefined,
   supports: () => false,
   priorityOf: () => 0,
-  ask: (_id, _request, answered) => answered(undefined),
+  request: (_id, _request, onResponse) => onResponse(undefined),
 };
 
 export const getRequest = (path: string, timeoutMs: number): PeerRequest => ({
@@ -86,16 +86,16 @@ export const getRequest = (path: string, timeoutMs: number): PeerRequest => ({
 });
 
 /** Asks all at once, and calls `done` when each has answered. The answers are in the order of their arrival. */
-export function askEach<Peer, Answer>(
+export function fanOut<Peer, Result>(
   peers: readonly Peer[],
-  ask: (peer: Peer, answered: (answer: Answer) => void) => void,
-  done: (answers: ReadonlyMap<Peer, Answer>) => void,
+  send: (peer: Peer, onResult: (result: Result) => void) => void,
+  done: (results: ReadonlyMap<Peer, Result>) => void,
 ): void {
-  const answers = new Map<Peer, Answer>();
-  if (peers.length === 0) done(answers);
-  for (const peer of peers) ask(peer, (answer) => answers.set(peer, answer).size === peers.length && done(answers));
+  const results = new Map<Peer, Result>();
+  if (peers.length === 0) done(results);
+  for (const peer of peers) send(peer, (result) => results.set(peer, result).size === peers.length && done(results));
 }
 
 /** The JSON of a successful response. */
-export const jsonOf = (answer: PeerAnswer | undefined): unknown =>
-  answer?.status === 200 ? parseJson(text(answer.body)) : undefined;
+export const jsonOf = (response: PeerResponse | undefined): unknown =>
+  response?.status === 200 ? parseJson(text(response.body)) : undefined;

@@ -7,7 +7,7 @@ import { ServerCounters } from '../../base/counters.js';
 import { type Fields, silentLogger } from '../../base/logger.js';
 import { Usage } from '../../base/usage.js';
 import { SoloMember } from '../../server/fixtures/solo-member.js';
-import { Admission, admitProposal, reasons, Verdicts, type WriteKind } from './admission.js';
+import { Admission, AdmissionDecisions, admitProposal, reasons, type WriteKind } from './admission.js';
 import { WritesInFlight } from './writes-in-flight.js';
 
 function admissionWith(shortage: 'memory' | 'quota' | 'disk') {
@@ -17,25 +17,25 @@ function admissionWith(shortage: 'memory' | 'quota' | 'disk') {
   const lines: unknown[] = [];
   const debug = (message: string, fields?: Fields) => lines.push([message, fields]);
   const log = Object.assign(Object.create(silentLogger), { debugEnabled: true, debug });
-  const resources = { refusesGrowth: () => shortage === 'memory', outOfSpace() {} };
-  const parts = { store, kv: { hasRoom: () => shortage !== 'quota' }, alarms: { noSpace: false }, resources };
-  return { admission: new Admission(parts, new Verdicts(counters, log)), counters, lines };
+  const resources = { rejectsGrowth: () => shortage === 'memory', outOfSpace() {} };
+  const assembled = { store, kv: { hasSpace: () => shortage !== 'quota' }, alarms: { noSpace: false }, resources };
+  return { admission: new Admission(assembled, new AdmissionDecisions(counters, log)), counters, lines };
 }
 
 test('each shortage refuses only the kinds of writes that it concerns', () => {
   const kinds: WriteKind[] = ['new', 'update', 'auth', 'invalid'];
-  const verdicts = (shortage: 'memory' | 'quota' | 'disk') =>
+  const decisions = (shortage: 'memory' | 'quota' | 'disk') =>
     kinds.map((kind) => admissionWith(shortage).admission.admit(kind, 300) ?? 'accept');
-  deepEqual(verdicts('memory'), ['lowResources', 'accept', 'lowResources', 'accept']);
-  deepEqual(verdicts('quota'), ['quota', 'quota', 'accept', 'quota']);
-  deepEqual(verdicts('disk'), ['disk', 'disk', 'accept', 'accept']);
+  deepEqual(decisions('memory'), ['lowResources', 'accept', 'lowResources', 'accept']);
+  deepEqual(decisions('quota'), ['quota', 'quota', 'accept', 'quota']);
+  deepEqual(decisions('disk'), ['disk', 'disk', 'accept', 'accept']);
 });
 
 test('a refusal is counted and logged with its client, and a write that adds nothing passes', () => {
   const { admission, counters, lines } = admissionWith('quota');
   equal(admission.admit('new', 0), undefined);
   admission.admit('new', 300, new Usage('user:ann'));
-  deepEqual([...counters.admissionVerdicts], [['quota', 1]]);
+  deepEqual([...counters.admissionDecisions], [['quota', 1]]);
   deepEqual(lines, [['refused a request', { reason: 'quota', client: 'user:ann' }]]);
 });
 

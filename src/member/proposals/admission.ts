@@ -81,22 +81,22 @@ export const reasons = {
   storeLag: 'wait',
 
   // On the leader, which counts the writes that followers forward too. If these stalls last, clients see timeouts.
-  /** The leader's own disk is far behind, so it commits nothing more for now: see `Inbox.#isOutrun`. */
+  /** The leader's own disk is far behind, so it commits nothing more for now: see `Inbox.#isBacklogged`. */
   leaderBacklog: 'wait',
   /** Uncommitted entries fill their memory. The leader offers its own writes again, but a forwarded one is lost. */
   uncommittedEntries: 'wait',
 } as const satisfies Record<string, ErrorName | 'wait'>;
 
 type Reason = keyof typeof reasons;
-export type RefusalReason = { [Name in Reason]: (typeof reasons)[Name] extends 'wait' ? never : Name }[Reason];
+export type RejectionReason = { [Name in Reason]: (typeof reasons)[Name] extends 'wait' ? never : Name }[Reason];
 
 /** Counts and logs waits and refusals. */
-export class Verdicts {
+export class AdmissionDecisions {
   readonly #counts: Map<string, number>;
   readonly #log: Logger;
 
   constructor(counters: ServerCounters, log: Logger) {
-    this.#counts = counters.admissionVerdicts;
+    this.#counts = counters.admissionDecisions;
     this.#log = log;
   }
 
@@ -108,7 +108,7 @@ export class Verdicts {
   }
 
   /** Records a refusal, and returns the error for the client. */
-  refuse(reason: RefusalReason, client?: Usage): ErrorName {
+  reject(reason: RejectionReason, client?: Usage): ErrorName {
     this.record(reason, client);
     return reasons[reason];
   }
@@ -120,69 +120,69 @@ export class Verdicts {
  */
 export type WriteKind = 'new' | 'update' | 'auth' | 'invalid';
 
-export interface AdmissionParts {
+export interface AdmissionDeps {
   readonly store: Pick<Store, 'index' | 'values'>;
-  readonly kv: { hasRoom(cost: number): boolean };
+  readonly kv: { hasSpace(cost: number): boolean };
   readonly alarms: { readonly noSpace: boolean };
-  readonly resources: Pick<ResourceMonitor, 'refusesGrowth' | 'outOfSpace'>;
+  readonly resources: Pick<ResourceMonitor, 'rejectsGrowth' | 'outOfSpace'>;
 }
 
 export class Admission {
-  readonly #parts: AdmissionParts;
+  readonly #deps: AdmissionDeps;
 
   constructor(
-    parts: AdmissionParts,
-    readonly verdicts: Verdicts,
+    deps: AdmissionDeps,
+    readonly decisions: AdmissionDecisions,
   ) {
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   /**
    * Judges a write that may add `cost` bytes: see `apply/quota.ts`. Returns undefined to accept it, and otherwise the
    * reason. After `alarmCheck`, the caller catches up with the leader and calls `afterAlarmCheck`.
    */
-  admit(write: WriteKind, cost: number, client?: Usage): RefusalReason | undefined;
-  admit(write: WriteKind | RequestOp, cost: number, client?: Usage): RefusalReason | 'alarmCheck' | undefined;
-  admit(write: WriteKind | RequestOp, cost: number, client?: Usage): RefusalReason | 'alarmCheck' | undefined {
-    const reason = cost === 0 ? undefined : this.#reasonAgainst(write, cost);
-    if (reason !== undefined) this.verdicts.record(reason, client);
+  admit(write: WriteKind, cost: number, client?: Usage): RejectionReason | undefined;
+  admit(write: WriteKind | RequestOp, cost: number, client?: Usage): RejectionReason | 'alarmCheck' | undefined;
+  admit(write: WriteKind | RequestOp, cost: number, client?: Usage): RejectionReason | 'alarmCheck' | undefined {
+    const reason = cost === 0 ? undefined : this.#check(write, cost);
+    if (reason !== undefined) this.decisions.record(reason, client);
     return reason;
   }
 
   /** Returns undefined if the write must be judged again. */
   afterAlarmCheck(client?: Usage): ErrorName | undefined {
-    return this.#parts.alarms.noSpace ? this.verdicts.refuse('alarm', client) : undefined;
+    return this.#deps.alarms.noSpace ? this.decisions.reject('alarm', client) : undefined;
   }
 
-  #reasonAgainst(write: WriteKind | RequestOp, cost: number): RefusalReason | 'alarmCheck' | undefined {
-    const { store, alarms, resources } = this.#parts;
+  #check(write: WriteKind | RequestOp, cost: number): RejectionReason | 'alarmCheck' | undefined {
+    const { store, alarms, resources } = this.#deps;
     if (write === 'invalid') return this.#checkQuota(cost);
-    if (write === 'auth') return resources.refusesGrowth(cost) ? 'lowResources' : undefined;
+    if (write === 'auth') return resources.rejectsGrowth(cost) ? 'lowResources' : undefined;
     if (typeof write === 'string') {
-      if (resources.refusesGrowth(cost) && write === 'new') return 'lowResources';
+      if (resources.rejectsGrowth(cost) && write === 'new') return 'lowResources';
       return this.#checkQuota(cost) ?? this.#checkDisk(cost);
     }
     if (alarms.noSpace) return this.#checkQuota(cost) ?? 'alarmCheck';
-    if (resources.refusesGrowth(cost) && createsKey(write, store.index)) return 'lowResources';
+    if (resources.rejectsGrowth(cost) && createsKey(write, store.index)) return 'lowResources';
     return this.#checkQuota(cost) ?? this.#checkDisk(cost) ?? this.#checkCopies(write);
   }
 
   #checkQuota(cost: number): 'quota' | undefined {
-    if (this.#parts.kv.hasRoom(cost)) return undefined;
-    this.#parts.resources.outOfSpace('quota');
+    if (this.#deps.kv.hasSpace(cost)) return undefined;
+    this.#deps.resources.outOfSpace('quota');
     return 'quota';
   }
 
   #checkDisk(cost: number): 'disk' | undefined {
     // The quota charges a key much more than its headers take.
-    if (this.#parts.store.values.space?.admits(Math.max(cost - keyOverheadBytes, 0) + 32) !== false) return undefined;
-    this.#parts.resources.outOfSpace('disk');
+    if (this.#deps.store.values.space?.admits(Math.max(cost - keyOverheadBytes, 0) + 32) !== false) return undefined;
+    this.#deps.resources.outOfSpace('disk');
     return 'disk';
   }
 
   /** The values that `ignore_value` stores again would have to wait in memory if they found no disk space. */
   #checkCopies(write: RequestOp): 'disk' | undefined {
-    const { index, values } = this.#parts.store;
+    const { index, values } = this.#deps.store;
     const bytes = copiedBytes(write, index);
     // The disk counts each byte twice, for the log and for the values, and these are not in the log.
     return bytes > 0 && values.space?.admits(bytes / 2) === false ? 'disk' : undefined;
@@ -216,7 +216,7 @@ export function admitProposal(
   field: RequestField,
   applyGap: number,
   client?: Usage,
-): InFlight | RefusalReason {
+): InFlight | RejectionReason {
   const { ordinary, leases, urgent, bytesMax } = writes;
   if (field === requestField.leaseGrant || (field === requestField.leaseRevoke && client !== undefined))
     return leases.bytes < bytesMax || isSmallShare(leases, bytesMax, client?.leaseBytes) ? leases : 'writesInFlight';

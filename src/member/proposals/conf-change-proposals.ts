@@ -24,7 +24,7 @@ export class ConfChangeProposals {
   readonly #ids: RequestIds;
   readonly #waiting = new Proposals(Number.POSITIVE_INFINITY);
   /** Changes that raft has not taken yet. */
-  #gathered: ConfChange[] = [];
+  #queued: ConfChange[] = [];
   /** When raft took the others, by id. */
   readonly #takenMs = new Map<number, number>();
 
@@ -40,17 +40,17 @@ export class ConfChangeProposals {
     if (rejectIfStale(waiter, nowMs)) return;
     if ((change.context?.length ?? 0) > memberBytesMax) return waiter.failed('requestTooLarge');
     const id = this.#ids.next();
-    this.#waiting.wait(id, waiter, nowMs);
-    this.#gathered.push({ ...change, id: (BigInt(this.#ids.prefix) << 48n) | BigInt(id) });
+    this.#waiting.register(id, waiter, nowMs);
+    this.#queued.push({ ...change, id: (BigInt(this.#ids.prefix) << 48n) | BigInt(id) });
   }
 
   /** Gives the changes to raft. Those that raft refuses stay here. */
   offer(node: RawNode, nowMs: number): void {
-    if (this.#gathered.length === 0) return;
-    for (const change of this.#gathered.splice(0)) {
+    if (this.#queued.length === 0) return;
+    for (const change of this.#queued.splice(0)) {
       if (this.#waiting.isAbandoned(suffixOf(change), nowMs)) continue;
       if (node.proposeConfChange(change) === undefined) this.#takenMs.set(suffixOf(change), nowMs);
-      else this.#gathered.push(change);
+      else this.#queued.push(change);
     }
   }
 
@@ -67,10 +67,10 @@ export class ConfChangeProposals {
     this.#waiting.applied(id, outcome);
   }
 
-  dropGone(): void {
+  dropCanceled(): void {
     if (this.#waiting.count === 0) return;
-    this.#waiting.dropGone();
-    this.#gathered = this.#gathered.filter((change) => this.#waiting.has(suffixOf(change)));
+    this.#waiting.dropCanceled();
+    this.#queued = this.#queued.filter((change) => this.#waiting.has(suffixOf(change)));
   }
 
   failAll(error: ErrorName): void {

@@ -43,6 +43,6 @@ test('users in the headers of entries', () => {
 test('all calls of a connection share one caller as long as it names no user', () => {
   const call = new RecordingCall({ kind: 'unary', message() {} });
   const caller = callerOf(call, '', 0);
-  deepEqual([caller.from, caller.username, caller.authRevision], [call.peer, '', 0]);
+  deepEqual([caller.address, caller.username, caller.authRevision], [call.peer, '', 0]);
   deepEqual(callerOf(call, '', 0) === caller, true);
 });

@@ -29,7 +29,7 @@ export class ProposalBatch {
   /** The request ids of the entries, in the same order. */
   #entryIds: number[] = [];
   /** Ids of the requests that only a leader may propose. */
-  readonly #forLeader = new Set<number>();
+  readonly #leaderOnly = new Set<number>();
   readonly #slab = new Slab();
   readonly #writer = new Writer(0);
   readonly #header = new RequestHeader();
@@ -55,7 +55,7 @@ export class ProposalBatch {
 
   /** Whether it has requests that only a leader may propose. */
   get needsLeader(): boolean {
-    return this.#forLeader.size > 0;
+    return this.#leaderOnly.size > 0;
   }
 
   /** Sets the caller of the requests that are added from now on. */
@@ -89,20 +89,20 @@ export class ProposalBatch {
   }
 
   /** Puts entries that were lost in front of the others. */
-  putBack(lost: readonly { readonly id: number; readonly entry: Bytes }[]): void {
+  requeue(lost: readonly { readonly id: number; readonly entry: Bytes }[]): void {
     this.#entries = lost.map(({ entry }) => entry).concat(this.#entries);
     this.#entryIds = lost.map(({ id }) => id).concat(this.#entryIds);
   }
 
   /** Only a leader may propose the request `id`, which was just added. */
-  forLeader(id: number): void {
-    this.#forLeader.add(id);
+  markLeaderOnly(id: number): void {
+    this.#leaderOnly.add(id);
   }
 
   /** Returns the ids of the requests that only a leader may propose, and forgets that. */
-  takeForLeader(): number[] {
-    const ids = [...this.#forLeader];
-    this.#forLeader.clear();
+  takeLeaderOnly(): number[] {
+    const ids = [...this.#leaderOnly];
+    this.#leaderOnly.clear();
     return ids;
   }
 
@@ -114,14 +114,14 @@ export class ProposalBatch {
     if (this.#entries.length === 0) return 0;
     let taken = 0;
     for (let end = this.#nextEnd(0, isLeader); taken < end; end = this.#nextEnd(end, isLeader)) {
-      const isWhole = taken === 0 && end === this.#entries.length;
-      if (node.propose(isWhole ? this.#entries : this.#entries.slice(taken, end)) !== undefined) break;
+      const isAll = taken === 0 && end === this.#entries.length;
+      if (node.propose(isAll ? this.#entries : this.#entries.slice(taken, end)) !== undefined) break;
       taken = end;
     }
     if (taken > 0) this.highestTakenId = Math.max(this.highestTakenId, this.#entryIds[taken - 1] as number);
     this.#entries = taken === this.#entries.length ? [] : this.#entries.slice(taken);
     this.#entryIds = taken === this.#entryIds.length ? [] : this.#entryIds.slice(taken);
-    if (this.#entries.length === 0) this.#forLeader.clear();
+    if (this.#entries.length === 0) this.#leaderOnly.clear();
     return taken;
   }
 
@@ -153,6 +153,6 @@ export class ProposalBatch {
     }
     if (kept === ids.length) return;
     entries.length = ids.length = kept;
-    if (this.#entries.length === 0) this.#forLeader.clear();
+    if (this.#entries.length === 0) this.#leaderOnly.clear();
   }
 }

@@ -21,7 +21,7 @@ import { newMessage } from '../../raft/message.js';
 import type { RawNode } from '../../raft/raw-node.js';
 import { entryType, type Message, messageType } from '../../wire/raftpb/types.js';
 import type { World } from '../ports/world.js';
-import type { Verdicts } from './admission.js';
+import type { AdmissionDecisions } from './admission.js';
 import type { ProposalBatch } from './proposal-batch.js';
 import type { Proposals } from './proposals.js';
 
@@ -29,42 +29,42 @@ import type { Proposals } from './proposals.js';
 const entryBytes = 256;
 const heldBytesOf = ({ entries }: Message): number => payloadSizeOf(entries) + entryBytes * (1 + entries.length);
 
-export interface ProposalForwardingParts {
+export interface ProposalForwardingDeps {
   readonly node: RawNode;
   readonly batch: ProposalBatch;
   readonly proposals: Proposals;
   readonly applier: { readonly appliedTerm: number };
   readonly world: Pick<World, 'peers' | 'nowMs'>;
-  readonly verdicts: Verdicts;
+  readonly decisions: AdmissionDecisions;
   readonly heldBytesMax: number;
   readonly heldMsMax: number;
   send(message: Message): void;
 }
 
 export class ProposalForwarding {
-  readonly #parts: ProposalForwardingParts;
+  readonly #deps: ProposalForwardingDeps;
   /** The term of all bound proposals in flight. */
   #term = 0;
   /** Proposals up to this id are never sent again. */
-  #unprovableId = -1;
+  #noResendId = -1;
   /** Proposals up to this id were counted when raft refused them. */
-  #refusedId = -1;
+  #rejectedId = -1;
   #held: Message[] = [];
   #heldBytes = 0;
   #heldSinceMs = 0;
 
-  constructor(parts: ProposalForwardingParts) {
-    this.#parts = parts;
+  constructor(deps: ProposalForwardingDeps) {
+    this.#deps = deps;
   }
 
   /** Whether a new term has begun since the last `offer`, which decides the proposals of the one before. */
   get isDue(): boolean {
-    return this.#parts.applier.appliedTerm > this.#term;
+    return this.#deps.applier.appliedTerm > this.#term;
   }
 
   /** Passes the batch to the leader, without the requests whose clients have given up. Returns how many entries were taken. */
   offer(): number {
-    const { node, batch, proposals, world } = this.#parts;
+    const { node, batch, proposals, world } = this.#deps;
     const { lead, role, term } = node.raft;
     if (lead === noMember || (term !== this.#term && !this.#enterTerm(term)) || batch.isEmpty) return 0;
     const nowMs = world.nowMs();
@@ -77,36 +77,36 @@ export class ProposalForwarding {
   }
 
   #offerAsLeader(): number {
-    const { node, batch, verdicts } = this.#parts;
+    const { node, batch, decisions } = this.#deps;
     const taken = batch.offer(node, true);
     if (batch.isEmpty || this.#isBetweenLeaders) return taken;
-    for (const id of batch.idsAfter(this.#refusedId)) {
-      verdicts.record('uncommittedEntries');
-      this.#refusedId = id;
+    for (const id of batch.idsAfter(this.#rejectedId)) {
+      decisions.record('uncommittedEntries');
+      this.#rejectedId = id;
     }
     return taken;
   }
 
   /** Sends entries to the leader, bound to its term. Raft would forward them without one. */
   propose(payloads: readonly Bytes[]): undefined {
-    const { id, lead, term } = this.#parts.node.raft;
+    const { id, lead, term } = this.#deps.node.raft;
     const message = newMessage(messageType.prop, lead);
     message.from = id;
     message.term = term;
     message.entries = payloads.map((data) => ({ type: entryType.normal, term: 0, index: 0, data }));
-    this.#parts.send(message);
+    this.#deps.send(message);
   }
 
   /** The proposals in flight may be committed without this member seeing them in their term. */
   neverResend(): void {
-    this.#unprovableId = this.#parts.batch.highestTakenId;
+    this.#noResendId = this.#deps.batch.highestTakenId;
   }
 
   /** Returns false while proposals of an earlier term are undecided. */
   #enterTerm(term: number): boolean {
-    const { batch, proposals } = this.#parts;
-    const inFlight = proposals.repeatable(this.#unprovableId, batch.firstId);
-    if (this.isDue) batch.putBack([...inFlight]);
+    const { batch, proposals } = this.#deps;
+    const inFlight = proposals.resendable(this.#noResendId, batch.firstId);
+    if (this.isDue) batch.requeue([...inFlight]);
     else if (inFlight.next().done !== true) return false;
     this.#term = term;
     return true;
@@ -114,7 +114,7 @@ export class ProposalForwarding {
 
   /** Takes a proposal that another member has forwarded. */
   received(message: Message): void {
-    const { world, heldBytesMax } = this.#parts;
+    const { world, heldBytesMax } = this.#deps;
     this.releaseHeld();
     if (!this.#mustWait(message)) return this.#step(message);
     if (this.#heldBytes > heldBytesMax) return;
@@ -126,7 +126,7 @@ export class ProposalForwarding {
   releaseHeld(): void {
     const held = this.#held;
     if (held.length === 0) return;
-    const isStale = this.#parts.world.nowMs() - this.#heldSinceMs > this.#parts.heldMsMax;
+    const isStale = this.#deps.world.nowMs() - this.#heldSinceMs > this.#deps.heldMsMax;
     if (this.#isBetweenLeaders && !isStale) return;
     this.#held = [];
     this.#heldBytes = 0;
@@ -142,21 +142,21 @@ export class ProposalForwarding {
   #mustWait({ entries }: Message): boolean {
     if (this.#isBetweenLeaders) return true;
     // Followers may apply a committed change before the leader does, and tell their clients.
-    const { role, pendingConfIndex, log } = this.#parts.node.raft;
+    const { role, pendingConfIndex, log } = this.#deps.node.raft;
     const isApplyingChange = role === 'leader' && log.applied < pendingConfIndex && pendingConfIndex <= log.committed;
     return isApplyingChange && entries.some(({ type }) => type !== entryType.normal);
   }
 
   get #isBetweenLeaders(): boolean {
-    const { lead, leadTransferee } = this.#parts.node.raft;
+    const { lead, leadTransferee } = this.#deps.node.raft;
     return lead === noMember || leadTransferee !== noMember;
   }
 
   #step(message: Message): void {
-    const { node, verdicts } = this.#parts;
+    const { node, decisions } = this.#deps;
     const { role, term } = node.raft;
     if (message.term !== 0 && (message.term !== term || role !== 'leader')) return;
     if (node.step(message) !== undefined && role === 'leader')
-      for (const _ of message.entries) verdicts.record('uncommittedEntries');
+      for (const _ of message.entries) decisions.record('uncommittedEntries');
   }
 }

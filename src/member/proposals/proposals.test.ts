@@ -6,14 +6,14 @@ import { Proposals } from './proposals.js';
 
 test('a request whose client has gone has no waiter, but still counts as pending', () => {
   const proposals = new Proposals(1000);
-  const told: string[] = [];
+  const results: string[] = [];
   const context = { ...backgroundContext };
   const waiter = {
-    applied: () => told.push('applied'),
-    failed: (error: string) => told.push(error),
+    applied: () => results.push('applied'),
+    failed: (error: string) => results.push(error),
     context,
   };
-  proposals.wait(1, waiter, 0);
+  proposals.register(1, waiter, 0);
   equal(proposals.has(1), true);
   context.canceled = true;
   deepEqual([proposals.has(1), proposals.has(2), proposals.count], [false, false, 1]);

@@ -12,7 +12,7 @@ import type { ErrorName } from '../../wire/errors.js';
 import { isDone, type ProposalWaiter } from '../ports/member-api.js';
 import type { InFlight } from './writes-in-flight.js';
 
-class Pending {
+class PendingProposal {
   /** The log entry, in case it has to be proposed again. */
   entry: Bytes | undefined = undefined;
   readonly usage: Usage | undefined;
@@ -29,7 +29,7 @@ class Pending {
 }
 
 export class Proposals {
-  readonly #pending = new SerialMap<Pending>();
+  readonly #pending = new SerialMap<PendingProposal>();
   readonly #timeoutMs: number;
   failedTotal = 0;
 
@@ -42,20 +42,20 @@ export class Proposals {
   }
 
   /** Oldest first. */
-  all(): Iterable<Pick<Pending, 'startedMs' | 'inFlight' | 'bytes' | 'usage'>> {
+  all(): Iterable<Pick<PendingProposal, 'startedMs' | 'inFlight' | 'bytes' | 'usage'>> {
     return this.#pending.values();
   }
 
   /** The request's `bytes` count in `inFlight` until it has ended. */
-  wait(id: number, waiter: ProposalWaiter, nowMs: number, inFlight?: InFlight, bytes = 0): Pending {
-    const pending = new Pending(id, waiter, nowMs, inFlight, bytes);
+  register(id: number, waiter: ProposalWaiter, nowMs: number, inFlight?: InFlight, bytes = 0): PendingProposal {
+    const pending = new PendingProposal(id, waiter, nowMs, inFlight, bytes);
     inFlight?.add(bytes, pending.usage);
     this.#pending.add(id, pending);
     return pending;
   }
 
   /** The proposals between two ids that may be repeated, oldest first. */
-  *repeatable(afterId: number, beforeId: number): Generator<{ readonly id: number; readonly entry: Bytes }> {
+  *resendable(afterId: number, beforeId: number): Generator<{ readonly id: number; readonly entry: Bytes }> {
     for (const { id, entry, waiter } of this.#pending.values()) {
       if (id >= beforeId) return;
       if (id > afterId && entry !== undefined && waiter.context.hasClient && !waiter.context.canceled)
@@ -63,7 +63,7 @@ export class Proposals {
     }
   }
 
-  #take(id: number, isApplied = false): Pending | undefined {
+  #take(id: number, isApplied = false): PendingProposal | undefined {
     const pending = this.#pending.take(id);
     pending?.inFlight?.remove(pending.bytes, isApplied, pending.usage);
     return pending;
@@ -113,7 +113,7 @@ export class Proposals {
   }
 
   /** Drops the proposals whose clients have gone. */
-  dropGone(): void {
+  dropCanceled(): void {
     for (const { id, waiter } of this.#pending.values()) if (waiter.context.canceled) this.#take(id);
   }
 

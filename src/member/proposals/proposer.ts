@@ -3,11 +3,11 @@
  * waiters stay in `Proposals` until the entries are applied.
  */
 
-import { beginRequest } from '../../apply/request-span.js';
+import { startSpanFor } from '../../apply/request-span.js';
 import type { Bytes } from '../../base/bytes.js';
 import type { ErrorName } from '../../wire/errors.js';
 import { type ProposalWaiter, type RequestField, rejectIfStale } from '../ports/member-api.js';
-import { admitProposal, type Verdicts } from './admission.js';
+import { type AdmissionDecisions, admitProposal } from './admission.js';
 import type { ProposalBatch } from './proposal-batch.js';
 import type { Proposals } from './proposals.js';
 import type { RequestIds } from './request-ids.js';
@@ -17,78 +17,78 @@ import type { WritesInFlight } from './writes-in-flight.js';
 /** No request has this id. */
 const noRequest = -1;
 
-export interface ProposerParts {
+export interface ProposerDeps {
   readonly member: { readonly committed: number; readonly applied: number; nowMs(): number };
   readonly writes: WritesInFlight;
-  readonly verdicts: Verdicts;
+  readonly decisions: AdmissionDecisions;
   readonly batch: ProposalBatch;
   readonly proposals: Proposals;
   readonly ids: RequestIds;
 }
 
 export class Proposer {
-  readonly #parts: ProposerParts;
+  readonly #deps: ProposerDeps;
   #stopped = false;
 
-  constructor(parts: ProposerParts) {
-    this.#parts = parts;
+  constructor(deps: ProposerDeps) {
+    this.#deps = deps;
   }
 
   /** Adds a request to this turn's batch. Returns its id, or `noRequest` if it was refused. */
   propose(field: RequestField, bytes: Bytes, start: number, end: number, waiter: ProposalWaiter): number {
     const { caller, span } = waiter.context;
     if (span !== undefined && !(waiter instanceof TracedProposal)) {
-      const traced = new TracedProposal(waiter, span, beginRequest(span, field, bytes, start, end));
+      const traced = new TracedProposal(waiter, span, startSpanFor(span, field, bytes, start, end));
       const id = this.propose(field, bytes, start, end, traced);
       if (id !== noRequest) traced.sent();
       return id;
     }
-    const { member, writes, verdicts, batch, proposals, ids } = this.#parts;
+    const { member, writes, decisions, batch, proposals, ids } = this.#deps;
     if (this.#stopped) return fail(waiter, 'stopped');
     const nowMs = member.nowMs();
     if (rejectIfStale(waiter, nowMs)) return noRequest;
     const client = caller.usage;
     const inFlight = admitProposal(writes, field, member.committed - member.applied, client);
-    if (typeof inFlight === 'string') return fail(waiter, verdicts.refuse(inFlight, client));
+    if (typeof inFlight === 'string') return fail(waiter, decisions.reject(inFlight, client));
     const id = ids.next();
     batch.caller = caller;
     const entry = batch.add(id, field, bytes, start, end);
-    if (entry === undefined) return fail(waiter, verdicts.refuse('tooLarge', client));
-    if (writes.isStoreBehind && inFlight === writes.ordinary) verdicts.record('storeLag', client);
-    proposals.wait(id, waiter, nowMs, inFlight, end - start).entry = entry;
+    if (entry === undefined) return fail(waiter, decisions.reject('tooLarge', client));
+    if (writes.isStoreBehind && inFlight === writes.ordinary) decisions.record('storeLag', client);
+    proposals.register(id, waiter, nowMs, inFlight, end - start).entry = entry;
     return id;
   }
 
   /** Like `propose`, but `dropLeaderOnly` fails the request unless raft has taken it by then. */
   proposeAsLeader(field: RequestField, bytes: Bytes, waiter: ProposalWaiter): void {
     const id = this.propose(field, bytes, 0, bytes.length, waiter);
-    if (id !== noRequest) this.#parts.batch.forLeader(id);
+    if (id !== noRequest) this.#deps.batch.markLeaderOnly(id);
   }
 
   dropLeaderOnly(): void {
-    const { batch, proposals } = this.#parts;
+    const { batch, proposals } = this.#deps;
     if (!batch.needsLeader) return;
-    for (const id of batch.takeForLeader()) proposals.failed(id, 'notLeader');
+    for (const id of batch.takeLeaderOnly()) proposals.failed(id, 'notLeader');
     this.#dropAbandoned();
   }
 
   /** Go's client repeats a write after `contextDeadlineExceeded`, so only one that raft has never taken may get that error. */
   expire(nowMs: number, hasLeader: boolean, causeOf: (startedMs: number) => ErrorName): void {
-    const { batch, proposals } = this.#parts;
+    const { batch, proposals } = this.#deps;
     const errorOf = (startedMs: number, id: number) =>
       !hasLeader && id > batch.highestTakenId ? 'contextDeadlineExceeded' : causeOf(startedMs);
     if (proposals.expire(nowMs, errorOf) > 0) this.#dropAbandoned();
   }
 
   #dropAbandoned(): void {
-    const { batch, proposals, member } = this.#parts;
+    const { batch, proposals, member } = this.#deps;
     const nowMs = member.nowMs();
     batch.drop((id) => proposals.isAbandoned(id, nowMs));
   }
 
   stop(): void {
     this.#stopped = true;
-    this.#parts.proposals.failAll('stopped');
+    this.#deps.proposals.failAll('stopped');
   }
 }
 

@@ -3,7 +3,7 @@ import { type MemberId, noMember } from '../../base/ids.js';
 import type { MembershipStore } from '../../cluster/store.js';
 import type { Peers } from '../ports/peers.js';
 
-export interface TimeoutFacts {
+export interface TimeoutInputs {
   readonly own: MemberId;
   readonly leader: MemberId;
   /** When this member last became the leader; `-Infinity` if it never has. */
@@ -15,24 +15,24 @@ export interface TimeoutFacts {
 
 export function timeoutCause(
   startedMs: number,
-  facts: TimeoutFacts,
+  inputs: TimeoutInputs,
 ): 'timeout' | 'timeoutLeaderFailure' | 'timeoutConnectionLost' {
-  const { own, leader, electedMs, electionMs } = facts;
+  const { own, leader, electedMs, electionMs } = inputs;
   // The previous leader may have lost the proposal.
   if (startedMs > electedMs - 2 * electionMs && startedMs < electedMs) return 'timeoutLeaderFailure';
   if (leader === noMember) return 'timeout';
-  const isLost = leader === own ? !hasQuorum(startedMs, facts) : !isConnected(leader, startedMs, facts);
+  const isLost = leader === own ? !hasQuorum(startedMs, inputs) : !isConnected(leader, startedMs, inputs);
   return isLost ? 'timeoutConnectionLost' : 'timeout';
 }
 
 /** Whether a majority of all members has been connected since `sinceMs`. As in etcd, learners count too. */
-export function hasQuorum(sinceMs: number, facts: Pick<TimeoutFacts, 'own' | 'members' | 'peers'>): boolean {
-  const all = facts.members.list();
-  const connected = all.filter(({ id }) => id === facts.own || isConnected(id, sinceMs, facts)).length;
+export function hasQuorum(sinceMs: number, inputs: Pick<TimeoutInputs, 'own' | 'members' | 'peers'>): boolean {
+  const all = inputs.members.list();
+  const connected = all.filter(({ id }) => id === inputs.own || isConnected(id, sinceMs, inputs)).length;
   return connected >= Math.floor(all.length / 2) + 1;
 }
 
-function isConnected(id: MemberId, sinceMs: number, { peers }: Pick<TimeoutFacts, 'peers'>): boolean {
+function isConnected(id: MemberId, sinceMs: number, { peers }: Pick<TimeoutInputs, 'peers'>): boolean {
   const activeMs = peers.activeSinceMs(id);
   return activeMs !== undefined && activeMs < sinceMs;
 }

@@ -8,11 +8,11 @@ import type { Span } from '../../wire/traces/span.js';
 import type { ProposalWaiter, RequestContext } from '../ports/member-api.js';
 
 export class TracedProposal implements ProposalWaiter {
-  /** `own` is the span of the request. Without one, its events belong to the call. */
+  /** `span` is the span of the request. Without one, its events belong to the call. */
   constructor(
     private readonly waiter: ProposalWaiter,
-    private readonly call: Span,
-    private readonly own: Span | undefined,
+    private readonly callSpan: Span,
+    private readonly span: Span | undefined,
   ) {}
 
   get context(): RequestContext {
@@ -21,18 +21,18 @@ export class TracedProposal implements ProposalWaiter {
 
   /** The request was not refused. */
   sent(): void {
-    (this.own ?? this.call).event('Send raft proposal');
+    (this.span ?? this.callSpan).event('Send raft proposal');
   }
 
   applied(outcome: Outcome): void {
-    (this.own ?? this.call).event('Receive raft result');
-    this.own?.end();
+    (this.span ?? this.callSpan).event('Receive raft result');
+    this.span?.end();
     this.waiter.applied(outcome);
   }
 
   failed(error: ErrorName): void {
-    (this.own ?? this.call).event('exception', { 'exception.message': errors[error].text });
-    this.own?.end();
+    (this.span ?? this.callSpan).event('exception', { 'exception.message': errors[error].text });
+    this.span?.end();
     this.waiter.failed(error);
   }
 }

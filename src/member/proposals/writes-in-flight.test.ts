@@ -22,19 +22,19 @@ class Queue {
 
   /** Returns how many writes were refused. */
   run(ticks: number, offered: number, perTick: number): number {
-    let refused = 0;
+    let rejected = 0;
     for (let tick = 0; tick < ticks; tick++) {
       for (let i = 0; i < offered; i++) {
         const inFlight = this.admit(put, 0);
         inFlight?.add(mib);
-        if (inFlight === undefined) refused++;
+        if (inFlight === undefined) rejected++;
         else this.waiting.push(inFlight);
       }
       for (const inFlight of this.waiting.splice(0, perTick)) inFlight.remove(mib, true);
       this.#nowMs += 100;
       this.writes.tick(this.#nowMs);
     }
-    return refused;
+    return rejected;
   }
 }
 

@@ -85,8 +85,8 @@ export class WritesInFlight {
     if (writes.lowestBytes < backlogBytes / 2) this.limitBytes = this.bytesMax;
     else if (this.#ticks < this.#measuredTicks && passedMs < this.#waitMsMax) return;
     else {
-      const doableBytes = (writes.appliedBytes / passedMs) * this.#waitMsMax;
-      this.limitBytes = Math.min(this.bytesMax, Math.max(backlogBytes, doableBytes));
+      const capacityBytes = (writes.appliedBytes / passedMs) * this.#waitMsMax;
+      this.limitBytes = Math.min(this.bytesMax, Math.max(backlogBytes, capacityBytes));
     }
     this.#measuredSinceMs = nowMs;
     this.#ticks = 0;

@@ -4,14 +4,14 @@ import { test } from 'node:test';
 import { AppliedWaits } from './applied-waits.js';
 
 test('confirmed at once, when applied, or failed after a second', () => {
-  const told: string[] = [];
+  const results: string[] = [];
   let nowMs = 0;
   const progress = { committed: 5, applied: 5, nowMs: () => nowMs };
   const waits = new AppliedWaits(progress);
   const wait = (name: string) =>
     waits.whenApplied({
-      confirmed: () => told.push(`${name} confirmed`),
-      failed: (error) => told.push(`${name} ${error}`),
+      confirmed: () => results.push(`${name} confirmed`),
+      failed: (error) => results.push(`${name} ${error}`),
     });
   wait('a');
   progress.committed = 6;
@@ -21,11 +21,11 @@ test('confirmed at once, when applied, or failed after a second', () => {
   wait('c');
   progress.applied = 7;
   waits.check();
-  deepEqual(told, ['a confirmed', 'b confirmed']);
+  deepEqual(results, ['a confirmed', 'b confirmed']);
   nowMs = 1499;
   waits.check();
   nowMs = 1500;
   waits.check();
   waits.check();
-  deepEqual(told.slice(2), ['c timeoutAppliedIndex']);
+  deepEqual(results.slice(2), ['c timeoutAppliedIndex']);
 });

@@ -9,20 +9,20 @@ import type { ReadWaiter } from '../ports/member-api.js';
 const waitMs = 1000;
 
 /** How far a member has committed and applied its log. */
-export interface Progress {
+export interface LogProgress {
   readonly committed: number;
   readonly applied: number;
   nowMs(): number;
 }
 
-type Waiting = { readonly index: number; readonly untilMs: number; readonly waiter: Omit<ReadWaiter, 'context'> };
+type AppliedWait = { readonly index: number; readonly untilMs: number; readonly waiter: Omit<ReadWaiter, 'context'> };
 
 export class AppliedWaits {
-  readonly #progress: Progress;
+  readonly #progress: LogProgress;
   /** In the order of arrival, so both `index` and `untilMs` increase. */
-  #waiting: Waiting[] = [];
+  #waiting: AppliedWait[] = [];
 
-  constructor(progress: Progress) {
+  constructor(progress: LogProgress) {
     this.#progress = progress;
   }
 
@@ -40,9 +40,9 @@ export class AppliedWaits {
   check(applied = this.#progress.applied): void {
     if (this.#waiting.length === 0) return;
     const nowMs = this.#progress.nowMs();
-    const over = this.#waiting.filter(({ index, untilMs }) => index <= applied || untilMs <= nowMs);
+    const finished = this.#waiting.filter(({ index, untilMs }) => index <= applied || untilMs <= nowMs);
     this.#waiting = this.#waiting.filter(({ index, untilMs }) => index > applied && untilMs > nowMs);
-    for (const { index, waiter } of over) {
+    for (const { index, waiter } of finished) {
       if (index <= applied) waiter.confirmed();
       else waiter.failed('timeoutAppliedIndex');
     }

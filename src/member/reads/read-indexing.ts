@@ -13,7 +13,7 @@ import type { ReadWaiter } from '../ports/member-api.js';
 import type { RequestIds } from '../proposals/request-ids.js';
 import { confirmRead, Reads, retryMs } from './reads.js';
 
-export interface ReadIndexingParts {
+export interface ReadIndexerDeps {
   readonly node: RawNode;
   readonly ids: RequestIds;
   readonly log: Logger;
@@ -22,20 +22,20 @@ export interface ReadIndexingParts {
   readonly timeoutMs: number;
 }
 
-export class ReadIndexing {
-  readonly #parts: ReadIndexingParts;
+export class ReadIndexer {
+  readonly #deps: ReadIndexerDeps;
   readonly #reads = new Reads();
   /** The last question to raft. */
-  #asked = 0;
+  #lastRequestId = 0;
 
-  constructor(parts: ReadIndexingParts) {
-    this.#parts = parts;
+  constructor(deps: ReadIndexerDeps) {
+    this.#deps = deps;
   }
 
   /** `isCurrent`: this member needs no round to know that its state is current. */
   add(waiter: ReadWaiter, isCurrent: boolean): void {
-    if (isCurrent) confirmRead(waiter, this.#parts.nowMs());
-    else this.#reads.add(waiter, this.#parts.nowMs());
+    if (isCurrent) confirmRead(waiter, this.#deps.nowMs());
+    else this.#reads.add(waiter, this.#deps.nowMs());
   }
 
   get count(): number {
@@ -44,54 +44,54 @@ export class ReadIndexing {
 
   /** Whether reads wait although no round is in flight. */
   get isDue(): boolean {
-    return this.#reads.waiting && !this.#reads.unanswered;
+    return this.#reads.hasQueued && !this.#reads.hasPendingRound;
   }
 
   /** Called at the end of a turn in which a leader is known. */
-  begin(): void {
-    if (!this.#reads.waiting) return;
-    const nowMs = this.#parts.nowMs();
-    if (!this.#reads.mayBegin(nowMs)) return;
-    const id = this.#parts.ids.next();
-    this.#reads.begin(id, nowMs, this.#parts.node.raft.log.committed);
-    this.#ask(id);
+  startRound(): void {
+    if (!this.#reads.hasQueued) return;
+    const nowMs = this.#deps.nowMs();
+    if (!this.#reads.mayStartRound(nowMs)) return;
+    const id = this.#deps.ids.next();
+    this.#reads.startRound(id, nowMs, this.#deps.node.raft.log.committed);
+    this.#request(id);
   }
 
   /**
    * Repeats the question for all unanswered reads. A message may have been lost, or the leader could not answer yet.
    */
-  askAgain(): void {
-    if (!this.#reads.unanswered) return;
-    const id = this.#parts.ids.next();
-    this.#reads.askAgain(id, this.#parts.nowMs());
-    this.#ask(id);
+  retry(): void {
+    if (!this.#reads.hasPendingRound) return;
+    const id = this.#deps.ids.next();
+    this.#reads.recordRequest(id, this.#deps.nowMs());
+    this.#request(id);
   }
 
-  #ask(id: number): void {
-    this.#asked = id;
-    this.#parts.node.readIndex(this.#nameOf(id));
+  #request(id: number): void {
+    this.#lastRequestId = id;
+    this.#deps.node.readIndex(this.#encodeId(id));
   }
 
   tick(nowMs: number, hasLeader: boolean): void {
-    const { counters, log, timeoutMs } = this.#parts;
+    const { counters, log, timeoutMs } = this.#deps;
     const slow = this.#reads.expire(nowMs, timeoutMs);
     counters.slowReadIndexes += slow;
     if (slow > 0) {
       const timeout = printDuration(timeoutMs);
       log.warn('timed out waiting for read index response (local node might have slow network)', { timeout });
     }
-    if (!hasLeader || !this.#reads.shouldAskAgain(nowMs)) return;
+    if (!hasLeader || !this.#reads.shouldRetry(nowMs)) return;
     log.warn('waiting for ReadIndex response took too long, retrying', {
-      'sent-request-id': new DataView(this.#nameOf(this.#asked).buffer).getBigUint64(0),
+      'sent-request-id': new DataView(this.#encodeId(this.#lastRequestId).buffer).getBigUint64(0),
       'retry-timeout': printDuration(retryMs),
     });
-    this.askAgain();
+    this.retry();
   }
 
-  answered({ context, index }: ReadState): void {
-    const { ids, log, counters } = this.#parts;
+  onReadState({ context, index }: ReadState): void {
+    const { ids, log, counters } = this.#deps;
     const id = ids.suffixOf(readUint32(context, 0), readUint32(context, 4));
-    if (this.#reads.answered(id, index)) return;
+    if (this.#reads.resolve(id, index)) return;
     log.warn(
       'ignored out-of-date read index response; local node read indexes queueing up and waiting to be in sync with leader',
     );
@@ -99,13 +99,13 @@ export class ReadIndexing {
   }
 
   confirm(applied: number): void {
-    this.#reads.confirm(applied, this.#parts.nowMs);
+    this.#reads.confirm(applied, this.#deps.nowMs);
   }
 
   /** The leader that was asked no longer leads. etcd fails the reads then, but the new leader can answer them too. */
   leaderChanged(): void {
-    if (this.#reads.unanswered) this.#parts.counters.readIndexesFailed++;
-    this.askAgain();
+    if (this.#reads.hasPendingRound) this.#deps.counters.readIndexesFailed++;
+    this.retry();
   }
 
   failAll(error: ErrorName): void {
@@ -116,10 +116,10 @@ export class ReadIndexing {
    * Encodes a question's id as raft carries it: 8 bytes, big-endian. The leader tells the questions of all members
    * apart by it.
    */
-  #nameOf(id: number): Bytes {
-    const name = new Uint8Array(8);
-    writeUint32(name, 0, this.#parts.ids.high(id));
-    writeUint32(name, 4, id % 0x1_0000_0000);
-    return name;
+  #encodeId(id: number): Bytes {
+    const bytes = new Uint8Array(8);
+    writeUint32(bytes, 0, this.#deps.ids.high(id));
+    writeUint32(bytes, 4, id % 0x1_0000_0000);
+    return bytes;
   }
 }

@@ -12,7 +12,7 @@ import type { ErrorName } from '../../wire/errors.js';
 import { type ReadWaiter, rejectIfStale } from '../ports/member-api.js';
 
 /** A round that takes longer than this no longer delays the next one, because its message may be lost. */
-const roundAloneMs = 20;
+const overlapAfterMs = 20;
 /** A question that raft has not answered for this long is repeated. Source: etcd `readIndexRetryTime`. */
 export const retryMs = 500;
 /** A member may take long to catch up. But on a stalled disk, reads must not pile up for ever. */
@@ -32,82 +32,82 @@ export function confirmRead(waiter: ReadWaiter, nowMs: number): void {
 }
 
 export class Reads {
-  #gathering: ReadWaiter[] = [];
+  #queued: ReadWaiter[] = [];
   /** When the first of the gathering reads arrived. */
-  #gatheringSinceMs = 0;
+  #queuedSinceMs = 0;
   /** In the order of their start. */
   #rounds: Round[] = [];
   /** The questions that raft has not answered, oldest first. Each covers its newest round and all rounds before it. */
-  #questions: { readonly id: number; readonly newest: Round }[] = [];
-  #askedMs = 0;
+  #requests: { readonly id: number; readonly newest: Round }[] = [];
+  #requestedMs = 0;
 
   get count(): number {
-    return this.#rounds.reduce((sum, { waiters }) => sum + waiters.length, this.#gathering.length);
+    return this.#rounds.reduce((sum, { waiters }) => sum + waiters.length, this.#queued.length);
   }
 
-  get waiting(): boolean {
-    return this.#gathering.length > 0;
+  get hasQueued(): boolean {
+    return this.#queued.length > 0;
   }
 
   /** Whether a round is still waiting for its index. */
-  get unanswered(): boolean {
-    return this.#newestUnanswered !== undefined;
+  get hasPendingRound(): boolean {
+    return this.#newestPending !== undefined;
   }
 
-  get #newestUnanswered(): Round | undefined {
+  get #newestPending(): Round | undefined {
     const newest = this.#rounds.at(-1);
     return newest !== undefined && newest.index === undefined ? newest : undefined;
   }
 
   add(waiter: ReadWaiter, nowMs: number): void {
-    if (this.#gathering.length === 0) this.#gatheringSinceMs = nowMs;
-    this.#gathering.push(waiter);
+    if (this.#queued.length === 0) this.#queuedSinceMs = nowMs;
+    this.#queued.push(waiter);
   }
 
   /** True if the gathering reads should start a round now. */
-  mayBegin(nowMs: number): boolean {
-    if (this.#gathering.length === 0) return false;
-    const before = this.#newestUnanswered;
-    return before === undefined || nowMs - before.startedMs >= roundAloneMs;
+  mayStartRound(nowMs: number): boolean {
+    if (this.#queued.length === 0) return false;
+    const before = this.#newestPending;
+    return before === undefined || nowMs - before.startedMs >= overlapAfterMs;
   }
 
   /** Turns the gathering reads into a round. `id` names the question to raft. */
-  begin(id: number, nowMs: number, committed = 0): void {
-    this.#rounds.push({ waiters: this.#gathering, startedMs: nowMs, committed, index: undefined });
-    this.#gathering = [];
-    this.askAgain(id, nowMs);
+  startRound(id: number, nowMs: number, committed = 0): void {
+    this.#rounds.push({ waiters: this.#queued, startedMs: nowMs, committed, index: undefined });
+    this.#queued = [];
+    this.recordRequest(id, nowMs);
   }
 
   /** True if raft has not answered a question for too long. */
-  shouldAskAgain(nowMs: number): boolean {
-    return this.unanswered && nowMs - this.#askedMs >= retryMs;
+  shouldRetry(nowMs: number): boolean {
+    return this.hasPendingRound && nowMs - this.#requestedMs >= retryMs;
   }
 
   /** Records that raft is asked again, under `id`, for all unanswered rounds. */
-  askAgain(id: number, nowMs: number): void {
-    const newest = this.#newestUnanswered;
+  recordRequest(id: number, nowMs: number): void {
+    const newest = this.#newestPending;
     if (newest === undefined) return;
-    this.#askedMs = nowMs;
-    this.#questions.push({ id, newest });
+    this.#requestedMs = nowMs;
+    this.#requests.push({ id, newest });
   }
 
   /**
    * Records raft's answer: the question's rounds can be answered once `index` is applied. Returns false if the question
    * is no longer open.
    */
-  answered(id: number, index: number): boolean {
-    const at = this.#questions.findIndex((question) => question.id === id);
-    const question = this.#questions[at];
+  resolve(id: number, index: number): boolean {
+    const at = this.#requests.findIndex((request) => request.id === id);
+    const request = this.#requests[at];
     // Only a leader with another history can have committed less.
-    if (question === undefined || index < question.newest.committed) return false;
-    const rest = this.#questions.slice(at + 1);
-    this.#questions = rest.filter(({ newest }) => newest !== question.newest);
+    if (request === undefined || index < request.newest.committed) return false;
+    const rest = this.#requests.slice(at + 1);
+    this.#requests = rest.filter(({ newest }) => newest !== request.newest);
     for (const round of this.#rounds) {
       if (round.index === undefined) {
         round.index = index;
         for (const waiter of round.waiters) waiter.leaderConfirmed?.();
       }
-      if (round === question.newest) break;
+      if (round === request.newest) break;
     }
     return true;
   }
@@ -132,9 +132,9 @@ export class Reads {
     this.#fail((round) => round.index !== undefined && nowMs - round.startedMs >= applyWaitMsMax, 'timeout');
     // Without a leader, no round starts. Reads that arrived after the first one time out slightly early, together with
     // it.
-    if (this.#gathering.length > 0 && nowMs - this.#gatheringSinceMs >= timeoutMs) {
-      const waiters = this.#gathering;
-      this.#gathering = [];
+    if (this.#queued.length > 0 && nowMs - this.#queuedSinceMs >= timeoutMs) {
+      const waiters = this.#queued;
+      this.#queued = [];
       for (const waiter of waiters) waiter.failed('timeout');
       expired = 1;
     }
@@ -145,16 +145,16 @@ export class Reads {
 
   failAll(error: ErrorName): void {
     this.#fail(() => true, error);
-    const gathering = this.#gathering;
-    this.#gathering = [];
-    for (const waiter of gathering) waiter.failed(error);
+    const queued = this.#queued;
+    this.#queued = [];
+    for (const waiter of queued) waiter.failed(error);
   }
 
   #fail(which: (round: Round) => boolean, error: ErrorName): number {
     const failed = this.#rounds.filter(which);
     if (failed.length === 0) return 0;
     this.#rounds = this.#rounds.filter((round) => !which(round));
-    this.#questions = this.#questions.filter(({ newest }) => this.#rounds.includes(newest));
+    this.#requests = this.#requests.filter(({ newest }) => this.#rounds.includes(newest));
     for (const { waiters } of failed) for (const waiter of waiters) waiter.failed(error);
     return failed.length;
   }

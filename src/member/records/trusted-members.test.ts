@@ -13,7 +13,7 @@ import { emptyConfState } from '../../raft/memory-storage.js';
 import { type ConfChange, confChangeType } from '../../wire/raftpb/types.js';
 import { decodeConfState, encodeConfState } from './conf-state-record.js';
 import { loadMembers } from './recorded-members.js';
-import { repairConfState, trustMembers, withoutRefusedLearners } from './trusted-members.js';
+import { reconcileMembers, repairConfState, withoutRejectedLearners } from './trusted-members.js';
 
 const member = (id: bigint, isLearner = false): Member => ({
   id: id as MemberId,
@@ -50,14 +50,14 @@ for (const version of [undefined, '3.5.0'])
     const context = encodeContext({ member: member(2n), isPromote: true });
     const promotion = encodeConfChange({ id: 0n, type: confChangeType.addNode, nodeId: 2n as MemberId, context });
     const image = imageOf([member(1n), member(2n, true), member(3n, true)]);
-    trustMembers(values, { image, entries: [{ ...promotion, term: 2, index: 8 }] });
+    reconcileMembers(values, { image, entries: [{ ...promotion, term: 2, index: 8 }] });
     deepEqual(found(values), { members: [member(1n), member(2n), member(3n, true)], voters: [1n, 2n], learners: [3n] });
   });
 
 test('a founder that has never started keeps its name, which only the database has', () => {
   const members = [member(1n), { ...member(2n), clientUrls: [] }];
   const values = database(members, [1n, 2n]);
-  trustMembers(values, { image: imageOf(members), entries: [] });
+  reconcileMembers(values, { image: imageOf(members), entries: [] });
   deepEqual(found(values).members, members);
 });
 
@@ -74,14 +74,14 @@ test('of two additions of one learner, the one that the database has counts', ()
   for (const real of [3n, 4n]) {
     const values = database([member(1n), member(real, true)], [1n]);
     values.setRecord(buckets.meta, appliedKey, uint64Bytes(9));
-    trustMembers(values, { image: imageOf([member(1n)]), entries: [change(8, 3n), change(9, 4n)] });
+    reconcileMembers(values, { image: imageOf([member(1n)]), entries: [change(8, 3n), change(9, 4n)] });
     deepEqual(found(values).learners, [real]);
   }
 });
 
 test('a voter that got the id of a refused learner stays a voter', () => {
   const values = database([member(1n), member(3n)], [1n, 3n]);
-  trustMembers(values, {
+  reconcileMembers(values, {
     image: imageOf([member(1n)]),
     entries: [change(8, 3n), change(9, 3n, confChangeType.addNode)],
   });
@@ -91,14 +91,14 @@ test('a voter that got the id of a refused learner stays a voter', () => {
 test('without a database, an addition counts until the log shows that a later one got its URL', () => {
   const entries = [change(8, 3n), change(9, 4n), change(10, 4n, confChangeType.removeNode)];
   const kept = (count: number) =>
-    withoutRefusedLearners(entries.slice(0, count), new MemoryValues()).map(({ data }) => data.length > 0);
+    withoutRejectedLearners(entries.slice(0, count), new MemoryValues()).map(({ data }) => data.length > 0);
   deepEqual(kept(2), [true, true]);
   deepEqual(kept(3), [false, true, true]);
 });
 
 test('later versions have them in the database, except for promotions', () => {
   const values = database([member(1n), member(2n, true), member(4n)], [7n], '3.6.0');
-  trustMembers(values, { image: imageOf([member(1n), member(2n), member(3n)]), entries: [] });
+  reconcileMembers(values, { image: imageOf([member(1n), member(2n), member(3n)]), entries: [] });
   deepEqual(found(values), { members: [member(1n), member(2n), member(4n)], voters: [1n, 2n, 4n], learners: [] });
 });
 

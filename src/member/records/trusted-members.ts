@@ -44,15 +44,15 @@ import { decodeConfState, encodeConfState } from './conf-state-record.js';
 import { loadMembers } from './recorded-members.js';
 
 /** What a Go etcd has beside its database. */
-export interface History {
+export interface EtcdHistory {
   /** The data of the `.snap` file that `entries` follow. Undefined if that is lost, and `fresh` if they are the first. */
   readonly image: Bytes | 'fresh' | undefined;
   readonly entries: readonly Entry[];
 }
 
 /** `history` must end at the entry that the values have applied. */
-export function trustMembers(values: ValueStore, history: History): void {
-  const replayed = replayedMembers({ ...history, entries: withoutRefusedLearners(history.entries, values) });
+export function reconcileMembers(values: ValueStore, history: EtcdHistory): void {
+  const replayed = replayedMembers({ ...history, entries: withoutRejectedLearners(history.entries, values) });
   const version = values.getRecord(buckets.meta, storageVersionKey);
   const isOld = version === undefined || text(version).startsWith('3.5.');
   if (replayed !== undefined && isOld) replaceMembers(values, replayed);
@@ -61,7 +61,7 @@ export function trustMembers(values: ValueStore, history: History): void {
 }
 
 /** Whether an old etcd has stored keys or users of the v2 API, or may have. */
-export function hasOldClientData({ image, entries }: History): boolean {
+export function hasOldClientData({ image, entries }: EtcdHistory): boolean {
   if (image instanceof Uint8Array && readOldStore(image)?.hasClientData === true) return true;
   return entries.some((entry) => {
     const request = oldRequestIn(requestIn(entry));
@@ -70,10 +70,10 @@ export function hasOldClientData({ image, entries }: History): boolean {
 }
 
 /** Says how the recorded voters and learners differ from the members, or returns undefined if they do not. */
-export function confStateFault(members: readonly Member[], recorded: ConfState): string | undefined {
+export function validateConfState(members: readonly Member[], recorded: ConfState): string | undefined {
   const list = (ids: readonly MemberId[]) => `(${ids.map(idToHex).sort().join(' ')})`;
-  const shown = ({ voters, learners }: ConfState) => `voters ${list(voters)} and learners ${list(learners)}`;
-  const [ofRaft, ofMembers] = [shown(recorded), shown(confStateOf(members))];
+  const format = ({ voters, learners }: ConfState) => `voters ${list(voters)} and learners ${list(learners)}`;
+  const [ofRaft, ofMembers] = [format(recorded), format(confStateOf(members))];
   return ofRaft === ofMembers ? undefined : `raft has ${ofRaft}, but the members are ${ofMembers}`;
 }
 
@@ -83,12 +83,12 @@ export function repairConfState(values: ValueStore): string | undefined {
   const members = recordedMembers(values);
   if (stored === undefined || members.length === 0) return undefined;
   const recorded = decodeConfState(stored);
-  const fault = confStateFault(members, recorded);
-  if (fault === undefined) return undefined;
+  const problem = validateConfState(members, recorded);
+  if (problem === undefined) return undefined;
   // A voter never becomes a learner again.
   promote(values, recorded.voters);
   recordConfState(values);
-  return fault;
+  return problem;
 }
 
 function recordedMembers(values: ValueStore): readonly Member[] {
@@ -133,7 +133,7 @@ function replaceMembers(values: ValueStore, store: MembershipStore): void {
 }
 
 /** The members as etcd 3.5 would find them at a start. Undefined if that cannot be told. */
-function replayedMembers({ image, entries }: History): MembershipStore | undefined {
+function replayedMembers({ image, entries }: EtcdHistory): MembershipStore | undefined {
   if (image === undefined) return undefined;
   const store = image === 'fresh' ? new MembershipStore(Number.POSITIVE_INFINITY) : readOldStore(image)?.members;
   if (store === undefined || (image !== 'fresh' && store.list().length === 0)) return undefined;
@@ -145,7 +145,7 @@ function replayedMembers({ image, entries }: History): MembershipStore | undefin
  * Empties the entries whose learner `--max-learners` has refused. etcd logs them like any other, and a tool that reads the
  * log does not know the limit of that time. Nobody learns the id of a refused learner, so it leaves no trace.
  */
-export function withoutRefusedLearners(entries: readonly Entry[], values: ValueStore): readonly Entry[] {
+export function withoutRejectedLearners(entries: readonly Entry[], values: ValueStore): readonly Entry[] {
   const changes = entries.flatMap((entry) => {
     const change = changeIn(entry);
     return change === undefined ? [] : { ...change, entry };
@@ -162,7 +162,7 @@ export function withoutRefusedLearners(entries: readonly Entry[], values: ValueS
   const urlsOf = ({ context }: ConfChange) => (context?.length ? decodeContext(context).member.peerUrls : []);
   const applied = readRecordedNumber(values, appliedKey);
   const { voters } = confStateOf(recordedMembers(values));
-  const refused = changes.filter((change, at) => {
+  const rejected = changes.filter((change, at) => {
     if (change.type !== confChangeType.addLearnerNode) return false;
     // Within one second, a URL gets the same id, so the trace may be that of a voter which was added instead.
     const next = changes
@@ -176,7 +176,7 @@ export function withoutRefusedLearners(entries: readonly Entry[], values: ValueS
       (seen.isRemoved(later.nodeId) || Boolean(seen.member(later.nodeId)?.name));
     return change.entry.index <= applied || changes.slice(at + 1).some(isRepeated);
   });
-  const emptied = new Set(refused.map(({ entry }) => entry));
+  const emptied = new Set(rejected.map(({ entry }) => entry));
   return entries.map((entry) => (emptied.has(entry) ? { ...entry, type: entryType.normal, data: noBytes } : entry));
 }
 
@@ -195,7 +195,7 @@ export function replayMembers(store: MembershipStore, entries: readonly Entry[])
 /** Returns the change, unless the store refuses it. It then has no effect, here as when the entry is applied. */
 export function applyChange(members: MembershipStore, entry: Entry): ConfChange | undefined {
   const change = changeIn(entry);
-  if (change === undefined || members.refusal(change) !== undefined) return undefined;
+  if (change === undefined || members.validate(change) !== undefined) return undefined;
   members.apply(change);
   return change;
 }
@@ -224,5 +224,5 @@ export function requestIn({ type, data }: Entry): InternalRaftRequest | undefine
 
 export function oldRequestIn(request: InternalRaftRequest | undefined): V2Request | undefined {
   const decoded = request?.field === v2Field ? decodeV2Request(request.bytes, request.start, request.end) : undefined;
-  return decoded?.isForeign === true ? decoded : undefined;
+  return decoded?.isFromEtcd === true ? decoded : undefined;
 }

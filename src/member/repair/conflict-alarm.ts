@@ -10,10 +10,10 @@ import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/et
 import { newMessage } from '../../raft/message.js';
 import { entryType, messageType } from '../../wire/raftpb/types.js';
 import type { Conflict } from '../damage/history.js';
-import type { RebuildParts } from './rebuild.js';
+import type { RebuildDeps } from './rebuild.js';
 import type { Survey } from './survey.js';
 
-const reminderMs = 30_000;
+const warnIntervalMs = 30_000;
 
 export const conflictAdvice =
   'keep the files of all members, because either history may have acknowledged writes that the other lacks; ' +
@@ -21,27 +21,27 @@ export const conflictAdvice =
 
 export class ConflictAlarm {
   readonly #conflict: Conflict;
-  readonly #parts: RebuildParts;
+  readonly #deps: RebuildDeps;
   readonly #isReplica: boolean;
   #nextMs = 0;
-  #remindAtMs = 0;
+  #warnAtMs = 0;
   #surveys = 0;
-  #isOver = false;
+  #isStopped = false;
 
-  constructor(conflict: Conflict, parts: RebuildParts, readReplica = false) {
-    const own = parts.directory.identity?.members.find(({ id }) => id === parts.contacts.own.memberId);
+  constructor(conflict: Conflict, deps: RebuildDeps, readReplica = false) {
+    const own = deps.directory.identity?.members.find(({ id }) => id === deps.repairPeers.own.memberId);
     this.#isReplica = readReplica && own?.isLearner !== false;
     this.#conflict = conflict;
-    this.#parts = parts;
-    parts.directory.recordConflict(conflict);
+    this.#deps = deps;
+    deps.directory.recordConflict(conflict);
   }
 
   tick(): void {
-    const { directory, contacts, log, electionMs } = this.#parts;
+    const { directory, repairPeers: contacts, log, electionMs } = this.#deps;
     const { error, mark } = this.#conflict;
     const nowMs = directory.options.nowMs();
-    if (nowMs >= this.#remindAtMs) {
-      this.#remindAtMs = nowMs + reminderMs;
+    if (nowMs >= this.#warnAtMs) {
+      this.#warnAtMs = nowMs + warnIntervalMs;
       const fields = { error, 'commit-index': mark.index, revision: mark.revision, 'what-to-do': conflictAdvice };
       log.error('the history of this member conflicts with that of another; it does not serve', fields);
     }
@@ -49,30 +49,30 @@ export class ConflictAlarm {
     this.#nextMs = Number.POSITIVE_INFINITY;
     contacts.survey(mark, (survey) => {
       // A Go member does not say whether it has the alarm, so it gets a proposal each time.
-      this.#nextMs = directory.options.nowMs() + Math.min(++this.#surveys * electionMs, reminderMs);
-      if (!this.#isOver) this.#surveyed(survey);
+      this.#nextMs = directory.options.nowMs() + Math.min(++this.#surveys * electionMs, warnIntervalMs);
+      if (!this.#isStopped) this.#onSurvey(survey);
     });
   }
 
   stop(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
   }
 
-  #surveyed(survey: Survey): void {
-    const { log, report } = this.#parts;
-    const answers = [...survey.values()];
-    if (answers.some(({ state, history }) => state.kind === 'intact' && state.isLeader && history === 'same')) {
+  #onSurvey(survey: Survey): void {
+    const { log, report } = this.#deps;
+    const results = [...survey.values()];
+    if (results.some(({ state, history }) => state.kind === 'intact' && state.isLeader && history === 'same')) {
       log.info('the leader has the history of this member; starting again');
       return report({ kind: 'historyConfirmed' });
     }
-    if (this.#isReplica || answers.some(({ isCorrupt }) => isCorrupt)) return;
+    if (this.#isReplica || results.some(({ isCorrupt }) => isCorrupt)) return;
     // A follower passes the proposal on.
     for (const [id, { state, history }] of survey)
       if (state.kind === 'etcd' || (state.kind === 'intact' && history !== 'same')) this.#propose(id);
   }
 
   #propose(to: MemberId): void {
-    const { contacts, log } = this.#parts;
+    const { repairPeers: contacts, log } = this.#deps;
     const { memberId } = contacts.own;
     const alarm = { memberID: memberId, action: AlarmAction.ACTIVATE, alarm: AlarmType.CORRUPT };
     // Request ids begin with the member's id, so nobody waits for this one.

@@ -5,9 +5,9 @@ import { utf8 } from '../../base/bytes.js';
 import type { MemberId } from '../../base/ids.js';
 import { jsonText } from '../../base/json.js';
 import { memberJson } from '../../cluster/member.js';
-import { markIn } from '../damage/history.js';
+import { parseHistoryMark } from '../damage/history.js';
 import type { StoredIdentity } from '../damage/identity-file.js';
-import { Contacts, type PeerConnection } from './contacts.js';
+import { type PeerConnection, RepairPeers } from './contacts.js';
 
 const members = [1n, 2n, 3n, 4n].map((id) => ({
   ...{ id: id as MemberId, name: `m${id}`, isLearner: id === 4n },
@@ -18,15 +18,15 @@ test('the list of an etcd member drops voters, but no learner', () => {
   const listed = utf8(jsonText(members.slice(0, 2).map(memberJson)));
   const connection: PeerConnection = {
     ...{ add() {}, update() {}, send() {} },
-    ask: (id, { path }, answered) =>
-      answered(id === 2n ? { status: path === '/members' ? 200 : 404, body: listed } : undefined),
+    request: (id, { path }, onResponse) =>
+      onResponse(id === 2n ? { status: path === '/members' ? 200 : 404, body: listed } : undefined),
   };
-  const contacts = new Contacts(
+  const contacts = new RepairPeers(
     connection,
     { memberId: 1n, clusterId: 9n, members } as unknown as StoredIdentity,
     1000,
   );
-  contacts.survey(markIn({}), () => {});
+  contacts.survey(parseHistoryMark({}), () => {});
   deepEqual(
     contacts.members.map(({ id }) => id),
     [1n, 2n, 4n],

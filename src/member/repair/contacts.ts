@@ -4,43 +4,43 @@ import type { Member } from '../../cluster/member.js';
 import type { HistoryMark } from '../damage/history.js';
 import type { StoredIdentity } from '../damage/identity-file.js';
 import type { World } from '../ports/world.js';
-import { askPeers, type Survey, type Surveyed } from './survey.js';
+import { type Survey, type SurveyResult, surveyPeers } from './survey.js';
 
-export type PeerConnection = Pick<World['peers'], 'add' | 'update' | 'ask'> & Pick<World, 'send'>;
+export type PeerConnection = Pick<World['peers'], 'add' | 'update' | 'request'> & Pick<World, 'send'>;
 
-export class Contacts {
+export class RepairPeers {
   members: readonly Member[] = [];
   /** It grows whenever it runs out, because hashing 8 GiB on a slow disk takes minutes. */
   hashTimeoutMs = 30_000;
-  readonly #contacted = new Map<MemberId, string>();
+  readonly #knownUrls = new Map<MemberId, string>();
 
   constructor(
     readonly connection: PeerConnection,
     readonly own: StoredIdentity,
     private readonly electionMs: number,
   ) {
-    this.#contact(own.members);
+    this.#setMembers(own.members);
   }
 
   survey(mark: HistoryMark, done: (survey: Survey) => void): void {
     const { connection, own, electionMs } = this;
-    askPeers({ peers: connection, own, timeoutMs: Math.max(electionMs, 1000), mark }, this.members, (survey) => {
-      const { state, members = this.members } = newestAnswer(survey, own.memberId, mark) ?? {};
+    surveyPeers({ peers: connection, own, timeoutMs: Math.max(electionMs, 1000), mark }, this.members, (survey) => {
+      const { state, members = this.members } = newestResult(survey, own.memberId, mark) ?? {};
       // etcd does not say how old its list is. A learner that the list lacks may have the only other copy of the data.
       const isKept = ({ id, isLearner }: Member) =>
         state?.kind === 'etcd' && isLearner && !members.some((listed) => listed.id === id);
-      this.#contact([...members, ...this.members.filter(isKept)]);
+      this.#setMembers([...members, ...this.members.filter(isKept)]);
       done(survey);
     });
   }
 
-  #contact(members: readonly Member[]): void {
+  #setMembers(members: readonly Member[]): void {
     const peers = this.connection;
     this.members = members;
     for (const { id, peerUrls } of members) {
-      const before = this.#contacted.get(id);
+      const before = this.#knownUrls.get(id);
       if (id === this.own.memberId || before === peerUrls.join()) continue;
-      this.#contacted.set(id, peerUrls.join());
+      this.#knownUrls.set(id, peerUrls.join());
       if (before === undefined) peers.add(id, peerUrls);
       else peers.update(id, peerUrls);
     }
@@ -48,10 +48,10 @@ export class Contacts {
 }
 
 /** The answer of the peer that has applied most. A list without this member, or without another one, is of no use. */
-function newestAnswer(survey: Survey, own: MemberId, { index }: HistoryMark): Surveyed | undefined {
-  const appliedOf = ({ state }: Surveyed) => (state.kind === 'intact' ? state.applied : index);
+function newestResult(survey: Survey, own: MemberId, { index }: HistoryMark): SurveyResult | undefined {
+  const appliedOf = ({ state }: SurveyResult) => (state.kind === 'intact' ? state.applied : index);
   return [...survey.values()]
-    .filter((answer) => appliedOf(answer) >= index)
+    .filter((result) => appliedOf(result) >= index)
     .sort((a, b) => appliedOf(b) - appliedOf(a))
     .find(({ members = [] }) => members.length > 1 && members.some(({ id }) => id === own));
 }

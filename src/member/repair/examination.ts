@@ -15,12 +15,12 @@ import type { RevisionRange, Revisions, Row } from './revisions.js';
 const payloadBytesMax = 8 << 20;
 
 /** What would replace a damaged block. `isProven`: what is left of the block shows that these were its bytes. */
-export type Candidate = { readonly bytes: Bytes; readonly isProven: boolean };
+export type BlockCandidate = { readonly bytes: Bytes; readonly isProven: boolean };
 
 export interface DamagedBlock {
   readonly range: RevisionRange;
   /** Makes the block from a peer's revisions. Returns undefined if they do not fit. */
-  candidateFrom(revisions: Revisions): Candidate | undefined;
+  candidateFrom(revisions: Revisions): BlockCandidate | undefined;
   /** Overwrites the block durably, after it has kept a copy. Returns false if the disk does not allow that. */
   rewrite(bytes: Bytes): boolean;
 }

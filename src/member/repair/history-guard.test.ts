@@ -7,8 +7,8 @@ import { emptyConfState } from '../../raft/memory-storage.js';
 import { newMessage } from '../../raft/message.js';
 import { MemoryCluster, type TestMember } from '../../server/fixtures/memory-cluster.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
-import type { HistoryVerdict } from '../damage/history.js';
-import { noPeers, type PeerAnswer } from '../ports/peers.js';
+import type { HistoryMatch } from '../damage/history.js';
+import { noPeers, type PeerResponse } from '../ports/peers.js';
 import { HistoryGuard } from './history-guard.js';
 
 for (const [history, outcome] of [
@@ -17,14 +17,14 @@ for (const [history, outcome] of [
 ] as const) {
   test(`a snapshot of a known leader whose history is now "${history}" is held, and ends as ${outcome}`, () => {
     const cluster = new MemoryCluster(3);
-    const leader = cluster.untilLed();
+    const leader = cluster.untilLeader();
     cluster.settle();
-    const { parts, replica } = cluster.members.find((each) => each !== leader) as TestMember;
-    const questions: ((response: PeerAnswer) => void)[] = [];
+    const { assembled, localMember } = cluster.members.find((each) => each !== leader) as TestMember;
+    const questions: ((response: PeerResponse) => void)[] = [];
     const outcomes: string[] = [];
     const guard = new HistoryGuard({
-      ...parts,
-      world: { peers: { ...noPeers, ask: (_id, _request, respond) => void questions.push(respond) } },
+      ...assembled,
+      world: { peers: { ...noPeers, request: (_id, _request, respond) => void questions.push(respond) } },
       boundary: {
         run: (act: () => void) => act(),
         report: ({ kind }: { kind: string }) => outcomes.push(kind),
@@ -32,18 +32,18 @@ for (const [history, outcome] of [
       directory: { recordCopy() {} } as never,
       hasDiffered: () => false,
     });
-    parts.inbox.received = (message) => void (guard.admits(message) && outcomes.push('accepted'));
-    const respond = (verdict: HistoryVerdict) => {
-      const report = { memberId: idToHex(leader.id), clusterId: idToHex(replica.clusterId), history: verdict };
+    assembled.inbox.received = (message) => void (guard.admits(message) && outcomes.push('accepted'));
+    const respond = (match: HistoryMatch) => {
+      const report = { memberId: idToHex(leader.id), clusterId: idToHex(localMember.clusterId), history: match };
       questions.shift()?.({ status: 200, body: utf8(JSON.stringify(report)) });
     };
-    const { term, committed, memberId } = replica;
+    const { term, committed, memberId } = localMember;
     const fromLeader = (type: Message['type']) => ({ ...newMessage(type, memberId), from: leader.id, term });
 
     equal(guard.admits(fromLeader(messageType.heartbeat)), true);
     respond('same');
     const metadata = { index: committed + 100, term, confState: emptyConfState };
-    parts.inbox.received({ ...fromLeader(messageType.snap), snapshot: { metadata, data: utf8('') } });
+    assembled.inbox.received({ ...fromLeader(messageType.snap), snapshot: { metadata, data: utf8('') } });
     deepEqual([outcomes, questions.length, guard.heldIndex], [[], 1, metadata.index]);
     respond(history);
     deepEqual(outcomes, [outcome]);

@@ -10,15 +10,15 @@ import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import type { Member } from '../../cluster/member.js';
 import { quorumOf } from '../../cluster/readiness.js';
 import { compareHashes } from '../../diagnosis/hash-verdict.js';
-import type { HistoryVerdict } from '../damage/history.js';
-import type { Candidate } from './examination.js';
-import { canCommit, type Survey, type Surveyed } from './survey.js';
+import type { HistoryMatch } from '../damage/history.js';
+import type { BlockCandidate } from './examination.js';
+import { canCommit, type Survey, type SurveyResult } from './survey.js';
 
 /**
  * How a peer's revisions compare with those that the member can read. `forked`: the newest one that both have differs.
  * `disjoint`: they have none in common.
  */
-export type Agreement = 'agrees' | 'differs' | 'forked' | 'disjoint' | 'unanswered';
+export type Agreement = 'agrees' | 'differs' | 'forked' | 'disjoint' | 'unresponsive';
 
 /** Each field is missing until the plan has asked for it. */
 export interface Evidence {
@@ -28,7 +28,7 @@ export interface Evidence {
   readonly agreements?: ReadonlyMap<MemberId, Agreement>;
 }
 
-export interface Situation extends Evidence {
+export interface PlanInputs extends Evidence {
   readonly own: MemberId;
   readonly members: readonly Member[];
   readonly survey: Survey;
@@ -42,7 +42,7 @@ export interface Situation extends Evidence {
   readonly differs: boolean;
 }
 
-export type Plan =
+export type RepairPlan =
   /** Rewrites each damaged block for which `chooseBlock` finds bytes among these peers. */
   | { readonly kind: 'rewriteBlocks'; readonly peers: readonly MemberId[] }
   | { readonly kind: 'compareHashes' | 'compareRevisions'; readonly peers: readonly MemberId[] }
@@ -52,87 +52,87 @@ export type Plan =
   | { readonly kind: 'replay' }
   /** Begins with an empty log, and abstains until a leader has filled it. */
   | { readonly kind: 'startOver'; readonly isRedundant: boolean }
-  | { readonly kind: 'wait' | 'conflict'; readonly why: string };
+  | { readonly kind: 'wait' | 'conflict'; readonly reason: string };
 
-type Peer = Member & Surveyed;
-type Vouched = { readonly kind: 'vouched'; readonly peers: readonly Peer[]; readonly isRedundant: boolean };
+type Peer = Member & SurveyResult;
+type Verified = { readonly kind: 'verified'; readonly peers: readonly Peer[]; readonly isRedundant: boolean };
 
 /** Each block costs a request and a sync. With more damage, a whole database is the faster way. */
-const fewBlocks = 1024;
+const rewriteBlocksMax = 1024;
 
 const idsOf = (peers: readonly Peer[]) => peers.map(({ id }) => id);
 const votersIn = (members: readonly Member[]) => members.filter(({ isLearner }) => !isLearner).length;
 const isRunning = ({ state }: Peer) => state.kind === 'intact' || state.kind === 'etcd';
-const leads = ({ state }: Surveyed) => state.kind === 'intact' && state.isLeader;
-const wait = (why: string): Plan => ({ kind: 'wait', why });
+const leads = ({ state }: SurveyResult) => state.kind === 'intact' && state.isLeader;
+const wait = (reason: string): RepairPlan => ({ kind: 'wait', reason });
 
 /** Learners are left out while a quorum of voters can vouch for the data and send it, because a read replica may be distant or far behind. */
-function peersOf({ own, members, survey }: Situation): Peer[] {
+function peersOf({ own, members, survey }: PlanInputs): Peer[] {
   const peers = members
     .filter(({ id }) => id !== own)
-    .map((member): Peer => ({ ...member, ...(survey.get(member.id) ?? { state: { kind: 'silent' } }) }));
+    .map((member): Peer => ({ ...member, ...(survey.get(member.id) ?? { state: { kind: 'unresponsive' } }) }));
   const canHelp = ({ state, history, isCopy, lacksV2, hasLatentDamage }: Peer) =>
     state.kind === 'intact' && history !== 'behind' && !isCopy && !lacksV2 && !hasLatentDamage;
   const isEnough = votersIn(peers.filter(canHelp)) >= quorumOf(votersIn(members));
   return isEnough ? peers.filter(({ isLearner }) => !isLearner) : peers;
 }
 
-export function planRepair(situation: Situation): Plan {
-  const { logStart, differs, damagedBlocks, hasTriedBlocks } = situation;
-  const peers = peersOf(situation);
-  const doubt = checkHistory(situation, peers);
-  if (doubt !== undefined) return doubt;
-  if (logStart === undefined) return planStartOver(situation, peers);
+export function planRepair(inputs: PlanInputs): RepairPlan {
+  const { logStart, differs, damagedBlocks, hasTriedBlocks } = inputs;
+  const peers = peersOf(inputs);
+  const historyPlan = checkHistory(inputs, peers);
+  if (historyPlan !== undefined) return historyPlan;
+  if (logStart === undefined) return planStartOver(inputs, peers);
   const offering = peers.filter(({ offersRevisions }) => offersRevisions);
-  const whole = planValues(situation, peers, logStart);
+  const fullPlan = planValues(inputs, peers, logStart);
   const hasBlocks = damagedBlocks > 0 && !differs && hasTriedBlocks !== true && offering.length > 0;
-  const rewrites = hasBlocks && (damagedBlocks <= fewBlocks || whole.kind === 'wait');
-  return rewrites ? { kind: 'rewriteBlocks', peers: idsOf(offering) } : whole;
+  const rewrites = hasBlocks && (damagedBlocks <= rewriteBlocksMax || fullPlan.kind === 'wait');
+  return rewrites ? { kind: 'rewriteBlocks', peers: idsOf(offering) } : fullPlan;
 }
 
 /** Returns what to do unless the peers can be taken to have this member's history. */
-function checkHistory({ members, differs, agreements }: Situation, peers: readonly Peer[]): Plan | undefined {
-  const conflict = ({ id }: Peer): Plan => ({
+function checkHistory({ members, differs, agreements }: PlanInputs, peers: readonly Peer[]): RepairPlan | undefined {
+  const conflict = ({ id }: Peer): RepairPlan => ({
     kind: 'conflict',
-    why: `member ${idToHex(id)} lacks what this member has committed`,
+    reason: `member ${idToHex(id)} lacks what this member has committed`,
   });
-  const saying = (verdict: HistoryVerdict) => peers.find(({ history }) => history === verdict);
-  const [other, unsure] = [saying('conflict'), saying('unknown')];
+  const peerWith = (result: HistoryMatch) => peers.find(({ history }) => history === result);
+  const [other, unknown] = [peerWith('conflict'), peerWith('unknown')];
   if (other !== undefined) return conflict(other);
-  if (unsure === undefined || saying('same') !== undefined || differs) return undefined;
+  if (unknown === undefined || peerWith('same') !== undefined || differs) return undefined;
   // They have compacted the end of this member's history, but may have some of its last revisions.
   const offering = peers.filter((peer) => isRunning(peer) && peer.offersRevisions);
   if (agreements === undefined) return { kind: 'compareRevisions', peers: idsOf(offering) };
   const forked = offering.filter(({ id }) => agreements.get(id) === 'forked');
-  return votersIn(forked) >= quorumOf(votersIn(members)) ? conflict(unsure) : undefined;
+  return votersIn(forked) >= quorumOf(votersIn(members)) ? conflict(unknown) : undefined;
 }
 
-function planValues(situation: Situation, peers: readonly Peer[], logStart: number): Plan {
-  const { differs } = situation;
+function planValues(inputs: PlanInputs, peers: readonly Peer[], logStart: number): RepairPlan {
+  const { differs } = inputs;
   const mayReplay = logStart === 0 && !differs;
   const reachesLog = ({ state }: Peer) => state.kind === 'intact' && state.applied >= Math.max(logStart, 1);
   if (!peers.some(reachesLog)) {
     if (mayReplay) return { kind: 'replay' };
     if (peers.some(({ state }) => state.kind === 'intact')) return wait('waiting for another member to catch up');
-    return peers.some(isRunning) ? planStartOver(situation, peers) : wait('waiting for a member with intact data');
+    return peers.some(isRunning) ? planStartOver(inputs, peers) : wait('waiting for a member with intact data');
   }
-  const vouched = vouch(situation, peers);
-  const isByQuorum = vouched.kind === 'vouched' || vouched.kind === 'compareHashes';
+  const verified = verifyPeers(inputs, peers);
+  const isByQuorum = verified.kind === 'verified' || verified.kind === 'compareHashes';
   if (mayReplay && !isByQuorum) return { kind: 'replay' };
-  if (vouched.kind !== 'vouched') return vouched;
+  if (verified.kind !== 'verified') return verified;
   // The leader is spared if a follower can do it. A learner may be a read replica behind a slow link.
   const costOf = (peer: Peer) =>
     8 * Number(peer.lacksV2 === true) +
     4 * Number(peer.hasLatentDamage === true) +
     2 * Number(peer.isLearner) +
     Number(leads(peer));
-  const sources = idsOf(vouched.peers.filter(reachesLog).sort((a, b) => costOf(a) - costOf(b)));
+  const sources = idsOf(verified.peers.filter(reachesLog).sort((a, b) => costOf(a) - costOf(b)));
   if (sources.length === 0) return wait('waiting for another member to catch up');
-  return { kind: 'fetch', sources, isRedundant: vouched.isRedundant };
+  return { kind: 'fetch', sources, isRedundant: verified.isRedundant };
 }
 
-function planStartOver(situation: Situation, peers: readonly Peer[]): Plan {
-  const voters = votersIn(situation.members);
+function planStartOver(inputs: PlanInputs, peers: readonly Peer[]): RepairPlan {
+  const voters = votersIn(inputs.members);
   const quorum = quorumOf(voters);
   const withLogs = votersIn(peers.filter(({ state }) => state.kind !== 'repairing' || state.hasLog));
   if (withLogs < quorum)
@@ -144,16 +144,16 @@ function planStartOver(situation: Situation, peers: readonly Peer[]): Plan {
     return wait(`waiting for ${quorum} other voting members to answer, and has heard from ${running.length}`);
   if (running.every(({ history }) => history === 'behind'))
     return wait('waiting for a member that has all that this one has committed');
-  const vouched = vouch(situation, peers);
-  if (vouched.kind !== 'vouched') return vouched;
-  if (running.some((peer) => leads(peer) && !vouched.peers.includes(peer)))
+  const verified = verifyPeers(inputs, peers);
+  if (verified.kind !== 'verified') return verified;
+  if (running.some((peer) => leads(peer) && !verified.peers.includes(peer)))
     return wait('the data would come from the leader, and nothing vouches for it');
-  return { kind: 'startOver', isRedundant: vouched.isRedundant };
+  return { kind: 'startOver', isRedundant: verified.isRedundant };
 }
 
 /** Returns the peers whose data may be taken, or what to do before that is known. */
-function vouch(situation: Situation, peers: readonly Peer[]): Vouched | Plan {
-  const { members, hashes, differs, applied } = situation;
+function verifyPeers(inputs: PlanInputs, peers: readonly Peer[]): Verified | RepairPlan {
+  const { members, hashes, differs, applied } = inputs;
   const running = peers.filter(isRunning);
   if (hashes === undefined && running.length > 1) return { kind: 'compareHashes', peers: idsOf(running) };
   const hashOf = (peer: Peer) => (running.length === 1 ? 0 : hashes?.get(peer.id));
@@ -161,29 +161,29 @@ function vouch(situation: Situation, peers: readonly Peer[]): Vouched | Plan {
   const current = running.filter(
     ({ state, history }) => history !== 'behind' && (state.kind !== 'intact' || state.applied >= applied),
   );
-  const verdict = compareHashes(
+  const result = compareHashes(
     members.map(({ id, isLearner }) => {
       const peer = current.find((each) => each.id === id);
       return { id, isLearner, isCopy: peer?.isCopy === true, hash: peer && hashOf(peer) };
     }),
   );
   const isRedundant = !differs && current.some(({ history, lacksV2 }) => history === 'same' && lacksV2 !== true);
-  if (verdict.kind !== 'majority') return vouchByOwnData(situation, peers, hashOf);
-  const majority = current.filter((peer) => hashOf(peer) === verdict.hash);
+  if (result.kind !== 'majority') return verifyByOwnData(inputs, peers, hashOf);
+  const majority = current.filter((peer) => hashOf(peer) === result.hash);
   // A quorum of witnesses has outvoted a member that differs. Some of them may have taken a snapshot since, and would
   // stay copies for as long as it is halted.
-  const wasVouched =
+  const wasVerified =
     differs && majority.length === peers.length && majority.some(({ isCopy, isLearner }) => !isCopy && !isLearner);
-  if (verdict.isVouched || wasVouched) return { kind: 'vouched', peers: majority, isRedundant };
-  return vouchByOwnData(situation, peers, hashOf);
+  if (result.isConfirmed || wasVerified) return { kind: 'verified', peers: majority, isRedundant };
+  return verifyByOwnData(inputs, peers, hashOf);
 }
 
 /** No quorum stands behind this choice, so the member's old files are kept for good. */
-function vouchByOwnData(
-  { agreements, differs }: Situation,
+function verifyByOwnData(
+  { agreements, differs }: PlanInputs,
   peers: readonly Peer[],
   hashOf: (peer: Peer) => number | undefined,
-): Vouched | Plan {
+): Verified | RepairPlan {
   // A learner that has missed a compaction cannot be compared, and may never catch up, so it counts as stopped.
   const running = peers.filter((peer) => isRunning(peer) && !(peer.isLearner && hashOf(peer) === undefined));
   const offering = running.filter(({ offersRevisions }) => offersRevisions);
@@ -196,28 +196,28 @@ function vouchByOwnData(
   if (unrefuted.length === 0) return wait('the data of the other members differs from what this one can still read');
   if (new Set(unrefuted.flatMap((peer) => hashOf(peer) ?? [])).size > 1)
     return wait('the data of the other members differs, and this one cannot tell which is right');
-  const those = (agreement: Agreement) => unrefuted.filter(({ id }) => agreements.get(id) === agreement);
-  const isProven = those('agrees').length > 0;
+  const peersWith = (agreement: Agreement) => unrefuted.filter(({ id }) => agreements.get(id) === agreement);
+  const isProven = peersWith('agrees').length > 0;
   // A member that can prove nothing takes the only data there is, but not while a silent voter may have other data.
   const isOnlyData =
     unrefuted.every((peer) => hashOf(peer) !== undefined) &&
-    peers.every(({ state, isLearner, mayBeIntact }) => isLearner || (state.kind !== 'silent' && !mayBeIntact));
-  const accepted = those(isProven || !isOnlyData ? 'agrees' : 'disjoint');
+    peers.every(({ state, isLearner, mayBeIntact }) => isLearner || (state.kind !== 'unresponsive' && !mayBeIntact));
+  const accepted = peersWith(isProven || !isOnlyData ? 'agrees' : 'disjoint');
   if (accepted.length === 0) return wait('waiting for a quorum of members whose data agrees');
   const isLike = (peer: Peer) => hashOf(peer) !== undefined && accepted.some((each) => hashOf(each) === hashOf(peer));
-  const vouched = unrefuted.filter((peer) => accepted.includes(peer) || isLike(peer));
-  return { kind: 'vouched', peers: vouched, isRedundant: false };
+  const verified = unrefuted.filter((peer) => accepted.includes(peer) || isLike(peer));
+  return { kind: 'verified', peers: verified, isRedundant: false };
 }
 
 /** Returns the bytes for a damaged block: those that its remains prove, or those of a quorum of independent voters. */
 export function chooseBlock(
-  { members, survey, agreements }: Pick<Situation, 'members' | 'survey' | 'agreements'>,
-  candidates: ReadonlyMap<MemberId, Candidate | undefined>,
+  { members, survey, agreements }: Pick<PlanInputs, 'members' | 'survey' | 'agreements'>,
+  candidates: ReadonlyMap<MemberId, BlockCandidate | undefined>,
 ): Bytes | undefined {
   const all = [...candidates.values()].filter((candidate) => candidate !== undefined);
   const proven = all.find(({ isProven }) => isProven);
   if (proven !== undefined) return proven.bytes;
-  const verdict = compareHashes(
+  const result = compareHashes(
     members.map(({ id, isLearner }) => {
       const mayBeForked = survey.get(id)?.history === 'unknown' && agreements?.get(id) !== 'agrees';
       const own = mayBeForked ? undefined : candidates.get(id);
@@ -225,11 +225,11 @@ export function chooseBlock(
       return { id, isLearner, isCopy: survey.get(id)?.isCopy === true, hash };
     }),
   );
-  return verdict.kind === 'majority' && verdict.isVouched ? all[verdict.hash]?.bytes : undefined;
+  return result.kind === 'majority' && result.isConfirmed ? all[result.hash]?.bytes : undefined;
 }
 
 /** Whether a member with latent damage may halt for its repair. Of several such members, the lowest id goes first. */
-export function isSpared({ own, members, survey }: Pick<Situation, 'own' | 'members' | 'survey'>): boolean {
+export function isSafeToHalt({ own, members, survey }: Pick<PlanInputs, 'own' | 'members' | 'survey'>): boolean {
   const others = members.filter(({ id, isLearner }) => id !== own && !isLearner);
   const [leader = noMember] = [...survey].find(([, peer]) => leads(peer)) ?? [];
   const goesFirst = (id: MemberId) => survey.get(id)?.hasLatentDamage === true && id < own;

@@ -13,12 +13,12 @@ import type { RepairDirectory, Replacement } from '../damage/directory.js';
 import { type NewLog, snapFolderIn } from '../damage/replacement.js';
 import { type Damage, noSpaceFailure } from '../damage/status.js';
 import type { LifecycleEvent } from '../lifecycle/lifecycle.js';
-import { askEach } from '../ports/peers.js';
-import type { Contacts } from './contacts.js';
+import { fanOut } from '../ports/peers.js';
+import type { RepairPeers } from './contacts.js';
 import { gatherAgreement, gatherHashes } from './evidence.js';
-import { type Candidate, type DamagedBlock, type Examination, examine, type StoppedFiles } from './examination.js';
-import { type Agreement, chooseBlock, type Evidence, type Plan, planRepair, type Situation } from './plan.js';
-import { type AskRevisions, revisionsFrom } from './revisions.js';
+import { type BlockCandidate, type DamagedBlock, type Examination, examine, type StoppedFiles } from './examination.js';
+import { type Agreement, chooseBlock, type Evidence, type PlanInputs, planRepair, type RepairPlan } from './plan.js';
+import { type FetchRevisions, revisionFetcher } from './revisions.js';
 import { repairPath, type Survey } from './survey.js';
 
 /** The pause before a database is requested again doubles up to this. A peer ignores the request while it is sending. */
@@ -26,12 +26,12 @@ const requestMsMax = 30_000;
 /** For the record of the repair, the folders of the damaged files, and an empty log. */
 const replacementBytes = 64 << 10;
 /** Evidence that has led nowhere is gathered again after this many times as long as it took. */
-const restFactor = 4;
+const backoffFactor = 4;
 
-export interface RebuildParts {
+export interface RebuildDeps {
   readonly directory: RepairDirectory;
   readonly files: StoppedFiles;
-  readonly contacts: Contacts;
+  readonly repairPeers: RepairPeers;
   readonly log: Logger;
   readonly electionMs: number;
   readonly plan: typeof planRepair | undefined;
@@ -41,14 +41,14 @@ export interface RebuildParts {
 /** What is known of the peers for as long as the same voters run. */
 interface Round {
   readonly peers: string;
-  readonly beganMs: number;
+  readonly startedMs: number;
   evidence: Evidence;
   isGathering: boolean;
   staleAtMs: number;
 }
 
 export class Rebuild {
-  readonly #parts: RebuildParts;
+  readonly #deps: RebuildDeps;
   readonly #damage: Damage;
   readonly #examination: Examination;
   /** Undefined if the log is damaged. */
@@ -56,22 +56,22 @@ export class Rebuild {
   readonly #blocks: Set<DamagedBlock>;
   #survey: Survey = new Map();
   #round: Round | undefined;
-  #isOver = false;
+  #isStopped = false;
   #nextSurveyMs = 0;
   /** A database that is on the disk. It is installed once the plan names its sender. */
-  #arrived: { readonly from: MemberId; readonly snapshot: Snapshot } | undefined;
+  #received: { readonly from: MemberId; readonly snapshot: Snapshot } | undefined;
   /** The peer that was last asked for its database, and when to ask again. */
-  #request = { source: noMember, againMs: 0, pauseMs: 0, isAccepted: false };
+  #request = { source: noMember, retryAtMs: 0, pauseMs: 0, isAccepted: false };
 
-  constructor(damage: Damage, examination: Examination, parts: RebuildParts) {
-    const { directory } = parts;
+  constructor(damage: Damage, examination: Examination, deps: RebuildDeps) {
+    const { directory } = deps;
     const { options } = directory;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#damage = damage;
     this.#examination = examination;
     this.#wal = damage.cause === 'log' ? undefined : examination.wal;
     this.#blocks = new Set(examination.values.damagedBlocks);
-    if (!directory.begin(damage)) return;
+    if (!directory.startRepair(damage)) return;
     new SnapDirectory(options.disk, snapFolderIn(options), options.checksum, silentLogger).clean();
     if (this.#wal === undefined) directory.progress.update({ votes: false });
     directory.progress.advance('waiting', 'asking the other members');
@@ -79,44 +79,44 @@ export class Rebuild {
 
   /** Called once per heartbeat interval. */
   tick(): void {
-    const { directory, contacts, electionMs } = this.#parts;
+    const { directory, repairPeers, electionMs } = this.#deps;
     if (this.#nowMs < Math.max(this.#nextSurveyMs, directory.progress.notBeforeMs)) return;
     this.#nextSurveyMs = Number.POSITIVE_INFINITY;
-    contacts.survey(this.#examination.mark, (survey) => {
+    repairPeers.survey(this.#examination.mark, (survey) => {
       this.#nextSurveyMs = this.#nowMs + electionMs / 4;
-      if (!this.#isOver) this.#surveyed(survey);
+      if (!this.#isStopped) this.#onSurvey(survey);
     });
   }
 
   /** Takes the snapshot message of a requested database, which has no term. All other messages are ignored. */
   received({ type, term, from, snapshot }: Message): void {
     if (type !== messageType.snap || term !== 0 || snapshot === undefined) return;
-    this.#arrived = { from, snapshot };
+    this.#received = { from, snapshot };
     if (this.#round?.isGathering === false) this.#decide(this.#round);
   }
 
   /** Does nothing more from now on. */
   stop(): void {
-    this.#isOver = true;
+    this.#isStopped = true;
     this.#round = undefined;
   }
 
   get #nowMs(): number {
-    return this.#parts.directory.options.nowMs();
+    return this.#deps.directory.options.nowMs();
   }
 
-  #surveyed(survey: Survey): void {
+  #onSurvey(survey: Survey): void {
     this.#survey = survey;
     // A learner vouches for nothing, and one that comes and goes must not restart the gathering.
-    const voters = this.#parts.contacts.members.filter(({ isLearner }) => !isLearner);
+    const voters = this.#deps.repairPeers.members.filter(({ isLearner }) => !isLearner);
     const peers = voters.map(({ id }) => survey.get(id)?.state.kind).join();
     if (this.#round?.peers !== peers)
-      this.#round = { peers, beganMs: this.#nowMs, evidence: {}, isGathering: false, staleAtMs: 0 };
+      this.#round = { peers, startedMs: this.#nowMs, evidence: {}, isGathering: false, staleAtMs: 0 };
     if (!this.#round.isGathering) this.#decide(this.#round);
   }
 
-  #situation(): Situation {
-    const { own, members } = this.#parts.contacts;
+  #planInputs(): PlanInputs {
+    const { own, members } = this.#deps.repairPeers;
     return {
       own: own.memberId,
       members,
@@ -130,19 +130,21 @@ export class Rebuild {
   }
 
   #decide(round: Round): void {
-    const { directory, report, plan: decide = planRepair } = this.#parts;
+    const { directory, report, plan: decide = planRepair } = this.#deps;
     const { values, mark } = this.#examination;
-    const plan = decide(this.#situation());
+    const plan = decide(this.#planInputs());
     switch (plan.kind) {
       case 'rewriteBlocks':
-        return this.#gather(round, (done, ask) => this.#rewrite(plan.peers, ask, () => done({ hasTriedBlocks: true })));
+        return this.#gather(round, (done, fetch) =>
+          this.#rewrite(plan.peers, fetch, () => done({ hasTriedBlocks: true })),
+        );
       case 'compareHashes':
         return this.#gather(round, (done) => this.#compareHashes(plan.peers, done));
       case 'compareRevisions':
-        return this.#gather(round, (done, ask) =>
-          askEach<MemberId, Agreement>(
+        return this.#gather(round, (done, fetch) =>
+          fanOut<MemberId, Agreement>(
             plan.peers,
-            (id, answered) => gatherAgreement(ask, id, values, answered),
+            (id, onResult) => gatherAgreement(fetch, id, values, onResult),
             (agreements) => done({ agreements }),
           ),
         );
@@ -157,55 +159,55 @@ export class Rebuild {
         return this.#replace({ log, losesEntries: true, isRedundant: plan.isRedundant });
       }
       case 'conflict':
-        return report({ kind: 'conflict', conflict: { error: plan.why, mark } });
+        return report({ kind: 'conflict', conflict: { error: plan.reason, mark } });
       case 'wait':
         if (this.#nowMs >= round.staleAtMs) this.#round = undefined;
-        directory.progress.wait(plan.why);
-        return report({ kind: 'unhelped' });
+        directory.progress.wait(plan.reason);
+        return report({ kind: 'repairBlocked' });
     }
   }
 
   /** Answers that arrive after the round are dropped. */
-  #gather(round: Round, gather: (done: (found: Evidence) => void, ask: AskRevisions) => void): void {
-    const { contacts, electionMs } = this.#parts;
-    const ask = revisionsFrom(contacts.connection, contacts.own.clusterId);
+  #gather(round: Round, gather: (done: (found: Evidence) => void, fetch: FetchRevisions) => void): void {
+    const { repairPeers, electionMs } = this.#deps;
+    const fetch = revisionFetcher(repairPeers.connection, repairPeers.own.clusterId);
     const done = (found: Evidence) => {
       if (round !== this.#round) return;
       round.evidence = { ...round.evidence, ...found };
       round.isGathering = false;
-      round.staleAtMs = this.#nowMs + Math.max(electionMs, restFactor * (this.#nowMs - round.beganMs));
+      round.staleAtMs = this.#nowMs + Math.max(electionMs, backoffFactor * (this.#nowMs - round.startedMs));
       this.#decide(round);
     };
     round.isGathering = true;
-    gather(done, (id, range, answered) => ask(id, range, (found) => round === this.#round && answered(found)));
+    gather(done, (id, range, onResult) => fetch(id, range, (found) => round === this.#round && onResult(found)));
   }
 
   #compareHashes(ids: readonly MemberId[], done: (found: Evidence) => void): void {
-    const { contacts } = this.#parts;
-    const beganMs = this.#nowMs;
-    gatherHashes(contacts, this.#survey, { ids, mark: this.#examination.mark }, (hashes) => {
-      contacts.hashTimeoutMs = Math.max(contacts.hashTimeoutMs, Math.ceil(4 * (this.#nowMs - beganMs)));
+    const { repairPeers } = this.#deps;
+    const startedMs = this.#nowMs;
+    gatherHashes(repairPeers, this.#survey, { ids, mark: this.#examination.mark }, (hashes) => {
+      repairPeers.hashTimeoutMs = Math.max(repairPeers.hashTimeoutMs, Math.ceil(4 * (this.#nowMs - startedMs)));
       done({ hashes });
     });
   }
 
   /** Tries one block after the other. Calls `failed` if some are left. */
-  #rewrite(peers: readonly MemberId[], ask: AskRevisions, failed: () => void): void {
-    const { directory, report } = this.#parts;
+  #rewrite(peers: readonly MemberId[], fetch: FetchRevisions, failed: () => void): void {
+    const { directory, report } = this.#deps;
     const untried = [...this.#blocks];
     const next = (): void => {
       if (this.#blocks.size === 0) {
-        directory.rewritten();
+        directory.blocksRewritten();
         directory.progress.advance('loading', 'the damaged blocks are rewritten; starting again');
         return report({ kind: 'rebuilt' });
       }
       const block = untried.shift();
       if (block === undefined) return failed();
-      askEach<MemberId, Candidate | undefined>(
+      fanOut<MemberId, BlockCandidate | undefined>(
         peers,
-        (id, answered) => ask(id, block.range, (found) => answered(found && block.candidateFrom(found))),
+        (id, onResult) => fetch(id, block.range, (found) => onResult(found && block.candidateFrom(found))),
         (candidates) => {
-          const bytes = chooseBlock(this.#situation(), candidates);
+          const bytes = chooseBlock(this.#planInputs(), candidates);
           if (bytes !== undefined && block.rewrite(bytes)) this.#blocks.delete(block);
           next();
         },
@@ -214,28 +216,28 @@ export class Rebuild {
     next();
   }
 
-  #fetch({ sources, isRedundant }: Extract<Plan, { kind: 'fetch' }>): void {
-    const { directory, contacts, electionMs } = this.#parts;
-    const { own, connection } = contacts;
-    if (this.#arrived && sources.includes(this.#arrived.from))
-      return this.#install(this.#arrived.snapshot, isRedundant);
+  #fetch({ sources, isRedundant }: Extract<RepairPlan, { kind: 'fetch' }>): void {
+    const { directory, repairPeers, electionMs } = this.#deps;
+    const { own, connection } = repairPeers;
+    if (this.#received && sources.includes(this.#received.from))
+      return this.#install(this.#received.snapshot, isRedundant);
     const last = this.#request;
     const at = sources.indexOf(last.source);
-    const stays = at >= 0 && last.isAccepted;
-    if (stays && this.#nowMs < last.againMs) return;
-    if (directory.progress.status?.failure) this.#parts.report({ kind: 'unhelped' });
-    if (this.#isOver) return;
-    const source = stays ? last.source : (sources[(at + 1) % sources.length] ?? noMember);
-    const pauseMs = stays ? Math.min(2 * last.pauseMs, requestMsMax) : electionMs;
-    const request = { source, againMs: this.#nowMs + pauseMs, pauseMs, isAccepted: true };
+    const keepsSource = at >= 0 && last.isAccepted;
+    if (keepsSource && this.#nowMs < last.retryAtMs) return;
+    if (directory.progress.status?.failure) this.#deps.report({ kind: 'repairBlocked' });
+    if (this.#isStopped) return;
+    const source = keepsSource ? last.source : (sources[(at + 1) % sources.length] ?? noMember);
+    const pauseMs = keepsSource ? Math.min(2 * last.pauseMs, requestMsMax) : electionMs;
+    const request = { source, retryAtMs: this.#nowMs + pauseMs, pauseMs, isAccepted: true };
     this.#request = request;
-    directory.makeRoom(isRedundant);
+    directory.freeQuarantine(isRedundant);
     directory.progress.advance('receiving', `receiving the database of member ${idToHex(source)}`);
     const body = utf8(idToHex(own.memberId));
     const headers = { 'Content-Length': String(body.length), 'X-Etcd-Cluster-ID': idToHex(own.clusterId) };
-    const asked = { method: 'POST', path: repairPath, headers, body, timeoutMs: requestMsMax } as const;
-    connection.ask(source, asked, (answer) => {
-      request.isAccepted = answer?.status === 202;
+    const post = { method: 'POST', path: repairPath, headers, body, timeoutMs: requestMsMax } as const;
+    connection.request(source, post, (response) => {
+      request.isAccepted = response?.status === 202;
     });
   }
 
@@ -243,8 +245,8 @@ export class Rebuild {
     const wal = this.#examination.readLogAfter(snapshot.metadata.index);
     const log = 'cause' in wal ? undefined : logAfter(wal, snapshot);
     if (log !== undefined) return this.#replace({ log, losesEntries: false, isRedundant });
-    this.#arrived = undefined;
-    this.#parts.report({ kind: 'unhelped' });
+    this.#received = undefined;
+    this.#deps.report({ kind: 'repairBlocked' });
   }
 
   #replace(replacement: Replacement): void {
@@ -253,26 +255,26 @@ export class Rebuild {
     if (damage?.isReadError !== true || round === undefined) return this.#replaceNow(replacement);
     // The peers may be back because an outage of shared storage has ended.
     round.isGathering = true;
-    examine(this.#parts, this.#damage, (again) => {
+    examine(this.#deps, this.#damage, (again) => {
       round.isGathering = false;
       if (round !== this.#round) return;
       if (again.damage?.cause === damage.cause) this.#replaceNow(replacement);
-      else this.#parts.report({ kind: 'disproven' });
+      else this.#deps.report({ kind: 'disproven' });
     });
   }
 
   #replaceNow(replacement: Replacement): void {
-    const { directory, files, contacts, report } = this.#parts;
-    directory.makeRoom(replacement.isRedundant);
+    const { directory, files, repairPeers, report } = this.#deps;
+    directory.freeQuarantine(replacement.isRedundant);
     const freeBytes = files.freeBytes();
     if (freeBytes < replacementBytes) {
       directory.progress.blocked(noSpaceFailure, freeBytes);
-      return report({ kind: 'unhelped' });
+      return report({ kind: 'repairBlocked' });
     }
     // Until here, a database that has arrived is kept for the next attempt, because another may not fit beside it.
-    this.#arrived = undefined;
+    this.#received = undefined;
     directory.progress.unblocked();
-    directory.recordMembers(contacts.members);
+    directory.recordMembers(repairPeers.members);
     directory.replace(replacement);
     directory.progress.advance('loading', 'the damaged files are set aside; starting again');
     report({ kind: 'rebuilt' });

@@ -14,36 +14,36 @@ import type { RawNode } from '../../raft/raw-node.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import type { MemberOptions } from '../config/options.js';
 import type { RepairDirectory } from '../damage/directory.js';
-import { type HistoryMark, judgeHistory } from '../damage/history.js';
+import { compareHistory, type HistoryMark } from '../damage/history.js';
 import type { RepairStatus } from '../damage/status.js';
-import type { Boundary, LifecycleLink } from '../lifecycle/boundary.js';
+import type { ErrorBoundary, LifecycleLink } from '../lifecycle/boundary.js';
 import type { LogWriter } from '../log/log-writer.js';
 import type { MemberApi } from '../ports/member-api.js';
 import type { Mode } from '../ports/mode.js';
 import type { World } from '../ports/world.js';
 import type { Inbox } from '../replica/inbox.js';
 import type { RaftLoop } from '../replica/raft-loop.js';
-import type { Replica } from '../replica/replica.js';
+import type { LocalMember } from '../replica/replica.js';
 import type { ResourceMonitor } from '../resources/resource-monitor.js';
-import type { SnapshotSends } from '../snapshot/snapshot-sends.js';
+import type { OutgoingSnapshots } from '../snapshot/snapshot-sends.js';
 import type { ReplicatedState } from '../state/replicated-state.js';
 import type { StateCommitter } from '../state/state-committer.js';
 import type { StateSummary } from '../state/state-summary.js';
-import { HistoryGuard, type HistoryGuardParts, ownHistory } from './history-guard.js';
-import { isSpared } from './plan.js';
+import { HistoryGuard, type HistoryGuardDeps, localHistory } from './history-guard.js';
+import { isSafeToHalt } from './plan.js';
 import { type RevisionRange, type Revisions, readRevisions } from './revisions.js';
-import { askPeers, type RepairReport, reportJson, type Survey, surveyedOf, withPressure } from './survey.js';
+import { parseReport, type RepairReport, reportJson, type Survey, surveyPeers, withPressure } from './survey.js';
 
 const surveyTimeoutMs = 2000;
 /** A single stray heartbeat proves nothing. After many more, the leader may have lost its quorum. */
-const lostTicks = 3;
+const missingTicksMax = 3;
 
-export interface RepairParts extends Pick<ReplicatedState, 'store' | 'alarms' | 'members'> {
+export interface RepairDeps extends Pick<ReplicatedState, 'store' | 'alarms' | 'members'> {
   readonly link: LifecycleLink | undefined;
-  readonly boundary: Boundary;
-  readonly world: Pick<World, 'send'> & HistoryGuardParts['world'];
+  readonly boundary: ErrorBoundary;
+  readonly world: Pick<World, 'send'> & HistoryGuardDeps['world'];
   readonly log: Logger;
-  readonly member: MemberApi & Pick<Replica, 'applied' | 'isStalled' | 'abandon'>;
+  readonly member: MemberApi & Pick<LocalMember, 'applied' | 'isStalled' | 'abandon'>;
   readonly inbox: Pick<Inbox, 'received' | 'historyGuard'>;
   readonly node: Pick<RawNode, 'raft' | 'status' | 'abstains' | 'missesAcknowledged' | 'silentTicks'>;
   readonly loop: Pick<RaftLoop, 'needsSnapshot' | 'transferLeader'>;
@@ -51,14 +51,14 @@ export interface RepairParts extends Pick<ReplicatedState, 'store' | 'alarms' | 
   readonly summary: StateSummary;
   readonly committer: StateCommitter;
   readonly mode: Mode;
-  readonly snapshotSends: SnapshotSends;
+  readonly snapshotSends: OutgoingSnapshots;
 }
 
 export class Repair {
   /** Set once it exists, for the member's report. */
   resources: Pick<ResourceMonitor, 'isFull' | 'reportedBy'> | undefined;
   readonly directory: RepairDirectory | undefined;
-  readonly #parts: RepairParts;
+  readonly #deps: RepairDeps;
   readonly #options: MemberOptions;
   #isPublished = false;
   #recorded: readonly Member[] | undefined;
@@ -67,16 +67,16 @@ export class Repair {
   #transfers = 0;
   #nextSurveyMs = 0;
 
-  constructor(options: MemberOptions, parts: RepairParts) {
-    const { link, member, inbox, node, store, mode, world, boundary } = parts;
+  constructor(options: MemberOptions, deps: RepairDeps) {
+    const { link, member, inbox, node, store, mode, world, boundary } = deps;
     const directory = link?.directory;
-    this.#parts = parts;
+    this.#deps = deps;
     this.#options = options;
     this.directory = directory;
     boundary.listeners.add(() => this.#abandon());
     const hasDiffered = () => this.hasDiffered;
-    const guarded = { member, inbox, node, store, mode, world, boundary, directory, hasDiffered };
-    if (link !== undefined) inbox.historyGuard = new HistoryGuard(guarded);
+    const guardDeps = { member, inbox, node, store, mode, world, boundary, directory, hasDiffered };
+    if (link !== undefined) inbox.historyGuard = new HistoryGuard(guardDeps);
     this.catchUp();
   }
 
@@ -100,8 +100,8 @@ export class Repair {
 
   /** Whether an earlier process has found this member's hash to differ. */
   get hasDiffered(): boolean {
-    const now = this.#parts.link?.lifecycle;
-    return now?.state === 'starting' && now.isSuspect === true;
+    const current = this.#deps.link?.lifecycle;
+    return current?.state === 'starting' && current.isSuspect === true;
   }
 
   /** Follows the leader, without a vote if the directory says so. */
@@ -109,7 +109,7 @@ export class Repair {
     const progress = this.directory?.progress;
     const abstains = this.directory?.abstains === true || this.hasDiffered;
     progress?.update({ votes: !abstains });
-    this.#parts.node.abstains = abstains;
+    this.#deps.node.abstains = abstains;
     const detail = abstains ? 'catching up with the leader, without voting' : 'catching up with the leader';
     if (progress?.isActive === true) progress.advance('catching-up', detail);
   }
@@ -121,24 +121,24 @@ export class Repair {
     if (directory === undefined) return;
     this.recordMembers();
     directory.finish();
-    this.#parts.node.abstains = false;
+    this.#deps.node.abstains = false;
   }
 
   /** This member's hash is that of a majority. `isConfirmed`: independent witnesses have all of its data. */
   hashMatched(isConfirmed: boolean): void {
-    const isReplaced = this.#parts.node.raft.log.unstable.snapshot !== undefined;
+    const isReplaced = this.#deps.node.raft.log.unstable.snapshot !== undefined;
     // The member may have halted while it waited for the hashes of its peers.
-    if (isConfirmed && !isReplaced && this.#parts.mode.current !== 'halted') this.directory?.recordCopy(false);
-    this.#parts.boundary.report({ kind: 'hashMatched' });
+    if (isConfirmed && !isReplaced && this.#deps.mode.current !== 'halted') this.directory?.recordCopy(false);
+    this.#deps.boundary.report({ kind: 'hashMatched' });
   }
 
   hashDiffers(error: string): void {
-    this.#parts.boundary.report({ kind: 'damaged', damage: { cause: 'hash', path: '', error } });
+    this.#deps.boundary.report({ kind: 'damaged', damage: { cause: 'hash', path: '', error } });
   }
 
   /** Asks the other members for their state. A member in memory has nothing to repair, and asks nobody. */
   survey(done: (survey: Survey) => void): void {
-    this.#ask(this.directory === undefined ? [] : this.#parts.members.list(), done);
+    this.#surveyMembers(this.directory === undefined ? [] : this.#deps.members.list(), done);
   }
 
   /**
@@ -146,41 +146,41 @@ export class Repair {
    * its reports of pressure, so these count too.
    */
   surveyAll(done: (survey: Survey) => void): void {
-    const { member, members } = this.#parts;
-    this.#ask(members.list(), (survey) => {
-      const all = new Map([[member.memberId, surveyedOf(reportJson(this.describe()), member)]]);
+    const { member, members } = this.#deps;
+    this.#surveyMembers(members.list(), (survey) => {
+      const all = new Map([[member.memberId, parseReport(reportJson(this.describe()), member)]]);
       for (const id of this.#connected) all.set(id, withPressure(survey.get(id), this.resources?.reportedBy(id)));
       done(all);
     });
   }
 
   /** A member that is not connected is silent. */
-  #ask(asked: readonly Member[], done: (survey: Survey) => void): void {
-    const { member, world } = this.#parts;
+  #surveyMembers(targets: readonly Member[], done: (survey: Survey) => void): void {
+    const { member, world } = this.#deps;
     const { peers } = world;
-    const ask: typeof peers.ask = (id, request, answered) =>
-      peers.activeSinceMs(id) === undefined ? answered(undefined) : peers.ask(id, request, answered);
-    askPeers({ peers: { ask }, own: member, timeoutMs: surveyTimeoutMs }, asked, done);
+    const send: typeof peers.request = (id, request, onResponse) =>
+      peers.activeSinceMs(id) === undefined ? onResponse(undefined) : peers.request(id, request, onResponse);
+    surveyPeers({ peers: { request: send }, own: member, timeoutMs: surveyTimeoutMs }, targets, done);
   }
 
   get #connected(): MemberId[] {
-    const { members, world } = this.#parts;
+    const { members, world } = this.#deps;
     return members.list().flatMap(({ id }) => (world.peers.activeSinceMs(id) === undefined ? [] : id));
   }
 
-  askToBeSpared(): void {
-    const { member, members } = this.#parts;
+  checkSafeToHalt(): void {
+    const { member, members } = this.#deps;
     if (member.nowMs() < this.#nextSurveyMs) return;
     this.#nextSurveyMs = Number.POSITIVE_INFINITY;
     this.survey((survey) => {
       this.#nextSurveyMs = member.nowMs() + this.#options.electionMs;
-      if (isSpared({ own: member.memberId, members: members.list(), survey }))
-        this.#parts.boundary.report({ kind: 'spared' });
+      if (isSafeToHalt({ own: member.memberId, members: members.list(), survey }))
+        this.#deps.boundary.report({ kind: 'safeToHalt' });
     });
   }
 
   describe(mark?: HistoryMark): RepairReport {
-    const { member, loop, logWriter, members, store, alarms, summary, mode, link } = this.#parts;
+    const { member, loop, logWriter, members, store, alarms, summary, mode, link } = this.#deps;
     const { memberId, clusterId, applied, isLeader } = member;
     // Peers must get this report during a restore too.
     const revision = mode.current !== 'running' || store.isChanging ? 0 : store.revision;
@@ -194,24 +194,24 @@ export class Repair {
       isCopy: this.isCopy,
       hasLatentDamage: link?.lifecycle.state === 'serving' && link.lifecycle.latent !== undefined,
       isCorrupt: alarms.corrupt,
-      lacksV2: summary.figures.lacksV2,
+      lacksV2: summary.stats.lacksV2,
       isStalled: member.isStalled,
       isFull: this.resources?.isFull === true,
       isStarting: link?.lifecycle.state === 'starting' || logWriter.isReceiving,
       needingSnapshot: raft.members.flatMap(({ id }) => (loop.needsSnapshot(id) ? id : [])),
       connected: this.#connected,
       learnersMax: this.#options.learnersMax,
-      ...(mark && { history: judgeHistory(mark, ownHistory(this.#parts)) }),
+      ...(mark && { history: compareHistory(mark, localHistory(this.#deps)) }),
     };
   }
 
   revisions(range: RevisionRange): Revisions | undefined {
-    return this.hasDiffered ? undefined : readRevisions(this.#parts.store, range);
+    return this.hasDiffered ? undefined : readRevisions(this.#deps.store, range);
   }
 
   /** Sends this member's database to a damaged one. Returns false if that is not possible now. */
   sendDatabase(to: MemberId): boolean {
-    const { member, members, snapshotSends } = this.#parts;
+    const { member, members, snapshotSends } = this.#deps;
     if (to === member.memberId || members.member(to) === undefined) return false;
     // Without a term, the message cannot pass for one of a leader.
     if (!snapshotSends.isSending(to))
@@ -220,36 +220,36 @@ export class Repair {
   }
 
   #abandon(): void {
-    const { member, committer } = this.#parts;
+    const { member, committer } = this.#deps;
     // An exception may have left half of an entry in the values.
     committer.pause(() => {});
-    if (member.isLeader) this.#nameSuccessor();
+    if (member.isLeader) this.#transferNow();
     member.abandon();
   }
 
   tick(): void {
     const { directory } = this;
     if (directory === undefined) return;
-    const { node } = this.#parts;
+    const { node } = this.#deps;
     const { electionMs, heartbeatMs } = this.#options;
     if (!node.missesAcknowledged) this.#missingTicks = 0;
     else if (node.silentTicks <= 1) this.#missingTicks++;
-    if (!directory.abstains && this.#missingTicks >= lostTicks) {
+    if (!directory.abstains && this.#missingTicks >= missingTicksMax) {
       const error = 'the leader counts on entries that this member has acknowledged, but the log does not have them';
-      this.#parts.boundary.report({
+      this.#deps.boundary.report({
         kind: 'entriesLost',
         damage: { cause: 'log', path: directory.options.logFolder, error },
       });
     } else if (this.#missingTicks * heartbeatMs >= electionMs) {
       this.#missingTicks = -this.#missingTicks;
-      this.#askToHandOver(directory);
+      this.#requestTransfer(directory);
     }
   }
 
   /** While the member catches up, its membership may be stale, and is recorded only if none is known yet. */
   recordMembers(): void {
     const { directory } = this;
-    const { member, members } = this.#parts;
+    const { member, members } = this.#deps;
     const list = members.list();
     if (directory === undefined || list === this.#recorded || members.member(member.memberId) === undefined) return;
     if (!this.#isPublished && directory.identity?.members.length !== 0) return;
@@ -258,8 +258,8 @@ export class Repair {
   }
 
   /** A leader of etcd forgets what a follower has acknowledged only when its term ends. */
-  #askToHandOver(directory: RepairDirectory): void {
-    const { member, loop, members, world, log } = this.#parts;
+  #requestTransfer(directory: RepairDirectory): void {
+    const { member, loop, members, world, log } = this.#deps;
     const known = directory.identity?.members ?? members.list();
     // Our own leaders send them again, unless this member cannot store them. That must not cost the voters their leader.
     const isVoter = known.some(({ id, isLearner }) => id === member.memberId && !isLearner);
@@ -277,8 +277,8 @@ export class Repair {
   }
 
   /** Lets the follower with most entries campaign at once, so that the cluster does not wait for an election timeout. */
-  #nameSuccessor(): void {
-    const { member, node, world } = this.#parts;
+  #transferNow(): void {
+    const { member, node, world } = this.#deps;
     const followers = node.status().progress.filter(({ id, isLearner }) => id !== member.memberId && !isLearner);
     const [best] = followers.sort((a, b) => b.match - a.match);
     if (best === undefined) return;

@@ -4,15 +4,15 @@ import { test } from 'node:test';
 import { text } from '../../base/bytes.js';
 import type { ClusterId, MemberId } from '../../base/ids.js';
 import { parseJson } from '../../base/json.js';
-import { endOfRevisions, rangeIn, revisionsFrom } from './revisions.js';
+import { endOfRevisions, parseRange, revisionFetcher } from './revisions.js';
 
 test('a range without an end reaches a peer unchanged', () => {
   const range = { from: { main: 3, sub: 1 }, to: endOfRevisions };
   const received: unknown[] = [];
-  const ask = revisionsFrom(
-    { ask: (_, { body }) => void received.push(rangeIn(parseJson(text(body)))) },
+  const fetch = revisionFetcher(
+    { request: (_, { body }) => void received.push(parseRange(parseJson(text(body)))) },
     1n as ClusterId,
   );
-  ask(2n as MemberId, range, () => {});
+  fetch(2n as MemberId, range, () => {});
   deepEqual(received, [range]);
 });

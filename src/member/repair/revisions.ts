@@ -12,18 +12,18 @@ import { type ClusterId, idToHex, type MemberId } from '../../base/ids.js';
 import { fieldOf, jsonText } from '../../base/json.js';
 import { workSizes } from '../../base/work-sizes.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
-import { countOf } from '../damage/status.js';
+import { countField } from '../damage/status.js';
 import type { Peers } from '../ports/peers.js';
 
 export const revisionsPath = '/quorate/revisions';
 const headBytes = 32;
 const timeoutMs = 5000;
 
-export type Position = { readonly main: number; readonly sub: number };
+export type RowPosition = { readonly main: number; readonly sub: number };
 /** Without `to`. */
-export type RevisionRange = { readonly from: Position; readonly to: Position };
+export type RevisionRange = { readonly from: RowPosition; readonly to: RowPosition };
 
-export type Row = Position & {
+export type Row = RowPosition & {
   readonly isTombstone: boolean;
   /** A compaction has dropped it, but it is still in its file. */
   readonly isDropped: boolean;
@@ -40,13 +40,13 @@ export interface Revisions {
 }
 
 /** Peers read longer numbers in JSON as text, and would take the range for empty. */
-export const endOfRevisions: Position = { main: 10 ** 15 - 1, sub: 0 };
-export const compareRevisions = (a: Position, b: Position): number => a.main - b.main || a.sub - b.sub;
-export const successorOf = ({ main, sub }: Position): Position => ({ main, sub: sub + 1 });
+export const endOfRevisions: RowPosition = { main: 10 ** 15 - 1, sub: 0 };
+export const compareRevisions = (a: RowPosition, b: RowPosition): number => a.main - b.main || a.sub - b.sub;
+export const successorOf = ({ main, sub }: RowPosition): RowPosition => ({ main, sub: sub + 1 });
 
-export function rangeIn(json: unknown): RevisionRange {
-  const positionIn = (field: unknown) => ({ main: countOf(field, 'main'), sub: countOf(field, 'sub') });
-  return { from: positionIn(fieldOf(json, 'from')), to: positionIn(fieldOf(json, 'to')) };
+export function parseRange(json: unknown): RevisionRange {
+  const parsePosition = (field: unknown) => ({ main: countField(field, 'main'), sub: countField(field, 'sub') });
+  return { from: parsePosition(fieldOf(json, 'from')), to: parsePosition(fieldOf(json, 'to')) };
 }
 
 export function readRevisions(
@@ -90,14 +90,14 @@ export function decodeRevisions(bytes: Bytes): Revisions | undefined {
   return { rows, revision: numberAt(8), compacted: numberAt(16), isComplete: numberAt(24) === 1 };
 }
 
-export type AskRevisions = (id: MemberId, range: RevisionRange, done: (found: Revisions | undefined) => void) => void;
+export type FetchRevisions = (id: MemberId, range: RevisionRange, done: (found: Revisions | undefined) => void) => void;
 
-export function revisionsFrom(peers: Pick<Peers, 'ask'>, clusterId: ClusterId): AskRevisions {
+export function revisionFetcher(peers: Pick<Peers, 'request'>, clusterId: ClusterId): FetchRevisions {
   return (id, { from, to }, done) => {
     const body = utf8(jsonText({ from: { main: from.main, sub: from.sub }, to: { main: to.main, sub: to.sub } }));
     const headers = { 'Content-Length': String(body.length), 'X-Etcd-Cluster-ID': idToHex(clusterId) };
-    peers.ask(id, { method: 'POST', path: revisionsPath, headers, body, timeoutMs }, (answer) =>
-      done(answer?.status === 200 ? decodeRevisions(answer.body) : undefined),
+    peers.request(id, { method: 'POST', path: revisionsPath, headers, body, timeoutMs }, (response) =>
+      done(response?.status === 200 ? decodeRevisions(response.body) : undefined),
     );
   };
 }

@@ -11,7 +11,7 @@ import type { ValueStore } from '../../mvcc/value-store.js';
 import type { BoltFile } from '../../wire/bolt/bolt-file.js';
 import type { SnapshotSample } from '../ports/world.js';
 
-export interface OwnRevisions {
+export interface LocalRevisions {
   readonly revision: number;
   readonly compactedRevision: number;
   readonly values: Pick<ValueStore, 'get'>;
@@ -23,7 +23,7 @@ export const sampleOf = (snapshot: BoltFile, revision: number): SnapshotSample =
 });
 
 /** Returns a revision of `own` that a later snapshot contradicts. What either side has compacted proves nothing. */
-export function contradictedRevision(sample: SnapshotSample, own: OwnRevisions): number | undefined {
+export function contradictedRevision(sample: SnapshotSample, own: LocalRevisions): number | undefined {
   const { newest } = sample;
   const { revision, values } = own;
   const at = new RevisionKey();

@@ -4,12 +4,12 @@ import { type ClusterId, idToHex, type MemberId, noMember } from '../../base/ids
 import { fieldOf, type JsonOut, jsonText } from '../../base/json.js';
 import { type Member, memberJson, membersOfJson } from '../../cluster/member.js';
 import { isHealthy } from '../../diagnosis/membership.js';
-import { repairIn } from '../../diagnosis/repair.js';
+import { parseRepair } from '../../diagnosis/repair.js';
 import type { WalMetadata } from '../../wire/wal/records.js';
-import { type HistoryMark, type HistoryVerdict, historyVerdicts } from '../damage/history.js';
+import { type HistoryMark, type HistoryMatch, historyMatches } from '../damage/history.js';
 import type { StoredIdentity } from '../damage/identity-file.js';
-import { countOf, type RepairStatus, repairOf } from '../damage/status.js';
-import { askEach, getRequest, jsonOf, type Peers } from '../ports/peers.js';
+import { countField, type RepairStatus, repairOf } from '../damage/status.js';
+import { fanOut, getRequest, jsonOf, type Peers } from '../ports/peers.js';
 import { isFull, type SpaceStatus } from '../resources/pressure.js';
 
 export const repairPath = '/quorate/repair';
@@ -46,7 +46,7 @@ export interface RepairReport extends WalMetadata {
   readonly connected?: readonly MemberId[];
   /** Its `--max-learners`. */
   readonly learnersMax?: number;
-  readonly history?: HistoryVerdict;
+  readonly history?: HistoryMatch;
   readonly mayBeIntact?: boolean;
 }
 
@@ -69,7 +69,7 @@ export function reportJson(report: RepairReport): JsonOut {
 
 /** What a peer can do for a damaged member. */
 export type PeerState =
-  | { readonly kind: 'silent' }
+  | { readonly kind: 'unresponsive' }
   /** It votes, and sends its database on request. `revision` is 0 if it does not say. */
   | { readonly kind: 'intact'; readonly applied: number; readonly revision: number; readonly isLeader: boolean }
   /** It votes, but only sends its data as a leader: etcd, or an older Quorate. */
@@ -77,11 +77,11 @@ export type PeerState =
   /** It does not vote: its server does not run, or it abstains. */
   | { readonly kind: 'repairing'; readonly hasLog: boolean };
 
-export interface Surveyed {
+export interface SurveyResult {
   readonly state: PeerState;
   /** The members as the peer knows them. Undefined if it may be far behind. */
   readonly members?: readonly Member[] | undefined;
-  readonly history?: HistoryVerdict | undefined;
+  readonly history?: HistoryMatch | undefined;
   /** It has halted, but for nothing worse than failed reads so far. */
   readonly mayBeIntact?: boolean;
   /** A quorum can count on it: it votes, and stores entries. */
@@ -102,7 +102,7 @@ export interface Surveyed {
   readonly offersRevisions?: boolean;
 }
 
-export type Survey = ReadonlyMap<MemberId, Surveyed>;
+export type Survey = ReadonlyMap<MemberId, SurveyResult>;
 
 /** Whether a member votes, stores entries, has caught up since its start, and needs no snapshot from `leader`. */
 export function canCommit(survey: Survey, id: MemberId, leader: MemberId): boolean {
@@ -110,65 +110,66 @@ export function canCommit(survey: Survey, id: MemberId, leader: MemberId): boole
   return isHealthy && !isStarting && survey.get(leader)?.needingSnapshot?.includes(idToHex(id)) !== true;
 }
 
-const silent: Surveyed = { state: { kind: 'silent' } };
+const unresponsive: SurveyResult = { state: { kind: 'unresponsive' } };
 
-export function withPressure(surveyed: Surveyed = silent, status: SpaceStatus = 'ok'): Surveyed {
-  if (!isFull({ status })) return surveyed;
-  return { ...surveyed, isFull: true, ...(status === 'waiting' && { isHealthy: false }) };
+export function withPressure(result: SurveyResult = unresponsive, status: SpaceStatus = 'ok'): SurveyResult {
+  if (!isFull({ status })) return result;
+  return { ...result, isFull: true, ...(status === 'waiting' && { isHealthy: false }) };
 }
 
-export interface SurveyParts {
-  readonly peers: Pick<Peers, 'ask'>;
+export interface SurveyDeps {
+  readonly peers: Pick<Peers, 'request'>;
   readonly own: WalMetadata;
   readonly timeoutMs: number;
   readonly mark?: HistoryMark;
 }
 
-export function askPeers(parts: SurveyParts, members: readonly Member[], done: (survey: Survey) => void): void {
-  const others = members.map(({ id }) => id).filter((id) => id !== parts.own.memberId);
-  askEach<MemberId, Surveyed>(others, (id, answered) => askPeer(parts, id, answered), done);
+export function surveyPeers(deps: SurveyDeps, members: readonly Member[], done: (survey: Survey) => void): void {
+  const others = members.map(({ id }) => id).filter((id) => id !== deps.own.memberId);
+  fanOut<MemberId, SurveyResult>(others, (id, onResult) => surveyPeer(deps, id, onResult), done);
 }
 
-export function askPeer(parts: SurveyParts, id: MemberId, done: (found: Surveyed) => void): void {
-  const { peers, own, timeoutMs, mark } = parts;
+export function surveyPeer(deps: SurveyDeps, id: MemberId, done: (found: SurveyResult) => void): void {
+  const { peers, own, timeoutMs, mark } = deps;
   const headers = mark === undefined ? {} : { [historyHeader]: jsonText(mark) };
-  peers.ask(id, { ...getRequest(repairPath, timeoutMs), headers }, (answer) => {
-    if (answer?.status !== 404) return done(surveyedOf(jsonOf(answer), { clusterId: own.clusterId, memberId: id }));
-    peers.ask(id, getRequest('/members', timeoutMs), (listed) => {
+  peers.request(id, { ...getRequest(repairPath, timeoutMs), headers }, (response) => {
+    if (response?.status !== 404)
+      return done(parseReport(jsonOf(response), { clusterId: own.clusterId, memberId: id }));
+    peers.request(id, getRequest('/members', timeoutMs), (listed) => {
       const members = membersOfJson(jsonOf(listed));
       // Another cluster may have taken over the address.
-      const isOurs = [id, own.memberId].every((wanted) => members?.some((member) => member.id === wanted));
-      done(isOurs ? { state: { kind: 'etcd' }, members, isHealthy: true } : silent);
+      const isOurs = [id, own.memberId].every((expected) => members?.some((member) => member.id === expected));
+      done(isOurs ? { state: { kind: 'etcd' }, members, isHealthy: true } : unresponsive);
     });
   });
 }
 
-export function surveyedOf(json: unknown, { memberId, clusterId }: WalMetadata): Surveyed {
+export function parseReport(json: unknown, { memberId, clusterId }: WalMetadata): SurveyResult {
   if (fieldOf(json, 'memberId') !== idToHex(memberId) || fieldOf(json, 'clusterId') !== idToHex(clusterId))
-    return silent;
-  const says = (name: string) => fieldOf(json, name) === true;
+    return unresponsive;
+  const flag = (name: string) => fieldOf(json, name) === true;
   const { phase = 'done', votes = true } = repairOf(json) ?? {};
-  const position = { applied: countOf(json, 'applied'), revision: countOf(json, 'revision') };
+  const position = { applied: countField(json, 'applied'), revision: countField(json, 'revision') };
   const needingSnapshot = fieldOf(json, 'needingSnapshot');
   const connected = fieldOf(json, 'connected');
   const isIntact = votes && (phase === 'done' || phase === 'catching-up');
   return {
     state: isIntact
-      ? { kind: 'intact', ...position, isLeader: says('isLeader') }
+      ? { kind: 'intact', ...position, isLeader: flag('isLeader') }
       : { kind: 'repairing', hasLog: votes },
     members: phase === 'done' ? membersOfJson(fieldOf(json, 'members')) : undefined,
-    history: historyVerdicts.find((each) => each === fieldOf(json, 'history')),
-    isHealthy: isHealthy({ answers: true, repair: repairIn(json) }) && !says('isStalled'),
-    isStarting: says('isStarting'),
-    isFull: says('isFull'),
+    history: historyMatches.find((each) => each === fieldOf(json, 'history')),
+    isHealthy: isHealthy({ responds: true, repair: parseRepair(json) }) && !flag('isStalled'),
+    isStarting: flag('isStarting'),
+    isFull: flag('isFull'),
     needingSnapshot: Array.isArray(needingSnapshot) ? needingSnapshot : [],
     connected: Array.isArray(connected) ? connected : undefined,
-    hasLeader: says('hasLeader'),
-    mayBeIntact: says('mayBeIntact'),
-    isCopy: says('isCopy'),
-    hasLatentDamage: says('hasLatentDamage'),
-    lacksV2: says('lacksV2'),
-    isCorrupt: says('isCorrupt'),
-    offersRevisions: says('offersRevisions'),
+    hasLeader: flag('hasLeader'),
+    mayBeIntact: flag('mayBeIntact'),
+    isCopy: flag('isCopy'),
+    hasLatentDamage: flag('hasLatentDamage'),
+    lacksV2: flag('lacksV2'),
+    isCorrupt: flag('isCorrupt'),
+    offersRevisions: flag('offersRevisions'),
   };
 }

@@ -3,17 +3,17 @@ import { noMember } from '../../base/ids.js';
 import { isTransfer } from '../../raft/election.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { World } from '../ports/world.js';
-import type { Verdicts } from '../proposals/admission.js';
+import type { AdmissionDecisions } from '../proposals/admission.js';
 import type { ProposalForwarding } from '../proposals/proposal-forwarding.js';
 import type { AppendBacklog } from './append-backlog.js';
 import type { RaftLoop } from './raft-loop.js';
 
-export interface InboxParts {
+export interface InboxDeps {
   readonly world: Pick<World, 'nowMs'>;
   readonly loop: RaftLoop;
   readonly backlog: AppendBacklog;
   readonly forwarding: Pick<ProposalForwarding, 'received'>;
-  readonly verdicts: Pick<Verdicts, 'record'>;
+  readonly decisions: Pick<AdmissionDecisions, 'record'>;
   readonly writes: { readonly isStoreBehind: boolean };
   readonly committer: { readonly durable: number };
 }
@@ -21,40 +21,40 @@ export interface InboxParts {
 export class Inbox {
   /** Keeps the messages of a leader with another history from raft. */
   historyGuard: { readonly heldIndex: number | undefined; admits(message: Message): boolean; tick(): void } | undefined;
-  readonly #parts: InboxParts;
+  readonly #deps: InboxDeps;
 
-  constructor(parts: InboxParts) {
-    this.#parts = parts;
+  constructor(deps: InboxDeps) {
+    this.#deps = deps;
   }
 
   /** About how many bytes of committed entries this follower has no memory for. */
   get missedBytes(): number {
-    return this.#parts.backlog.missedBytes;
+    return this.#deps.backlog.missedBytes;
   }
 
   /** Passes a peer's message to raft. Raft's reaction is carried out at the end of the turn. */
   received(message: Message): void {
-    const { loop, backlog, forwarding, world } = this.#parts;
+    const { loop, backlog, forwarding, world } = this.#deps;
     // A snapshot without a term was requested for a repair that has ended since.
     if (loop.isStopped || (message.type === messageType.snap && message.term === 0)) return;
     if (!loop.peerMessages.accepts(message) || this.historyGuard?.admits(message) === false) return;
     if (message.type === messageType.app && !backlog.admits(message)) return;
-    if (message.type === messageType.appResp && this.#isOutrun && !message.reject) return;
+    if (message.type === messageType.appResp && this.#isBacklogged && !message.reject) return;
     if (message.type === messageType.prop) {
-      this.countIfOutrun(message.entries.length);
+      this.countIfBacklogged(message.entries.length);
       return forwarding.received(message);
     }
     if (message.type === messageType.timeoutNow || (message.type === messageType.vote && isTransfer(message)))
       loop.leader.transferMs = world.nowMs();
-    if (message.type === messageType.timeoutNow && loop.peerMessages.mayBeChosen(message))
-      loop.leader.chosen = { term: message.term + 1, atMs: world.nowMs() };
+    if (message.type === messageType.timeoutNow && loop.peerMessages.mayBeManual(message))
+      loop.leader.manualMove = { term: message.term + 1, atMs: world.nowMs() };
     loop.node.step(message);
   }
 
   /** Counts proposals that this leader has taken, if they must wait for its disk. */
-  countIfOutrun(proposals: number): void {
-    if (!this.#isOutrun || !this.#parts.loop.leader.isOwn) return;
-    for (let i = 0; i < proposals; i++) this.#parts.verdicts.record('leaderBacklog');
+  countIfBacklogged(proposals: number): void {
+    if (!this.#isBacklogged || !this.#deps.loop.leader.isSelf) return;
+    for (let i = 0; i < proposals; i++) this.#deps.decisions.record('leaderBacklog');
   }
 
   /**
@@ -62,8 +62,8 @@ export class Inbox {
    * stored. The first entry that they commit without it still counts, because that tells it to hand over. So do all
    * acknowledgements during the transfer, which needs them.
    */
-  get #isOutrun(): boolean {
-    const { loop, backlog, writes, committer } = this.#parts;
+  get #isBacklogged(): boolean {
+    const { loop, backlog, writes, committer } = this.#deps;
     if (!backlog.isFull || loop.node.leadTransferee !== noMember) return false;
     const { committed, unstable } = loop.node.raft.log;
     return committed >= unstable.offset || (writes.isStoreBehind && committed > committer.durable);

@@ -9,9 +9,9 @@
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 
 export class KnownLeader {
-  readonly #own: MemberId;
+  readonly #selfId: MemberId;
   id: MemberId = noMember;
-  isOwn = false;
+  isSelf = false;
   /** When this member last became the leader, or `-Infinity`. */
   electedMs = Number.NEGATIVE_INFINITY;
   /** Since when this leader is known. */
@@ -19,25 +19,25 @@ export class KnownLeader {
   /** When this member last heard of an election that the leader had asked for. */
   transferMs = Number.NEGATIVE_INFINITY;
   /** The last term for which an operator chose this member as the leader, and when. */
-  chosen = { term: 0, atMs: Number.NEGATIVE_INFINITY };
+  manualMove = { term: 0, atMs: Number.NEGATIVE_INFINITY };
   #openTerm = 0;
-  #onNone: (() => void) | undefined;
+  #onLost: (() => void) | undefined;
 
-  constructor(own: MemberId) {
-    this.#own = own;
+  constructor(selfId: MemberId) {
+    this.#selfId = selfId;
   }
 
-  become(id: MemberId, nowMs: number): void {
+  set(id: MemberId, nowMs: number): void {
     this.id = id;
     this.sinceMs = nowMs;
-    this.isOwn = id === this.#own;
-    if (this.isOwn) this.electedMs = nowMs;
-    if (id === noMember) this.#onNone?.();
+    this.isSelf = id === this.#selfId;
+    if (this.isSelf) this.electedMs = nowMs;
+    if (id === noMember) this.#onLost?.();
   }
 
   /** Calls `listener` whenever the leader is lost, and now if there is none. It replaces an earlier listener. */
-  whenNone(listener: () => void): void {
-    this.#onNone = listener;
+  onLost(listener: () => void): void {
+    this.#onLost = listener;
     if (this.id === noMember) listener();
   }
 
@@ -48,7 +48,7 @@ export class KnownLeader {
 
   /** Whether this member leads `term` and has applied everything of earlier terms. */
   hasOpened(term: number): boolean {
-    return this.isOwn && this.#openTerm === term;
+    return this.isSelf && this.#openTerm === term;
   }
 
   /** Describes a change in the words of etcd's raft, because tools look for them. */

@@ -3,7 +3,7 @@
  *
  *     raft's `Ready`  ->  entries and hard state    LogWriter  ->  `persisted`  ->  responses, to raft or to a peer
  *                     ->  messages                  PeerMessages
- *                     ->  committed entries, confirmed reads, a new leader      the listener, which is `Replica`
+ *                     ->  committed entries, confirmed reads, a new leader      the listener, which is `LocalMember`
  *
  * It knows nothing of requests.
  */
@@ -15,15 +15,15 @@ import type { RawNode } from '../../raft/raw-node.js';
 import type { ReadState } from '../../raft/read-only.js';
 import { entryType, type Message, messageType, type Snapshot } from '../../wire/raftpb/types.js';
 import type { Applier } from '../applying/applier.js';
-import { afterOwnVote, type InstallListener, LogWriter } from '../log/log-writer.js';
-import { PeerMessages, type PeerMessagesParts, type PeerOptions } from '../peers/peer-messages.js';
+import { deferVoteRequests, type InstallListener, LogWriter } from '../log/log-writer.js';
+import { PeerMessages, type PeerMessagesDeps, type PeerOptions } from '../peers/peer-messages.js';
 import type { LogReaders } from '../state/state-committer.js';
 import { KnownLeader } from './known-leader.js';
 
 /** Long enough for a replica's machine to reboot, or for its pod to move. */
 const absentReplicaMsMax = 15 * 60_000;
 
-export interface RaftLoopParts extends PeerMessagesParts {
+export interface RaftLoopDeps extends PeerMessagesDeps {
   readonly node: RawNode;
   readonly storage: MemoryStorage;
   readonly applier: Pick<Applier, 'applied' | 'isSoleVoter'>;
@@ -57,39 +57,40 @@ export class RaftLoop {
   committed: number;
   isStopped = false;
   readonly #memberId: MemberId;
-  readonly #parts: RaftLoopParts;
+  readonly #deps: RaftLoopDeps;
   readonly #absentReplicas = new Map<MemberId, { readonly match: number; readonly sinceMs: number }>();
   /** Committed entries that wait until the log has stored `commit`, oldest first. */
   readonly #waitingForCommit: { readonly message: Message; readonly commit: number }[] = [];
   #isDriving = false;
   #hasCampaigned = false;
 
-  constructor(options: PeerOptions, parts: RaftLoopParts) {
+  constructor(options: PeerOptions, deps: RaftLoopDeps) {
     const { memberId } = options;
-    const { node, applier } = parts;
+    const { node, applier } = deps;
     this.#memberId = memberId;
-    this.#parts = parts;
+    this.#deps = deps;
     this.node = node;
     this.leader = new KnownLeader(memberId);
     this.logWriter = new LogWriter({
-      world: parts.world,
-      storage: parts.storage,
+      world: deps.world,
+      storage: deps.storage,
       hasPeers: () => !applier.isSoleVoter(memberId),
-      stored: ({ term, vote }) => parts.votes?.recordVote(term, vote),
+      stored: ({ term, vote }) => deps.votes?.recordVote(term, vote),
       deliver: (response) => (response.to === memberId ? node.step(response) : this.peerMessages.add(response)),
       install: (snapshot, listener) => this.listener?.install(snapshot, listener),
     });
     const { logWriter } = this;
-    const isSilent = () => logWriter.isHolding || (logWriter.isReceiving && this.listener?.dropsAppends() === true);
-    this.peerMessages = new PeerMessages(options, parts, isSilent);
+    const ignoresAppends = () =>
+      logWriter.isHolding || (logWriter.isReceiving && this.listener?.dropsAppends() === true);
+    this.peerMessages = new PeerMessages(options, deps, ignoresAppends);
     const { term, commit } = node.basicStatus().hardState;
     this.term = term;
     this.committed = Math.max(commit, applier.applied);
   }
 
   /** When an operator chose this member to lead the present term, or `-Infinity`. */
-  get chosenMs(): number {
-    const { term, atMs } = this.leader.chosen;
+  get manualMoveMs(): number {
+    const { term, atMs } = this.leader.manualMove;
     return term === this.term ? atMs : Number.NEGATIVE_INFINITY;
   }
 
@@ -99,7 +100,7 @@ export class RaftLoop {
    */
   start(): void {
     this.drive();
-    this.#campaignAlone();
+    this.#campaignIfSole();
     this.drive();
   }
 
@@ -118,10 +119,10 @@ export class RaftLoop {
         this.committed = ready.hardState.commit;
         this.peerMessages.appendTimes.committed(this.committed);
       }
-      if (ready.softState !== undefined) this.#follow(ready.softState.lead);
+      if (ready.softState !== undefined) this.#setLeader(ready.softState.lead);
       for (const readState of ready.readStates) this.listener?.readConfirmed(readState);
-      for (const message of afterOwnVote(ready.messages)) this.#route(message);
-      this.#campaignAlone();
+      for (const message of deferVoteRequests(ready.messages)) this.#route(message);
+      this.#campaignIfSole();
     }
     this.listener?.settled();
     this.#isDriving = false;
@@ -133,7 +134,7 @@ export class RaftLoop {
     this.#isDriving = true;
     apply();
     this.#isDriving = false;
-    this.#campaignAlone();
+    this.#campaignIfSole();
     this.drive();
     return true;
   }
@@ -141,7 +142,7 @@ export class RaftLoop {
   #route(message: Message): void {
     if (message.to === localAppendThread) {
       const newest = message.entries.at(-1);
-      if (newest !== undefined && this.leader.isOwn) this.peerMessages.appendTimes.appended(newest.index);
+      if (newest !== undefined && this.leader.isSelf) this.peerMessages.appendTimes.appended(newest.index);
       if (message.snapshot !== undefined) this.listener?.snapshotReceived();
       this.logWriter.write(message);
     } else if (message.to !== localApplyThread) this.peerMessages.add(message);
@@ -154,13 +155,13 @@ export class RaftLoop {
    */
   #apply(message: Message): void {
     const newest = message.entries.at(-1)?.index ?? 0;
-    check(newest <= this.#parts.storage.lastIndex(), 'only entries that this member has stored are applied');
+    check(newest <= this.#deps.storage.lastIndex(), 'only entries that this member has stored are applied');
     let commit = 0;
     for (const entry of message.entries) if (entry.type !== entryType.normal) commit = entry.index;
     if (commit === 0 && this.#waitingForCommit.length === 0) return this.listener?.committed(message);
     this.#waitingForCommit.push({ message, commit });
     // Once the change is applied, a member that it removes hears nothing more.
-    this.peerMessages.hurry();
+    this.peerMessages.flushAll();
     if (commit > this.logWriter.storedCommit) this.logWriter.storeCommit();
     this.#applyStored();
   }
@@ -171,23 +172,23 @@ export class RaftLoop {
       this.#waitingForCommit.shift();
       this.listener?.committed(next.message);
     }
-    this.#campaignAlone();
+    this.#campaignIfSole();
   }
 
-  #follow(leader: MemberId): void {
+  #setLeader(leader: MemberId): void {
     if (leader === this.leader.id) return;
-    const { log, world, snapshotSends } = this.#parts;
+    const { log, world, snapshotSends } = this.#deps;
     const change = this.leader.describeChange(leader);
     log.named('raft').info(`raft.node: ${idToHex(this.#memberId)} ${change} at term ${this.term}`);
-    this.leader.become(leader, world.nowMs());
+    this.leader.set(leader, world.nowMs());
     this.peerMessages.leaderChanged();
     this.listener?.leaderChanged();
-    if (!this.leader.isOwn) snapshotSends.cancel();
+    if (!this.leader.isSelf) snapshotSends.cancel();
   }
 
   /** Waits until everything known to be committed is applied, because that may include a membership change. */
-  #campaignAlone(): void {
-    const { applier } = this.#parts;
+  #campaignIfSole(): void {
+    const { applier } = this.#deps;
     if (this.#hasCampaigned || this.committed > applier.applied || !applier.isSoleVoter(this.#memberId)) return;
     this.#hasCampaigned = true;
     this.node.campaign();
@@ -219,12 +220,12 @@ export class RaftLoop {
    * also for a while after they have become unreachable.
    */
   neededAfter(readers: LogReaders): number {
-    const { snapshotSends, members, world } = this.#parts;
+    const { snapshotSends, members, world } = this.#deps;
     const isReplica = (id: MemberId) => members.member(id)?.isLearner === true && world.peers.supports(id, 'replica');
-    const counts = (id: MemberId) => id !== this.#memberId && isReplica(id) === (readers === 'replicas');
-    let lowest = snapshotSends.neededAfter(counts);
-    for (const { id, match, state, recentActive } of this.leader.isOwn ? this.node.status().progress : []) {
-      if (!counts(id) || match === 0) continue;
+    const includes = (id: MemberId) => id !== this.#memberId && isReplica(id) === (readers === 'replicas');
+    let lowest = snapshotSends.neededAfter(includes);
+    for (const { id, match, state, recentActive } of this.leader.isSelf ? this.node.status().progress : []) {
+      if (!includes(id) || match === 0) continue;
       if (recentActive || state === 'replicate' || (isReplica(id) && this.#mayReturn(id, match)))
         lowest = Math.min(lowest, match);
     }
@@ -233,7 +234,7 @@ export class RaftLoop {
 
   /** Whether the log is still kept for an unreachable replica. The time counts from the first snapshot that it misses. */
   #mayReturn(id: MemberId, match: number): boolean {
-    const nowMs = this.#parts.world.nowMs();
+    const nowMs = this.#deps.world.nowMs();
     const known = this.#absentReplicas.get(id);
     const absence = known?.match === match ? known : { match, sinceMs: nowMs };
     this.#absentReplicas.set(id, absence);
@@ -242,13 +243,13 @@ export class RaftLoop {
 
   /** Whether this member leads, and has yet to find where the follower's log continues its own. */
   isCatchingUp(id: MemberId): boolean {
-    return this.leader.isOwn && this.node.raft.tracker.get(id)?.state !== 'replicate';
+    return this.leader.isSelf && this.node.raft.tracker.get(id)?.state !== 'replicate';
   }
 
   /** Whether this member leads, and its log no longer reaches back to the follower's. */
   needsSnapshot(id: MemberId): boolean {
     const { tracker, log } = this.node.raft;
-    const progress = this.leader.isOwn ? tracker.get(id) : undefined;
+    const progress = this.leader.isSelf ? tracker.get(id) : undefined;
     return progress !== undefined && (progress.state === 'snapshot' || progress.next < log.firstIndex());
   }
 
@@ -280,10 +281,12 @@ export class RaftLoop {
     this.drive();
   }
 
-  /** Transfers leadership to the voter `to`. `isChosen`: an operator asks for it, so priorities do not undo it at once. */
-  transferLeader(to: MemberId, isChosen = false): void {
-    if (isChosen && to === this.#memberId) this.leader.chosen = { term: this.term, atMs: this.#parts.world.nowMs() };
-    this.peerMessages.chosen = isChosen ? to : noMember;
+  /**
+   * Transfers leadership to the voter `to`. `isManual`: an operator asks for it, so priorities do not undo it at once.
+   */
+  transferLeader(to: MemberId, isManual = false): void {
+    if (isManual && to === this.#memberId) this.leader.manualMove = { term: this.term, atMs: this.#deps.world.nowMs() };
+    this.peerMessages.manualTransferee = isManual ? to : noMember;
     if (this.isStopped) return;
     this.node.transferLeader(to);
     this.drive();
@@ -302,6 +305,6 @@ export class RaftLoop {
   /** Sends and applies nothing from now on. */
   stop(): void {
     this.isStopped = true;
-    this.peerMessages.end();
+    this.peerMessages.stop();
   }
 }

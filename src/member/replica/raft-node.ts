@@ -10,7 +10,7 @@ import { memoryPlanOf } from '../config/memory-plan.js';
 import type { MemberOptions } from '../config/options.js';
 import type { World } from '../ports/world.js';
 
-export interface RaftNodeParts {
+export interface RaftNodeDeps {
   readonly storage: Storage;
   /** The last applied index. Raft delivers the entries after it. */
   readonly applied: number;
@@ -18,7 +18,7 @@ export interface RaftNodeParts {
   readonly log: Logger;
 }
 
-export function raftNode(options: MemberOptions, { storage, applied, world, log }: RaftNodeParts): RawNode {
+export function raftNode(options: MemberOptions, { storage, applied, world, log }: RaftNodeDeps): RawNode {
   const plan = memoryPlanOf(options);
   return new RawNode({
     ...defaults,
@@ -46,8 +46,8 @@ export function bootstrapRaft(node: RawNode, founders: readonly ClusterMember[])
     id: member.id,
     context: encodeContext({ member, isPromote: false }),
   }));
-  const refused = node.bootstrap(peers);
-  check(refused === undefined, refused ?? '');
+  const error = node.bootstrap(peers);
+  check(error === undefined, error ?? '');
 }
 
 function raftLogger(log: Logger): RaftLogger {

@@ -41,9 +41,9 @@ class Run {
 
       values: new MemoryValues(),
     };
-    const given = { memberId: own, clusterId: 1n as ClusterId, name: 'm', clientUrls: [], quotaBytes };
+    const overrides = { memberId: own, clusterId: 1n as ClusterId, name: 'm', clientUrls: [], quotaBytes };
     this.parts = assemble(
-      { ...memberDefaults, ...given },
+      { ...memberDefaults, ...overrides },
       {
         world,
         log: silentLogger,
@@ -63,14 +63,14 @@ class Run {
     }
   }
 
-  /** Lets time pass. `answer` returns the other member's response to a message. */
-  pass(ms: number, answer: (message: Message) => Message | undefined = () => undefined): void {
+  /** Lets time pass. `respond` returns the other member's response to a message. */
+  pass(ms: number, respond: (message: Message) => Message | undefined = () => undefined): void {
     for (const untilMs = this.nowMs + ms; this.nowMs < untilMs; this.nowMs += 100) {
       this.parts.member.tick();
       this.settle();
       for (const message of this.#sent.splice(0)) {
-        const answered = answer(message);
-        if (answered !== undefined) this.parts.inbox.received(answered);
+        const response = respond(message);
+        if (response !== undefined) this.parts.inbox.received(response);
       }
       this.settle();
     }
@@ -80,13 +80,13 @@ class Run {
   put(key: string): string[] {
     const request = new Writer();
     request.bytesField(0x0a, utf8(key), 0, key.length);
-    const told: string[] = [];
+    const results: string[] = [];
     this.parts.member.propose(requestField.put, request.bytes, 0, request.at, {
       context: backgroundContext,
-      applied: (outcome) => told.push(outcome.kind === 'refused' ? outcome.error : outcome.kind),
-      failed: (error) => told.push(error),
+      applied: (outcome) => results.push(outcome.kind === 'rejected' ? outcome.error : outcome.kind),
+      failed: (error) => results.push(error),
     });
-    return told;
+    return results;
   }
 
   /** Whether an entry in the log contains `key`. */
@@ -98,8 +98,8 @@ class Run {
 
 /** Grants every vote. */
 function vote(message: Message): Message | undefined {
-  const { preVote, preVoteResp, vote: asked, voteResp } = messageType;
-  if (message.type !== preVote && message.type !== asked) return undefined;
+  const { preVote, preVoteResp, vote: voteType, voteResp } = messageType;
+  if (message.type !== preVote && message.type !== voteType) return undefined;
   const kind = message.type === preVote ? preVoteResp : voteResp;
   return { ...newMessage(kind, own), from: other, term: message.term };
 }

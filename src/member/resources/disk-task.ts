@@ -5,22 +5,22 @@ import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/et
 import type { MemberApi } from '../ports/member-api.js';
 import { proposeAlarm } from '../ports/own-requests.js';
 
-export interface DiskTaskParts {
+export interface DiskTaskDeps {
   readonly member: Pick<MemberApi, 'propose'>;
   readonly values: { readonly space?: DiskSpace | undefined };
 }
 
 export class DiskTask {
-  readonly #parts: DiskTaskParts;
+  readonly #deps: DiskTaskDeps;
   #isProposing = false;
 
-  constructor(parts: DiskTaskParts) {
-    this.#parts = parts;
+  constructor(deps: DiskTaskDeps) {
+    this.#deps = deps;
   }
 
   /** A snapshot needs a new entry, and an idle cluster has none. Listing the alarms is one that changes nothing. */
   tick(): void {
-    const { member, values } = this.#parts;
+    const { member, values } = this.#deps;
     if (this.#isProposing || values.space?.wantsSnapshot !== true) return;
     this.#isProposing = true;
     proposeAlarm(member, { action: AlarmAction.GET, memberId: noMember, alarm: AlarmType.NOSPACE }, () => {

@@ -13,12 +13,12 @@ export const pressurePrefix = '/members/pressure/';
 const repeatMs = 1000;
 const lifetimeMs = 5000;
 /** A voter reports only a shortage, so its silence means that it has room only after it has been connected for this long. */
-export const reportedMs = 2000;
+export const reportGraceMs = 2000;
 
 /** Version 0.3.0 takes `low` as an order to refuse growth, and `short` as a hint not to count on the sender's disk. */
-export type Report = SpaceStatus | 'short';
+export type PressureReport = SpaceStatus | 'short';
 
-export interface PressureReportParts {
+export interface PressureReportDeps {
   readonly member: { readonly memberId: MemberId; readonly clusterId: ClusterId; nowMs(): number };
   readonly members: Pick<MembershipStore, 'list'>;
   readonly peers: Peers;
@@ -29,26 +29,26 @@ export interface PressureReportParts {
 interface Peer {
   /** When it was last connected, unless it was full then. */
   seenMs: number;
-  hadRoom: boolean;
+  hadSpace: boolean;
   received: SpaceStatus;
   receivedMs: number;
-  sent: Report;
+  sent: PressureReport;
   sentMs: number;
   /** One request at a time keeps the reports in order. */
   isSending: boolean;
 }
 
 export class PressureReports {
-  readonly #parts: PressureReportParts;
+  readonly #deps: PressureReportDeps;
   readonly #peers = new Map<MemberId, Peer>();
 
-  constructor(parts: PressureReportParts) {
-    this.#parts = parts;
+  constructor(deps: PressureReportDeps) {
+    this.#deps = deps;
   }
 
   /** Returns false if the cluster has no such member. */
-  received(idInHex: string, report: Report): boolean {
-    const { member, members } = this.#parts;
+  received(idInHex: string, report: PressureReport): boolean {
+    const { member, members } = this.#deps;
     const id = members.list().find((each) => idToHex(each.id) === idInHex)?.id;
     // Version 0.3.0 is `short` from its first warning on, and says `low` when that matters.
     const received = report === 'short' ? 'ok' : report;
@@ -60,28 +60,28 @@ export class PressureReports {
    * What is known of the voters, with `own` as this member's status. Another one is present if it has been connected for
    * `connectedMs`. A negative time also counts those that had room, and have left within that time.
    */
-  survey(own: SpaceStatus, connectedMs: number): readonly Voter[] {
-    const { member, members, peers } = this.#parts;
+  voters(own: SpaceStatus, connectedMs: number): readonly Voter[] {
+    const { member, members, peers } = this.#deps;
     const nowMs = member.nowMs();
     const voterOf = (id: MemberId): Voter => {
-      if (id === member.memberId) return { id, status: own, isPresent: true, hadRoom: own === 'ok' };
+      if (id === member.memberId) return { id, status: own, isPresent: true, hadSpace: own === 'ok' };
       const peer = this.#peer(id);
       // A member whose disk is too small for the snapshot cannot know that before it has received most of it.
-      const sinceMs = this.#parts.isCatchingUp(id) ? undefined : peers.activeSinceMs(id);
+      const sinceMs = this.#deps.isCatchingUp(id) ? undefined : peers.activeSinceMs(id);
       const status = nowMs - peer.receivedMs < lifetimeMs ? peer.received : 'ok';
       if (sinceMs !== undefined) peer.seenMs = isFull({ status }) ? Number.NEGATIVE_INFINITY : nowMs;
-      peer.hadRoom = status === 'ok' && (peer.hadRoom || nowMs - (sinceMs ?? nowMs) >= reportedMs);
+      peer.hadSpace = status === 'ok' && (peer.hadSpace || nowMs - (sinceMs ?? nowMs) >= reportGraceMs);
       const isPresent = sinceMs === undefined ? peer.seenMs - nowMs > connectedMs : nowMs - sinceMs >= connectedMs;
-      return { id, status, isPresent, hadRoom: peer.hadRoom };
+      return { id, status, isPresent, hadSpace: peer.hadSpace };
     };
     return members.list().flatMap(({ id, isLearner }) => (isLearner ? [] : voterOf(id)));
   }
 
   /** Tells the peers for which it is news, or about to expire. */
-  send(status: SpaceStatus, refusesGrowth: boolean): void {
-    const { member, members, peers } = this.#parts;
+  send(status: SpaceStatus, rejectsGrowth: boolean): void {
+    const { member, members, peers } = this.#deps;
     const nowMs = member.nowMs();
-    const oldReport = status === 'ok' ? status : refusesGrowth ? 'low' : 'short';
+    const oldReport = status === 'ok' ? status : rejectsGrowth ? 'low' : 'short';
     for (const { id } of members.list()) {
       if (id === member.memberId) continue;
       const peer = this.#peer(id);
@@ -92,7 +92,7 @@ export class PressureReports {
       Object.assign(peer, { sent: report, sentMs: nowMs, isSending: true });
       const path = `${pressurePrefix}${idToHex(member.memberId)}/${report}`;
       const headers = { 'x-etcd-cluster-id': idToHex(member.clusterId) };
-      peers.ask(id, { method: 'POST', path, headers, body: noBytes, timeoutMs: 2 * repeatMs }, () => {
+      peers.request(id, { method: 'POST', path, headers, body: noBytes, timeoutMs: 2 * repeatMs }, () => {
         peer.isSending = false;
       });
     }
@@ -102,7 +102,7 @@ export class PressureReports {
     const seenMs = Number.NEGATIVE_INFINITY;
     const peer = this.#peers.get(id) ?? {
       seenMs,
-      hadRoom: true,
+      hadSpace: true,
       received: 'ok',
       receivedMs: 0,
       sent: 'ok',

@@ -38,10 +38,10 @@ export interface Voter {
   readonly status: SpaceStatus;
   readonly isPresent: boolean;
   /** False from its report of a shortage until it is seen to have room, however long it is away. */
-  readonly hadRoom: boolean;
+  readonly hadSpace: boolean;
 }
 
-export interface OwnPressure extends Readonly<Record<Resource, Level>> {
+export interface LocalPressure extends Readonly<Record<Resource, Level>> {
   /** The file system has refused a write, or the data has grown beyond the memory budget. */
   readonly isExhausted: boolean;
   readonly isWaiting: boolean;
@@ -68,12 +68,12 @@ export const withStatus = (voters: readonly Voter[], own: MemberId, status: Spac
  * a restart stops no writes, and raises NOSPACE at its reserve. When disks fill together or in turn, it keeps both.
  */
 export function mustKeepMargin(own: MemberId, voters: readonly Voter[]): boolean {
-  const isOtherWithRoom = (voter: Voter) => voter.id !== own && voter.hadRoom;
+  const isOtherWithSpace = (voter: Voter) => voter.id !== own && voter.hadSpace;
   // A cluster has two voters while its third is being replaced.
-  return voters.length === 2 ? !voters.some(isOtherWithRoom) : !holdsForMost(voters, isOtherWithRoom);
+  return voters.length === 2 ? !voters.some(isOtherWithSpace) : !holdsForMost(voters, isOtherWithSpace);
 }
 
-export function ownStatusOf(own: OwnPressure): SpaceStatus {
+export function ownStatusOf(own: LocalPressure): SpaceStatus {
   if (own.isWaiting) return 'waiting';
   if (own.isExhausted || (own.disk === 'full' && own.keepsMargin)) return 'full';
   return isLow(own.memory) || isLow(own.disk) ? 'low' : 'ok';
@@ -86,9 +86,9 @@ export function clusterStatusOf(voters: readonly Voter[]): Exclude<SpaceStatus, 
 }
 
 /** Unlike a cluster that is `ok`, this also needs a quorum to be present. */
-export const hasRoomAgain = (voters: readonly Voter[]): boolean =>
+export const hasRecovered = (voters: readonly Voter[]): boolean =>
   hasQuorum(voters, () => true) && clusterStatusOf(voters) === 'ok';
 
 /** Whether the others form a quorum that is not full, so that this member may use up even its reserve. */
-export const mayFill = (own: MemberId, voters: readonly Voter[]): boolean =>
+export const mayUseReserve = (own: MemberId, voters: readonly Voter[]): boolean =>
   hasQuorum(voters, (voter) => voter.id !== own && !isFull(voter));

@@ -20,7 +20,7 @@ import {
   type Level,
   levelOf,
   levels,
-  mayFill,
+  mayUseReserve,
   memoryHeadroomOf,
   mustKeepMargin,
   ownStatusOf,
@@ -29,9 +29,9 @@ import {
   type Voter,
   withStatus,
 } from './pressure.js';
-import { type PressureReportParts, PressureReports, type Report, reportedMs } from './pressure-reports.js';
-import { SpaceAlarm, type SpaceAlarmParts } from './space-alarm.js';
-import { type SizedState, sizeAtRefusal, stateBytesOf } from './state-size.js';
+import { type PressureReport, type PressureReportDeps, PressureReports, reportGraceMs } from './pressure-reports.js';
+import { SpaceAlarm, type SpaceAlarmDeps } from './space-alarm.js';
+import { estimateSizeLimit, type SizedState, stateBytesOf } from './state-size.js';
 
 /** A burst can fill a member between two ticks, so it also measures whenever requests of this many bytes have arrived. */
 const unmeasuredCostMax = 128 << 10;
@@ -40,9 +40,9 @@ const lentShareMax = 0.75;
 /** A voter that disconnects counts as present for this long, so that a restart raises no alarm. A full one does not. */
 const absenceMsMax = 10_000;
 
-export type ResourceMonitorParts = SizedState &
-  PressureReportParts &
-  SpaceAlarmParts & {
+export type ResourceMonitorDeps = SizedState &
+  PressureReportDeps &
+  SpaceAlarmDeps & {
     readonly member: { readonly applied: number };
     readonly hub: { readonly memoryBytes: number };
     readonly mode: Pick<Mode, 'current'>;
@@ -54,13 +54,13 @@ export type ResourceMonitorParts = SizedState &
 export class ResourceMonitor {
   /** Other components hold this object, so it is updated in place when the memory limit changes. */
   readonly budget: MemoryPlan;
-  readonly #parts: ResourceMonitorParts;
+  readonly #deps: ResourceMonitorDeps;
   readonly #reports: PressureReports;
   readonly #alarm: SpaceAlarm;
   readonly #levels: Record<Resource, Level> = { memory: 'ok', disk: 'ok' };
   #status: SpaceStatus = 'ok';
   #voters: readonly Voter[] = [];
-  #refusesGrowth = false;
+  #rejectsGrowth = false;
   /**
    * The state has grown although its memory budget was used up. Only then does this member report itself full, because
    * NOSPACE would stop the one small write that Kubernetes makes before each compaction.
@@ -72,13 +72,13 @@ export class ResourceMonitor {
   #measuredIndex = 0;
   #stateBytes = 0;
   #atLastTick = { stateBytes: Number.POSITIVE_INFINITY, keys: 0, puts: 0 };
-  #logged = { ...this.#levels, refusesGrowth: false };
+  #logged = { ...this.#levels, rejectsGrowth: false };
 
-  constructor(budget: MemoryPlan, parts: ResourceMonitorParts) {
+  constructor(budget: MemoryPlan, deps: ResourceMonitorDeps) {
     this.budget = budget;
-    this.#parts = parts;
-    this.#reports = new PressureReports(parts);
-    this.#alarm = new SpaceAlarm(parts, () => this.#logAlarm());
+    this.#deps = deps;
+    this.#reports = new PressureReports(deps);
+    this.#alarm = new SpaceAlarm(deps, () => this.#logAlarm());
   }
 
   /** The memory that watchers may take now. They never borrow so much that new keys are refused. */
@@ -89,12 +89,12 @@ export class ResourceMonitor {
 
   /** What is left of the state's budget after the watchers have borrowed from it. */
   get #stateBytesMax(): number {
-    return this.budget.stateBytes - Math.max(0, this.#parts.hub.memoryBytes - this.budget.ownWatcherBytes);
+    return this.budget.stateBytes - Math.max(0, this.#deps.hub.memoryBytes - this.budget.ownWatcherBytes);
   }
 
   /** The size of the database at which this member would be low. It is reported in place of a quota that is not set. */
   get estimatedQuotaBytes(): number {
-    return sizeAtRefusal(this.#parts.store.values, this.#stateBytes, unreservedShare * this.#stateBytesMax);
+    return estimateSizeLimit(this.#deps.store.values, this.#stateBytes, unreservedShare * this.#stateBytesMax);
   }
 
   /** Whether the next writes may raise NOSPACE, if the quorum needs this member. */
@@ -104,25 +104,25 @@ export class ResourceMonitor {
 
   /** What another voter has reported lately. */
   reportedBy(id: MemberId): SpaceStatus | undefined {
-    return this.#reports.survey('ok', 0).find((voter) => voter.id === id)?.status;
+    return this.#reports.voters('ok', 0).find((voter) => voter.id === id)?.status;
   }
 
   /** Whether the other voters that are connected, and do not wait for space, form a quorum. */
   get canOthersCommit(): boolean {
-    return hasQuorum(this.#reports.survey('waiting', 0), ({ status }) => status !== 'waiting');
+    return hasQuorum(this.#reports.voters('waiting', 0), ({ status }) => status !== 'waiting');
   }
 
   /** Whether new keys must be refused now. `cost` is the size of the request that is being admitted, in bytes. */
-  refusesGrowth(cost: number): boolean {
+  rejectsGrowth(cost: number): boolean {
     this.#sawWriteRequest = true;
     this.#unmeasuredCost += cost;
-    if (this.#refusesGrowth || this.#unmeasuredCost > unmeasuredCostMax) this.#measure();
-    return this.#refusesGrowth;
+    if (this.#rejectsGrowth || this.#unmeasuredCost > unmeasuredCostMax) this.#measure();
+    return this.#rejectsGrowth;
   }
 
   /** A request was refused, because it exceeds the quota or a disk that the quorum needs. NOSPACE may follow. */
   outOfSpace(limit: 'quota' | 'disk'): void {
-    const { background, member } = this.#parts;
+    const { background, member } = this.#deps;
     if (limit === 'quota') background.quotaExceeded();
     // If the only reason is an absent voter, the leader decides, because it may still reach that voter.
     // A learner's disk never counts.
@@ -131,26 +131,29 @@ export class ResourceMonitor {
   }
 
   /** A peer has sent a report. Returns false if the cluster has no such member. */
-  reported(idInHex: string, report: Report): boolean {
+  reported(idInHex: string, report: PressureReport): boolean {
     this.#unmeasuredCost = Number.POSITIVE_INFINITY;
     return this.#reports.received(idInHex, report);
   }
 
-  /** Writes from the leader do not pass `refusesGrowth`. Near a limit, a member therefore measures after each turn that applied any. */
+  /**
+   * Writes from the leader do not pass `rejectsGrowth`. Near a limit, a member therefore measures after each turn that
+   * applied any.
+   */
   endTurn(): void {
     const { memory, disk } = this.#levels;
-    if ((memory !== 'ok' || disk !== 'ok') && this.#parts.member.applied !== this.#measuredIndex) this.#measure();
+    if ((memory !== 'ok' || disk !== 'ok') && this.#deps.member.applied !== this.#measuredIndex) this.#measure();
   }
 
   tick(): void {
-    this.#followMemoryLimit();
+    this.#updateMemoryLimit();
     this.#measure();
     this.#logChanges();
   }
 
   /** Raises or ends NOSPACE by what the last `tick` has measured. */
   checkAlarm(): void {
-    const { store } = this.#parts;
+    const { store } = this.#deps;
     const before = this.#atLastTick;
     const now = { stateBytes: this.#stateBytes, keys: store.index.liveKeys, puts: store.counters.puts };
     this.#atLastTick = now;
@@ -159,57 +162,57 @@ export class ResourceMonitor {
     this.#hasOutgrownMemory = this.#levels.memory === 'full' && (this.#hasOutgrownMemory || hasGrown);
     this.#alarm.raiseIfFull(this.#voters, this.#sawWriteRequest || hasGrown || now.puts !== before.puts);
     this.#sawWriteRequest = false;
-    this.#alarm.endIfRoom(() => this.#reports.survey(this.#status, reportedMs));
+    this.#alarm.disarmIfRecovered(() => this.#reports.voters(this.#status, reportGraceMs));
   }
 
-  #followMemoryLimit(): void {
-    const limitBytes = this.#parts.memoryLimitBytes();
+  #updateMemoryLimit(): void {
+    const limitBytes = this.#deps.memoryLimitBytes();
     if (limitBytes === this.budget.limitBytes) return;
     Object.assign(this.budget, memoryPlanOf({ ...this.budget, memoryLimitBytes: limitBytes }));
-    this.#parts.log.info('the memory limit has changed', {
+    this.#deps.log.info('the memory limit has changed', {
       'memory-limit-bytes': limitBytes,
       'state-budget-bytes': this.budget.stateBytes,
     });
   }
 
   #measure(): void {
-    const { store, mode, counters, member, alarms } = this.#parts;
+    const { store, mode, counters, member, alarms } = this.#deps;
     const { space } = store.values;
     const own = this.#levels;
     this.#unmeasuredCost = 0;
     this.#measuredIndex = member.applied;
     // A restore needs disk space, so measuring goes on during one. The size of the state is unknown until it ends.
-    if (mode.current !== 'restoring') this.#stateBytes = stateBytesOf(this.#parts);
+    if (mode.current !== 'restoring') this.#stateBytes = stateBytesOf(this.#deps);
     const stateBytesMax = this.#stateBytesMax;
     own.memory = levelOf(memoryHeadroomOf(this.#stateBytes, stateBytesMax), own.memory);
     own.disk = levelOf(space?.headroom ?? Number.POSITIVE_INFINITY, own.disk);
-    const voters = this.#reports.survey('ok', -absenceMsMax);
+    const voters = this.#reports.voters('ok', -absenceMsMax);
     const isExhausted = this.#hasOutgrownMemory || space?.isExhausted === true;
     // Only the leader knows whether a voter that has returned takes entries, so the margin must not end an alarm.
     const keepsMargin = isExhausted || alarms.noSpace || mustKeepMargin(member.memberId, voters);
     this.#status = ownStatusOf({ ...own, isExhausted, keepsMargin, isWaiting: space?.isWaiting === true });
     this.#voters = withStatus(voters, member.memberId, this.#status);
-    this.#refusesGrowth = clusterStatusOf(this.#voters) !== 'ok';
+    this.#rejectsGrowth = clusterStatusOf(this.#voters) !== 'ok';
     const isVoter = voters.some(({ id }) => id === member.memberId);
-    this.#reports.send(isVoter ? this.#status : 'ok', this.#refusesGrowth);
-    if (space !== undefined) space.mayFill = !isVoter || !keepsMargin || mayFill(member.memberId, voters);
+    this.#reports.send(isVoter ? this.#status : 'ok', this.#rejectsGrowth);
+    if (space !== undefined) space.mayUseReserve = !isVoter || !keepsMargin || mayUseReserve(member.memberId, voters);
     counters.stateBytes = this.#stateBytes;
     counters.stateBudgetBytes = Number.isFinite(stateBytesMax) ? stateBytesMax : 0;
     counters.memoryPressure = levels.indexOf(own.memory);
     counters.diskPressure = levels.indexOf(own.disk);
-    counters.refusesGrowth = Number(this.#refusesGrowth);
+    counters.rejectsGrowth = Number(this.#rejectsGrowth);
   }
 
   #logAlarm(): void {
-    const { log, store } = this.#parts;
+    const { log, store } = this.#deps;
     if (this.#hasOutgrownMemory)
       log.warn('the data fills the memory limit; raising alarm', { 'memory-limit-bytes': this.budget.limitBytes });
     else log.warn('the disk is nearly full; raising alarm', store.values.space?.shortage);
   }
 
   #logChanges(): void {
-    const { log } = this.#parts;
-    const [before, now] = [this.#logged, { ...this.#levels, refusesGrowth: this.#refusesGrowth }];
+    const { log } = this.#deps;
+    const [before, now] = [this.#logged, { ...this.#levels, rejectsGrowth: this.#rejectsGrowth }];
     this.#logged = now;
     if (before.memory === 'ok' && now.memory !== 'ok')
       log.warn('the data is close to filling the memory limit', {
@@ -218,11 +221,11 @@ export class ResourceMonitor {
         'memory-limit-bytes': this.budget.limitBytes,
       });
     if (before.disk === 'ok' && now.disk !== 'ok') log.warn('the disk is running out of space');
-    if (now.refusesGrowth && !before.refusesGrowth)
+    if (now.rejectsGrowth && !before.rejectsGrowth)
       log.warn('a member is low on memory or disk space; refusing new keys', {
         ...this.#levels,
         'low-peer-ids': this.#voters.flatMap(({ id, status }) => (status === 'ok' ? [] : idToHex(id))),
       });
-    if (before.refusesGrowth && !now.refusesGrowth) log.info('accepting new keys again');
+    if (before.rejectsGrowth && !now.rejectsGrowth) log.info('accepting new keys again');
   }
 }

@@ -13,46 +13,46 @@ import { AlarmRequest_AlarmAction as AlarmAction, AlarmType } from '../../gen/et
 import type { MemberApi } from '../ports/member-api.js';
 import { proposeAlarm } from '../ports/own-requests.js';
 import type { Peers } from '../ports/peers.js';
-import { clusterStatusOf, hasQuorum, hasRoomAgain, isFull, type Voter } from './pressure.js';
+import { clusterStatusOf, hasQuorum, hasRecovered, isFull, type Voter } from './pressure.js';
 
-export interface SpaceAlarmParts {
+export interface SpaceAlarmDeps {
   readonly member: Pick<MemberApi, 'memberId' | 'leader' | 'isLeader' | 'propose'>;
   readonly peers: Pick<Peers, 'supports'>;
-  readonly alarms: Pick<AlarmStore, 'noSpace' | 'endingWithRoom'>;
+  readonly alarms: Pick<AlarmStore, 'noSpace' | 'autoDisarmed'>;
   readonly log: Logger;
 }
 
 export class SpaceAlarm {
-  readonly #parts: SpaceAlarmParts;
+  readonly #deps: SpaceAlarmDeps;
   readonly #logOwnCause: () => void;
   #isProposing = false;
   /** As in etcd, an alarm that was disarmed too early returns with the next write, and not before. */
   #awaitsWrite = false;
 
-  constructor(parts: SpaceAlarmParts, logOwnCause: () => void) {
-    this.#parts = parts;
+  constructor(deps: SpaceAlarmDeps, logOwnCause: () => void) {
+    this.#deps = deps;
     this.#logOwnCause = logOwnCause;
   }
 
-  get #decides(): boolean {
-    const { member, peers } = this.#parts;
+  get #isResponsible(): boolean {
+    const { member, peers } = this.#deps;
     return member.isLeader || (member.leader !== noMember && !peers.supports(member.leader, 'room'));
   }
 
   raiseIfFull(voters: readonly Voter[], hasSeenWrite: boolean): void {
-    const { member, alarms } = this.#parts;
+    const { member, alarms } = this.#deps;
     const isClusterFull = clusterStatusOf(voters) === 'full';
     this.#awaitsWrite = isClusterFull && (alarms.noSpace || (this.#awaitsWrite && !hasSeenWrite));
-    if (!isClusterFull || this.#awaitsWrite || !this.#decides) return;
+    if (!isClusterFull || this.#awaitsWrite || !this.#isResponsible) return;
     // It could not be committed now, and would arrive just when a quorum has room again.
     if (!hasQuorum(voters, ({ status }) => status !== 'waiting')) return;
     const full = voters.filter((voter) => voter.isPresent && isFull(voter));
-    const blamed = full.find(({ id }) => id === member.memberId) ?? (member.isLeader ? full[0] : undefined);
-    if (blamed !== undefined) this.raise(blamed.id);
+    const fullVoter = full.find(({ id }) => id === member.memberId) ?? (member.isLeader ? full[0] : undefined);
+    if (fullVoter !== undefined) this.raise(fullVoter.id);
   }
 
   raise(id: MemberId): void {
-    const { member, alarms, log } = this.#parts;
+    const { member, alarms, log } = this.#deps;
     if (this.#isProposing || alarms.noSpace) return;
     if (id === member.memberId) this.#logOwnCause();
     else log.warn('a member that the quorum needs is full; raising alarm', { 'member-id': idToHex(id) });
@@ -60,17 +60,17 @@ export class SpaceAlarm {
   }
 
   /** The voters must have been connected for long enough to report. */
-  endIfRoom(voters: () => readonly Voter[]): void {
-    const { alarms, log } = this.#parts;
-    const [id] = alarms.endingWithRoom;
-    if (id === undefined || this.#isProposing || !this.#decides || !hasRoomAgain(voters())) return;
+  disarmIfRecovered(voters: () => readonly Voter[]): void {
+    const { alarms, log } = this.#deps;
+    const [id] = alarms.autoDisarmed;
+    if (id === undefined || this.#isProposing || !this.#isResponsible || !hasRecovered(voters())) return;
     log.info('a quorum has room again; disarming alarm', { 'member-id': idToHex(id) });
     this.#propose(AlarmAction.DEACTIVATE, id);
   }
 
   #propose(action: AlarmAction, memberId: MemberId): void {
     this.#isProposing = true;
-    proposeAlarm(this.#parts.member, { action, memberId, alarm: AlarmType.NOSPACE, endsWithRoom: true }, () => {
+    proposeAlarm(this.#deps.member, { action, memberId, alarm: AlarmType.NOSPACE, autoDisarm: true }, () => {
       this.#isProposing = false;
     });
   }

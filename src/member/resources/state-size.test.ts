@@ -2,12 +2,12 @@
 import { equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import type { ValueStore } from '../../mvcc/value-store.js';
-import { sizeAtRefusal } from './state-size.js';
+import { estimateSizeLimit } from './state-size.js';
 
 const growthBytes = 20e6;
 function estimate(sizeBytes: number, diskBytes: number): number {
   const values = { sizeBytes: () => sizeBytes, diskBytes, space: { growthBytes } } as unknown as ValueStore;
-  return sizeAtRefusal(values, 1, Number.POSITIVE_INFINITY);
+  return estimateSizeLimit(values, 1, Number.POSITIVE_INFINITY);
 }
 
 test('a first value that is not on the disk yet does not inflate the estimate', () => {

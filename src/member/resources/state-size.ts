@@ -47,7 +47,7 @@ const unwrittenBytes = 8 << 20;
  * Estimates the size of `values` at which the state takes `stateBytesMax` or the disk is low, if further data is like
  * the present data.
  */
-export function sizeAtRefusal(values: ValueStore, stateBytes: number, stateBytesMax: number): number {
+export function estimateSizeLimit(values: ValueStore, stateBytes: number, stateBytesMax: number): number {
   const sizeBytes = Math.max(1, values.sizeBytes());
   const perMemoryByte = Math.max(sizeBytes / Math.max(1, stateBytes), 1 / memoryPerStoredByte);
   const perDiskByte = Math.max(1, (sizeBytes + unwrittenBytes) / ((values.diskBytes ?? sizeBytes) + unwrittenBytes));

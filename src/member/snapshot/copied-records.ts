@@ -13,26 +13,26 @@ export class CopiedRecords {
   end = 0;
 
   add(key: Bytes, value: Bytes): void {
-    const wanted = this.end + headBytes + key.length + value.length;
-    if (wanted > this.#bytes.length) this.#grow(wanted);
+    const neededBytes = this.end + headBytes + key.length + value.length;
+    if (neededBytes > this.#bytes.length) this.#grow(neededBytes);
     this.#view.setUint32(this.end, key.length);
     this.#view.setUint32(this.end + 4, value.length);
     this.#bytes.set(key, this.end + headBytes);
     this.#bytes.set(value, this.end + headBytes + key.length);
-    this.end = wanted;
+    this.end = neededBytes;
   }
 
-  /** Passes the record at `at` to `take`, and returns the position of the next one. */
-  read(at: number, take: (key: Bytes, value: Bytes) => void): number {
+  /** Passes the record at `at` to `visit`, and returns the position of the next one. */
+  read(at: number, visit: (key: Bytes, value: Bytes) => void): number {
     const keyAt = at + headBytes;
     const valueAt = keyAt + this.#view.getUint32(at);
     const next = valueAt + this.#view.getUint32(at + 4);
-    take(this.#bytes.subarray(keyAt, valueAt), this.#bytes.subarray(valueAt, next));
+    visit(this.#bytes.subarray(keyAt, valueAt), this.#bytes.subarray(valueAt, next));
     return next;
   }
 
-  #grow(wanted: number): void {
-    const larger = new Uint8Array(Math.max(wanted, 2 * this.#bytes.length));
+  #grow(neededBytes: number): void {
+    const larger = new Uint8Array(Math.max(neededBytes, 2 * this.#bytes.length));
     larger.set(this.#bytes.subarray(0, this.end));
     this.#bytes = larger;
     this.#view = new DataView(larger.buffer);

@@ -8,10 +8,10 @@ import { encodeRevision } from '../../mvcc/revision-bytes.js';
 import { DatabaseChecker } from './database-checker.js';
 
 /** The fault that is found in a database with this content, received with the snapshot at index 100. */
-function faultOf(give: (checker: DatabaseChecker) => void): string {
+function errorOf(give: (checker: DatabaseChecker) => void): string {
   const checker = new DatabaseChecker(100);
   give(checker);
-  return checker.fault ?? 'none';
+  return checker.error ?? 'none';
 }
 
 // {key: 'k', create_revision: 7, mod_revision: 7, version: 1}
@@ -20,77 +20,77 @@ const lease = leaseKey(5n as LeaseId);
 
 test('data that a start could not read is a fault, and data that etcd writes is not', () => {
   equal(
-    faultOf((checker) => checker.append(7, 0, false, value)),
+    errorOf((checker) => checker.append(7, 0, false, value)),
     'none',
   );
   match(
-    faultOf((checker) => checker.append(8, 0, false, value)),
+    errorOf((checker) => checker.append(8, 0, false, value)),
     /revision 8 says that it is 7/,
   );
   match(
-    faultOf((checker) => checker.append(7, 0, false, value.subarray(0, 2))),
+    errorOf((checker) => checker.append(7, 0, false, value.subarray(0, 2))),
     /no KeyValue/,
   );
   equal(
-    faultOf((checker) => checker.append(1007, 0, false, noBytes)),
+    errorOf((checker) => checker.append(1007, 0, false, noBytes)),
     'none',
   );
 
   equal(
-    faultOf((checker) => checker.setRecord('meta', utf8('consistent_index'), uint64Bytes(100))),
+    errorOf((checker) => checker.setRecord('meta', utf8('consistent_index'), uint64Bytes(100))),
     'none',
   );
   match(
-    faultOf((checker) => checker.setRecord('meta', utf8('consistent_index'), uint64Bytes(101))),
+    errorOf((checker) => checker.setRecord('meta', utf8('consistent_index'), uint64Bytes(101))),
     /index is 101/,
   );
   match(
-    faultOf((checker) => checker.setRecord('meta', utf8('consistent_index'), noBytes)),
+    errorOf((checker) => checker.setRecord('meta', utf8('consistent_index'), noBytes)),
     /index is -1/,
   );
   equal(
-    faultOf((checker) => checker.setRecord('meta', utf8('confState'), utf8('{"voters":[1]}'))),
+    errorOf((checker) => checker.setRecord('meta', utf8('confState'), utf8('{"voters":[1]}'))),
     'none',
   );
   match(
-    faultOf((checker) => checker.setRecord('meta', utf8('confState'), utf8('{"voters":'))),
+    errorOf((checker) => checker.setRecord('meta', utf8('confState'), utf8('{"voters":'))),
     /record of meta/,
   );
   equal(
-    faultOf((checker) => checker.setRecord('meta', utf8('scheduledCompactRev'), encodeRevision(6))),
+    errorOf((checker) => checker.setRecord('meta', utf8('scheduledCompactRev'), encodeRevision(6))),
     'none',
   );
   match(
-    faultOf((checker) => checker.setRecord('meta', utf8('finishedCompactRev'), utf8('6'))),
+    errorOf((checker) => checker.setRecord('meta', utf8('finishedCompactRev'), utf8('6'))),
     /record of meta/,
   );
 
   equal(
-    faultOf((checker) => checker.setRecord('lease', lease, encodeLease(5n as LeaseId, 10, 0))),
+    errorOf((checker) => checker.setRecord('lease', lease, encodeLease(5n as LeaseId, 10, 0))),
     'none',
   );
   match(
-    faultOf((checker) => checker.setRecord('lease', lease, Uint8Array.of(0x08))),
+    errorOf((checker) => checker.setRecord('lease', lease, Uint8Array.of(0x08))),
     /record of lease/,
   );
   equal(
-    faultOf((checker) => checker.setRecord('alarm', Uint8Array.of(0x08, 1, 0x10, 1), noBytes)),
+    errorOf((checker) => checker.setRecord('alarm', Uint8Array.of(0x08, 1, 0x10, 1), noBytes)),
     'none',
   );
   match(
-    faultOf((checker) => checker.setRecord('alarm', Uint8Array.of(0x08), noBytes)),
+    errorOf((checker) => checker.setRecord('alarm', Uint8Array.of(0x08), noBytes)),
     /record of alarm/,
   );
   equal(
-    faultOf((checker) => checker.setRecord('members', utf8('a1'), utf8('{"id":161}'))),
+    errorOf((checker) => checker.setRecord('members', utf8('a1'), utf8('{"id":161}'))),
     'none',
   );
   match(
-    faultOf((checker) => checker.setRecord('members', utf8('a2'), utf8('{"id":161}'))),
+    errorOf((checker) => checker.setRecord('members', utf8('a2'), utf8('{"id":161}'))),
     /a member is stored under its id/,
   );
   match(
-    faultOf((checker) => checker.setRecord('members_removed', utf8('x'), noBytes)),
+    errorOf((checker) => checker.setRecord('members_removed', utf8('x'), noBytes)),
     /a removed member is stored under its id/,
   );
 });

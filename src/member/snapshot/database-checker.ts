@@ -19,12 +19,12 @@ import { KeyValue } from '../../wire/messages/key-value.js';
 import { decodeFailure } from '../../wire/proto/failure.js';
 import type { ConfState } from '../../wire/raftpb/types.js';
 import { decodeConfState } from '../records/conf-state-record.js';
-import { confStateFault } from '../records/trusted-members.js';
+import { validateConfState } from '../records/trusted-members.js';
 import type { DatabaseSink } from './database-import.js';
 
 export class DatabaseChecker implements DatabaseSink {
   /** The first fault that was found. */
-  fault: string | undefined;
+  error: string | undefined;
   readonly #index: number;
   readonly #kv = new KeyValue();
   readonly #members = new MembershipStore(0);
@@ -36,17 +36,17 @@ export class DatabaseChecker implements DatabaseSink {
   }
 
   /** How raft's voters and learners differ from the members, once all records were read. */
-  get membershipFault(): string | undefined {
+  get membershipError(): string | undefined {
     const members = this.#members.list();
-    return this.#confState && members.length > 0 ? confStateFault(members, this.#confState) : undefined;
+    return this.#confState && members.length > 0 ? validateConfState(members, this.#confState) : undefined;
   }
 
   append(main: number, _sub: number, tombstone: boolean, value: Bytes): void {
     const kv = this.#kv;
-    if (kv.decode(value, 0, value.length) !== decodeFailure.none) this.fault ??= `revision ${main} is no KeyValue`;
+    if (kv.decode(value, 0, value.length) !== decodeFailure.none) this.error ??= `revision ${main} is no KeyValue`;
     // A restore that raised the newest revision leaves an entry without a value, in etcd as well as here.
     else if (!tombstone && value.length > 0 && kv.modRevision !== main)
-      this.fault ??= `revision ${main} says that it is ${kv.modRevision}`;
+      this.error ??= `revision ${main} says that it is ${kv.modRevision}`;
   }
 
   setRecord(bucket: string, key: Bytes, value: Bytes): void {
@@ -54,14 +54,14 @@ export class DatabaseChecker implements DatabaseSink {
     try {
       this.#read(bucket, key, value);
     } catch (cause) {
-      this.fault ??= `a record of ${bucket} cannot be read: ${cause instanceof Error ? cause.message : String(cause)}`;
+      this.error ??= `a record of ${bucket} cannot be read: ${cause instanceof Error ? cause.message : String(cause)}`;
     }
   }
 
   #checkPosition(value: Bytes): void {
     const applied = value.length === 8 ? new DataView(value.buffer, value.byteOffset, 8).getBigUint64(0) : -1n;
     if (applied < 0n || applied > BigInt(this.#index)) {
-      this.fault ??= `its applied index is ${applied}, and that of its snapshot ${this.#index}`;
+      this.error ??= `its applied index is ${applied}, and that of its snapshot ${this.#index}`;
     }
   }
 

@@ -4,7 +4,7 @@
  *
  * Records have etcd's format here too, so they are copied unchanged. Only etcd's own buckets and the v2 store are
  * imported. Revisions must increase, as their keys do in the file. An invalid revision or a damaged file throws a
- * `BoltFault`.
+ * `BoltError`.
  */
 import { type Bytes, text } from '../../base/bytes.js';
 import { buckets, etcdBuckets } from '../../mvcc/buckets.js';
@@ -12,7 +12,7 @@ import { RevisionKey } from '../../mvcc/revision-bytes.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import type { BoltCursor, BoltFile } from '../../wire/bolt/bolt-file.js';
 import type { BoltPage } from '../../wire/bolt/bolt-page.js';
-import { BoltFault } from '../../wire/bolt/format.js';
+import { BoltError } from '../../wire/bolt/format.js';
 import { storeKey } from './long-names.js';
 
 /**
@@ -55,7 +55,7 @@ export class DatabaseImport {
       }
       const { page } = this.#cursor;
       left -= page.valueEnd - page.keyStart;
-      if (this.#bucket === buckets.key) this.#takeRevision(page, this.#cursor.value());
+      if (this.#bucket === buckets.key) this.#importRevision(page, this.#cursor.value());
       else if (recordBuckets.has(this.#bucket)) {
         left -= recordBytes;
         const value = this.#cursor.value();
@@ -65,10 +65,10 @@ export class DatabaseImport {
     return false;
   }
 
-  #takeRevision({ bytes, keyStart, keyEnd, id }: BoltPage, value: Bytes): void {
+  #importRevision({ bytes, keyStart, keyEnd, id }: BoltPage, value: Bytes): void {
     const revision = this.#revision;
-    const fault = revision.read(bytes, keyStart, keyEnd);
-    if (fault !== undefined) throw new BoltFault(id, fault);
+    const problem = revision.read(bytes, keyStart, keyEnd);
+    if (problem !== undefined) throw new BoltError(id, problem);
     this.revisions++;
     // The store keeps the value, but the buffer of the page is reused.
     this.#values.append(revision.main, revision.sub, revision.tombstone, value.slice());

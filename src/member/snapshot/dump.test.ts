@@ -14,7 +14,7 @@ import { Store } from '../../mvcc/store.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import { emptyConfState } from '../../raft/memory-storage.js';
 import { BoltFile } from '../../wire/bolt/bolt-file.js';
-import { BoltFault, keyBytesMax } from '../../wire/bolt/format.js';
+import { BoltError, keyBytesMax } from '../../wire/bolt/format.js';
 import { DatabaseImport } from './database-import.js';
 import { beginDump } from './dump.js';
 
@@ -110,8 +110,8 @@ test("a dump contains all of etcd's buckets", () => {
     read: (at, length) => bytes.subarray(at, at + length),
   }).buckets();
   while (buckets.next()) names.push(text(buckets.key()));
-  const wanted = 'alarm auth authRoles authUsers cluster key lease members members_removed meta';
-  equal(names.join(' '), wanted);
+  const expected = 'alarm auth authRoles authUsers cluster key lease members members_removed meta';
+  equal(names.join(' '), expected);
 });
 
 test('a database with invalid revisions is rejected', () => {
@@ -126,7 +126,7 @@ test('a database with invalid revisions is rejected', () => {
     new BoltFile({ sizeBytes: bytes.length, read: (from, length) => bytes.subarray(from, from + length) }),
     new MemoryValues(),
   );
-  throws(() => taking.step(1 << 20), BoltFault);
+  throws(() => taking.step(1 << 20), BoltError);
 });
 
 test('users and roles whose names are too long for bbolt survive a dump and an import', () => {

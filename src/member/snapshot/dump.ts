@@ -58,7 +58,7 @@ type Copies = { readonly [Name in (typeof copiedBuckets)[number]]: CopiedRecords
 
 type NamedRecord = readonly [Bytes, Bytes];
 /** The records of all other buckets except `key`. There are only a few. */
-type FewRecords = ReadonlyMap<EtcdBucket, readonly NamedRecord[]>;
+type SmallBuckets = ReadonlyMap<EtcdBucket, readonly NamedRecord[]>;
 
 interface Sink {
   readonly lengthsOnly?: boolean;
@@ -73,7 +73,7 @@ class ValuesDump implements DatabaseDump {
   readonly revision: number;
   readonly confState: ConfState;
   readonly #view: ValuesView;
-  readonly #few: FewRecords;
+  readonly #smallBuckets: SmallBuckets;
   readonly #copies: Copies = { lease: new CopiedRecords(), v2: new CopiedRecords() };
   /** Counts bytes. */
   readonly #budget = new Budget();
@@ -82,18 +82,18 @@ class ValuesDump implements DatabaseDump {
   #layout: BoltLayout | undefined;
   #writer: BoltWriter | undefined;
   #hasRevisions = true;
-  #whole = false;
+  #isComplete = false;
   #closed = false;
-  #lost = () => {};
+  #onLost = () => {};
 
   constructor(values: ValueStore, at: DumpPosition) {
-    const view = values.view(() => this.#lost());
+    const view = values.view(() => this.#onLost());
     this.#view = view;
     this.index = at.index;
     this.term = at.term;
     this.revision = at.revision;
     this.confState = at.confState;
-    this.#few = fewRecords(view, at);
+    this.#smallBuckets = readSmallBuckets(view, at);
   }
 
   get sizeBytes(): number {
@@ -111,17 +111,17 @@ class ValuesDump implements DatabaseDump {
 
   next(bytes: number): Bytes | undefined {
     check(this.#layout !== undefined && !this.#closed, 'a dump is planned, then read, then closed');
-    const writer = this.#writer ?? this.#begin(this.#layout, bytes);
-    for (let steps = 0; !this.#whole && writer.readyBytes === 0; steps++) {
+    const writer = this.#writer ?? this.#startWriter(this.#layout, bytes);
+    for (let steps = 0; !this.#isComplete && writer.readyBytes === 0; steps++) {
       if (steps === stepsPerPieceMax) return noBytes;
-      this.#whole = this.#step(bytes);
-      if (this.#whole) writer.end();
+      this.#isComplete = this.#step(bytes);
+      if (this.#isComplete) writer.end();
     }
     return writer.take();
   }
 
   whenLost(listener: () => void): void {
-    this.#lost = listener;
+    this.#onLost = listener;
   }
 
   close(): void {
@@ -173,7 +173,7 @@ class ValuesDump implements DatabaseDump {
         const copies = this.#copies[bucket];
         for (let at = 0; at < copies.end; at = copies.read(at, visitCopy)) if (budget.left <= 0) yield;
       } else if (bucket !== buckets.key) {
-        for (const [key, value] of this.#few.get(bucket) ?? []) sink.record(key, value);
+        for (const [key, value] of this.#smallBuckets.get(bucket) ?? []) sink.record(key, value);
       } else if (this.#hasRevisions) {
         const range = { endMain: this.revision + 1, lengthsOnly: sink.lengthsOnly };
         yield* scanValues(this.#view, range, budget, (main, sub, tombstone, value, skippedBytes) => {
@@ -184,7 +184,7 @@ class ValuesDump implements DatabaseDump {
     }
   }
 
-  #begin(layout: BoltLayout, bytes: number): BoltWriter {
+  #startWriter(layout: BoltLayout, bytes: number): BoltWriter {
     const writer = new BoltWriter(layout, Math.max(1, Math.floor(bytes / defaultPageBytes)) * defaultPageBytes);
     this.#writer = writer;
     this.#work = this.#walk(writerSink(writer));
@@ -216,26 +216,26 @@ function writerSink(writer: BoltWriter): Sink {
   };
 }
 
-function fewRecords(view: ValuesView, at: DumpPosition): FewRecords {
-  const few = new Map<EtcdBucket, NamedRecord[]>();
+function readSmallBuckets(view: ValuesView, at: DumpPosition): SmallBuckets {
+  const small = new Map<EtcdBucket, NamedRecord[]>();
   for (const bucket of etcdBuckets) {
     if (bucket === buckets.key || bucket === buckets.lease) continue;
     const records: NamedRecord[] = [];
     view.scanRecords(bucket, (key, value) => records.push([snapshotKey(key.slice()), value.slice()]));
-    few.set(bucket, records);
+    small.set(bucket, records);
   }
-  const meta = few.get(buckets.meta) ?? [];
+  const meta = small.get(buckets.meta) ?? [];
   set(meta, appliedKey, uint64Bytes(at.index));
   set(meta, termKey, uint64Bytes(at.term));
   set(meta, confStateKey, encodeConfState(at.confState));
   if (find(meta, storageVersionKey) === undefined) {
-    const version = storageVersionOf(find(few.get(buckets.cluster) ?? [], utf8(clusterVersionKey)));
+    const version = storageVersionOf(find(small.get(buckets.cluster) ?? [], utf8(clusterVersionKey)));
     if (version !== undefined) set(meta, storageVersionKey, utf8(version));
   }
-  const auth = few.get(buckets.auth) ?? [];
+  const auth = small.get(buckets.auth) ?? [];
   if (find(auth, authRevisionKey) === undefined) set(auth, authRevisionKey, uint64Bytes(1));
-  for (const records of few.values()) records.sort(([a], [b]) => compareBytes(a, b));
-  return few;
+  for (const records of small.values()) records.sort(([a], [b]) => compareBytes(a, b));
+  return small;
 }
 
 /** The storage version follows the cluster's version. Before 3.6, etcd does not store it. */

@@ -24,10 +24,10 @@ function member(isHalted = false) {
     files: (id: number) => [...open(id), ...step({ kind: 'filesAccepted', id })],
     post: (id: number, more: Partial<PostedDatabase> = {}) => [
       ...open(id),
-      ...step({ kind: 'databaseBegan', id, database: { term: 2, index: 100, usesFiles: false, ...more } }),
+      ...step({ kind: 'databaseStarted', id, database: { term: 2, index: 100, usesFiles: false, ...more } }),
     ],
-    refuse: (id: number, stored: StoredDatabase[] = []) => [
-      ...step({ kind: 'lackedRoom', id, stored }),
+    reject: (id: number, stored: StoredDatabase[] = []) => [
+      ...step({ kind: 'outOfSpace', id, stored }),
       ...step({ kind: 'ended', id }),
     ],
     pass: (ms: number) =>
@@ -51,14 +51,14 @@ test('a transfer stalls by itself, unless all of it has arrived', () => {
   step({ kind: 'received', id: 3 });
   deepEqual(pass(5000), []);
   step({ kind: 'progressed', id: 2 });
-  deepEqual(pass(5000), ['breakOff 1 stalled']);
+  deepEqual(pass(5000), ['abort 1 stalled']);
 });
 
 test('a member waits for space only for a snapshot that it needs', () => {
-  const { post, refuse, raft, pass } = member();
+  const { post, reject, raft, pass } = member();
   const effects = [{ term: 0 }, { term: 1 }, { index: 20 }, {}].map((database, id) => {
     post(id, database);
-    return refuse(id);
+    return reject(id);
   });
   deepEqual(effects, [[], [], ['reportPosition 2 2'], ['waitForSpace', 'reportPosition 3 2']]);
   raft.committed = 100;
@@ -66,24 +66,24 @@ test('a member waits for space only for a snapshot that it needs', () => {
 });
 
 test("value files end the wait, and another sender's database neither removes them nor renews it", () => {
-  const { files, post, refuse } = member();
-  deepEqual([files(1), post(2), refuse(2)], [['stopWaiting'], [], ['reportPosition 2 2']]);
+  const { files, post, reject } = member();
+  deepEqual([files(1), post(2), reject(2)], [['stopWaiting'], [], ['reportPosition 2 2']]);
 });
 
 test('a member waits for space if its leader keeps sending records that do not fit', () => {
-  const { files, post, refuse } = member();
-  deepEqual([post(1, { usesFiles: true }), refuse(1)], [[], ['reportPosition 1 2']]);
-  deepEqual([post(2, { usesFiles: true }), refuse(2), files(3)], [[], ['waitForSpace', 'reportPosition 2 2'], []]);
+  const { files, post, reject } = member();
+  deepEqual([post(1, { usesFiles: true }), reject(1)], [[], ['reportPosition 1 2']]);
+  deepEqual([post(2, { usesFiles: true }), reject(2), files(3)], [[], ['waitForSpace', 'reportPosition 2 2'], []]);
 });
 
 test('a database stays while raft may need it, also after a crash, and while the member is halted', () => {
   const stored = [10, 20, 30, 40, 50, 60].map((index) => ({ index, hasSnapFile: index === 10 || index === 40 }));
   for (const isHalted of [false, true]) {
-    const { post, refuse, step } = member(isHalted);
+    const { post, reject, step } = member(isHalted);
     post(1, { index: 60 });
     step({ kind: 'received', id: 1 });
     post(2);
-    deepEqual(refuse(2, stored), isHalted ? [] : ['removeDatabase 10', 'removeDatabase 50', 'reportPosition 2 2']);
+    deepEqual(reject(2, stored), isHalted ? [] : ['removeDatabase 10', 'removeDatabase 50', 'reportPosition 2 2']);
   }
 });
 
@@ -92,20 +92,20 @@ test("transfers give way to the member's own writes", () => {
   files(1);
   post(2);
   const effects = step({ kind: 'writesBlocked', stored: [{ index: 50, hasSnapFile: false }] });
-  deepEqual(effects, ['breakOff 1 noRoom', 'breakOff 2 noRoom', 'removeFiles', 'removeDatabase 50']);
+  deepEqual(effects, ['abort 1 noSpace', 'abort 2 noSpace', 'removeFiles', 'removeDatabase 50']);
 });
 
 test('the files of an interrupted transfer stay until the member does without them', () => {
   const { files, pass, raft } = member();
   files(1);
-  deepEqual(pass(11 * 60_000), ['breakOff 1 stalled']);
+  deepEqual(pass(11 * 60_000), ['abort 1 stalled']);
   raft.lastIndex++;
   deepEqual(pass(1000), ['removeFiles']);
 });
 
 test('a sender waits longer after each stall, until a snapshot arrives', () => {
   const attempts = new SendAttempts();
-  const timeouts = (['failed', 'stalled', 'stalled', 'noRoom', 'arrived'] as const).map((outcome) => {
+  const timeouts = (['failed', 'stalled', 'stalled', 'noSpace', 'arrived'] as const).map((outcome) => {
     attempts.ended(outcome, false);
     return attempts.timeoutMs(5000, 0);
   });

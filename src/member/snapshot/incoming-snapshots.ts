@@ -48,19 +48,19 @@ export interface PostedDatabase {
 
 export type TransferEvent =
   | { readonly kind: 'opened'; readonly id: TransferId; readonly from: MemberId }
-  | { readonly kind: 'databaseBegan'; readonly id: TransferId; readonly database: PostedDatabase }
+  | { readonly kind: 'databaseStarted'; readonly id: TransferId; readonly database: PostedDatabase }
   | { readonly kind: 'progressed' | 'filesAccepted' | 'received' | 'stored' | 'ended'; readonly id: TransferId }
-  | { readonly kind: 'lackedRoom'; readonly id: TransferId; readonly stored: readonly StoredDatabase[] }
+  | { readonly kind: 'outOfSpace'; readonly id: TransferId; readonly stored: readonly StoredDatabase[] }
   | { readonly kind: 'writesBlocked'; readonly stored: readonly StoredDatabase[] }
   | { readonly kind: 'tick'; readonly timeoutMs: number }
   | { readonly kind: 'stopped' };
 
-export type BreakReason = 'stalled' | 'noRoom' | 'stopped';
+export type AbortReason = 'stalled' | 'noSpace' | 'stopped';
 
 export type TransferEffect =
   /** Removes the partial database, and reads the rest without storing it. */
   | { readonly do: 'ignore'; readonly id: TransferId }
-  | { readonly do: 'breakOff'; readonly id: TransferId; readonly why: BreakReason }
+  | { readonly do: 'abort'; readonly id: TransferId; readonly reason: AbortReason }
   /**
    * Tells the leader how far the log reaches. After a repair or a lost acknowledgment it does not know, and would keep
    * sending snapshots to a member that it could serve from its log.
@@ -87,7 +87,7 @@ export class IncomingSnapshots {
   /** The index of the snapshot for which the member waits for space. */
   #awaitedIndex = Number.POSITIVE_INFINITY;
   /** The value files have fitted, but their records have not. More files are then no sign of room. */
-  #lackedRoomForRecords = false;
+  #recordsDidNotFit = false;
 
   /** `raft` is undefined while the member is halted. No complete database is removed then: it may be the last copy. */
   step(event: TransferEvent, raft: RaftPosition | undefined): TransferEffect[] {
@@ -100,33 +100,33 @@ export class IncomingSnapshots {
       }
       case 'tick':
         return [
-          ...this.#breakOff('stalled', ({ stall }) => stall.tick(event.timeoutMs)),
+          ...this.#abort('stalled', ({ stall }) => stall.tick(event.timeoutMs)),
           ...this.#ignoreBelow(raft?.term ?? 0),
           ...(raft === undefined ? [] : this.#expireFiles(raft)),
           ...((raft?.committed ?? 0) >= this.#awaitedIndex ? this.#stopWaiting() : []),
         ];
       case 'writesBlocked':
         return [
-          ...this.#breakOff('noRoom', takesSpace),
+          ...this.#abort('noSpace', takesSpace),
           ...this.#removeFiles(),
           ...this.#removeUnused(event.stored, raft),
         ];
       case 'stopped':
-        return this.#breakOff('stopped', () => true);
+        return this.#abort('stopped', () => true);
       case 'progressed':
         this.#transfers.get(event.id)?.stall.progressed();
         return [];
       case 'filesAccepted':
-        return this.#with(event.id, (transfer) => this.#filesAccepted(transfer, raft));
-      case 'databaseBegan':
-        return this.#with(event.id, (transfer) => this.#databaseBegan(transfer, event.database));
+        return this.#withTransfer(event.id, (transfer) => this.#filesAccepted(transfer, raft));
+      case 'databaseStarted':
+        return this.#withTransfer(event.id, (transfer) => this.#databaseStarted(transfer, event.database));
       case 'received':
-        return this.#with(event.id, (transfer) => {
+        return this.#withTransfer(event.id, (transfer) => {
           if (transfer.phase === 'database') transfer.phase = 'checking';
           return [];
         });
-      case 'lackedRoom':
-        return this.#with(event.id, (transfer) => this.#lackedRoom(transfer, event.stored, raft));
+      case 'outOfSpace':
+        return this.#withTransfer(event.id, (transfer) => this.#outOfSpace(transfer, event.stored, raft));
       case 'stored':
         return this.#stopWaiting();
       case 'ended':
@@ -136,7 +136,7 @@ export class IncomingSnapshots {
   }
 
   /** The disk may still report on a transfer that was broken off. */
-  #with(id: TransferId, decide: (transfer: Transfer) => TransferEffect[]): TransferEffect[] {
+  #withTransfer(id: TransferId, decide: (transfer: Transfer) => TransferEffect[]): TransferEffect[] {
     const transfer = this.#transfers.get(id);
     return transfer === undefined ? [] : decide(transfer);
   }
@@ -152,10 +152,10 @@ export class IncomingSnapshots {
     transfer.phase = 'files';
     this.#filesLastIndex = raft?.lastIndex;
     this.#noteSharing();
-    return this.#lackedRoomForRecords ? [] : this.#stopWaiting();
+    return this.#recordsDidNotFit ? [] : this.#stopWaiting();
   }
 
-  #databaseBegan(transfer: Transfer, database: PostedDatabase): TransferEffect[] {
+  #databaseStarted(transfer: Transfer, database: PostedDatabase): TransferEffect[] {
     for (const other of this.#all) if (other.phase === 'files' && other.from === transfer.from) other.phase = 'open';
     transfer.phase = 'database';
     transfer.database = database;
@@ -170,7 +170,7 @@ export class IncomingSnapshots {
     if (sharing.length > 1) for (const transfer of sharing) transfer.hasSharedDisk = true;
   }
 
-  #lackedRoom(transfer: Transfer, stored: readonly StoredDatabase[], raft: RaftPosition | undefined): TransferEffect[] {
+  #outOfSpace(transfer: Transfer, stored: readonly StoredDatabase[], raft: RaftPosition | undefined): TransferEffect[] {
     const { database, hasSharedDisk } = transfer;
     transfer.phase = 'open';
     const removals = this.#removeUnused(stored, raft);
@@ -184,14 +184,14 @@ export class IncomingSnapshots {
 
   /** Records get a second chance, because etcd's format follows them too. Version 0.5.0 sends the same again instead. */
   #waitForSpace({ index, usesFiles }: PostedDatabase): TransferEffect[] {
-    const isFinal = !usesFiles || this.#lackedRoomForRecords;
-    this.#lackedRoomForRecords ||= usesFiles;
+    const isFinal = !usesFiles || this.#recordsDidNotFit;
+    this.#recordsDidNotFit ||= usesFiles;
     this.#awaitedIndex = index;
     return isFinal ? [{ do: 'waitForSpace' }] : [];
   }
 
   #stopWaiting(): TransferEffect[] {
-    this.#lackedRoomForRecords = false;
+    this.#recordsDidNotFit = false;
     this.#awaitedIndex = Number.POSITIVE_INFINITY;
     return [{ do: 'stopWaiting' }];
   }
@@ -206,10 +206,10 @@ export class IncomingSnapshots {
   }
 
   /** A database that has arrived completely no longer depends on its sender, and is left to finish. */
-  #breakOff(why: BreakReason, isChosen: (transfer: Transfer) => boolean): TransferEffect[] {
-    const chosen = this.#all.filter((transfer) => transfer.phase !== 'checking' && isChosen(transfer));
-    for (const { id } of chosen) this.#transfers.delete(id);
-    return chosen.map(({ id }) => ({ do: 'breakOff', id, why }));
+  #abort(reason: AbortReason, matches: (transfer: Transfer) => boolean): TransferEffect[] {
+    const aborted = this.#all.filter((transfer) => transfer.phase !== 'checking' && matches(transfer));
+    for (const { id } of aborted) this.#transfers.delete(id);
+    return aborted.map(({ id }) => ({ do: 'abort', id, reason }));
   }
 
   #removeUnused(stored: readonly StoredDatabase[], raft: RaftPosition | undefined): TransferEffect[] {

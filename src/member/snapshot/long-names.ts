@@ -14,21 +14,21 @@ import { RoleSchema, UserSchema } from '../../gen/authpb/auth_pb.js';
 import { buckets } from '../../mvcc/buckets.js';
 import { keyBytesMax } from '../../wire/bolt/format.js';
 
-const mark = 0xff;
+const separator = 0xff;
 const digestBytes = 32;
-const markAt = keyBytesMax - digestBytes - 1;
+const separatorAt = keyBytesMax - digestBytes - 1;
 
 /** The key that a record has in a snapshot. */
 export function snapshotKey(key: Bytes): Bytes {
   if (key.length <= keyBytesMax) return key;
   const sum = sha256();
   sum.update(key);
-  return concatBytes([key.subarray(0, markAt), Uint8Array.of(mark), sum.digest()]);
+  return concatBytes([key.subarray(0, separatorAt), Uint8Array.of(separator), sum.digest()]);
 }
 
 /** The key that a record of a snapshot has in the value store. */
 export function storeKey(bucket: string, key: Bytes, value: Bytes): Bytes {
-  if (key.length !== keyBytesMax || key[markAt] !== mark) return key;
+  if (key.length !== keyBytesMax || key[separatorAt] !== separator) return key;
   const name = nameIn(bucket, value);
   return name !== undefined && equalBytes(snapshotKey(name), key) ? name : key;
 }

@@ -28,13 +28,13 @@ import type { StateCommitter } from '../state/state-committer.js';
 import type { StateSummary } from '../state/state-summary.js';
 
 /** A component that must not use the store while it is being replaced. */
-export interface RestoringFollower {
-  began?(): void;
+export interface RestoreListener {
+  restoreStarted?(): void;
   /** The store is complete again, at a different revision. */
-  ended(): void;
+  restoreEnded(): void;
 }
 
-export interface RestoringParts {
+export interface RestorerDeps {
   readonly world: Pick<World, 'restore' | 'loadIndex'>;
   readonly mode: Mode;
   readonly log: Logger;
@@ -50,16 +50,16 @@ export interface RestoringParts {
   readonly counters: ServerCounters;
 }
 
-export class Restoring {
-  readonly #parts: RestoringParts;
-  readonly #followers: RestoringFollower[] = [];
+export class Restorer {
+  readonly #deps: RestorerDeps;
+  readonly #listeners: RestoreListener[] = [];
   #snapshot: Snapshot | undefined;
   #installed: () => void = () => {};
   #loading: Work<void> | undefined;
   #waiting: (() => void)[] = [];
 
-  constructor(parts: RestoringParts) {
-    this.#parts = parts;
+  constructor(deps: RestorerDeps) {
+    this.#deps = deps;
   }
 
   /** True if `step` has work to do. */
@@ -73,31 +73,31 @@ export class Restoring {
     return this.#loading === undefined ? 'importing' : 'loading';
   }
 
-  follow(follower: RestoringFollower): void {
-    this.#followers.push(follower);
+  addListener(listener: RestoreListener): void {
+    this.#listeners.push(listener);
   }
 
   /**
-   * Runs `then` when the store may be used: now, or once it is complete again. Callbacks run in the order of these
+   * Runs `callback` when the store may be used: now, or once it is complete again. Callbacks run in the order of these
    * calls.
    */
-  whenWhole(then: () => void): void {
-    if (this.#snapshot !== undefined) this.#waiting.push(then);
-    else then();
+  afterInstall(callback: () => void): void {
+    if (this.#snapshot !== undefined) this.#waiting.push(callback);
+    else callback();
   }
 
   /** Begins to replace the state. The log already begins at `snapshot`, and the snapshot's database is on disk. */
-  begin(snapshot: Snapshot, installed: () => void): void {
-    const { committer, world, log, counters } = this.#parts;
+  start(snapshot: Snapshot, installed: () => void): void {
+    const { committer, world, log, counters } = this.#deps;
     check(this.#snapshot === undefined, 'one snapshot is restored at a time');
     this.#snapshot = snapshot;
-    this.#parts.summary.freeze();
-    this.#parts.mode.enter('restoring');
+    this.#deps.summary.freeze();
+    this.#deps.mode.enter('restoring');
     this.#installed = installed;
     counters.snapshotApplyInProgress++;
     log.info('applying snapshot', this.#fields(snapshot));
     log.info('applied incoming Raft snapshot', { 'snapshot-index': snapshot.metadata.index });
-    for (const follower of this.#followers) follower.began?.();
+    for (const listener of this.#listeners) listener.restoreStarted?.();
     committer.pause(() => world.restore(snapshot.metadata.index, () => this.#clear(snapshot)));
   }
 
@@ -107,14 +107,14 @@ export class Restoring {
   }
 
   #clear(snapshot: Snapshot): void {
-    const { state, log } = this.#parts;
+    const { state, log } = this.#deps;
     const { store, leases, v2 } = state;
     log.info('applySnapshot: opened snapshot backend');
     const recorded = readRecordedNumber(store.values, appliedKey);
     check(recorded <= snapshot.metadata.index, 'the database of a snapshot is not newer than the snapshot');
     // The old index must be free to go before another is loaded.
     store.reset(state.newIndex());
-    const saved = store.index instanceof PagedKeyIndex ? this.#parts.world.loadIndex?.() : undefined;
+    const saved = store.index instanceof PagedKeyIndex ? this.#deps.world.loadIndex?.() : undefined;
     if (saved !== undefined) store.reset(saved.index);
     log.info('restoring lease store');
     leases.clear();
@@ -123,7 +123,7 @@ export class Restoring {
   }
 
   *#load(snapshot: Snapshot, indexed: number | undefined): Work<void> {
-    const { state, log } = this.#parts;
+    const { state, log } = this.#deps;
     const { store, leases } = state;
     // Leases come first: keys are attached to them when the store is loaded, and one may say that there is a v2 store.
     while (!leases.load(workSizes.loadedRevisions)) yield;
@@ -140,7 +140,7 @@ export class Restoring {
   }
 
   #finish(snapshot: Snapshot): void {
-    const { state, events, applier, committer, hub, log, counters } = this.#parts;
+    const { state, events, applier, committer, hub, log, counters } = this.#deps;
     const { store, alarms, auth, members, v2 } = state;
     log.info('restoring alarm store');
     alarms.restore();
@@ -158,20 +158,20 @@ export class Restoring {
     v2.watchers.clear();
     events.loaded();
     this.#snapshot = undefined;
-    this.#parts.summary.unfreeze();
-    this.#parts.mode.enter('running');
+    this.#deps.summary.unfreeze();
+    this.#deps.mode.enter('running');
     counters.snapshotApplyInProgress--;
     log.info('applied snapshot', this.#fields(snapshot));
     this.#installed();
-    for (const follower of this.#followers) follower.ended();
+    for (const listener of this.#listeners) listener.restoreEnded();
     store.compactor.restored();
     const waiting = this.#waiting;
     this.#waiting = [];
-    for (const then of waiting) then();
+    for (const callback of waiting) callback();
   }
 
   #fields({ metadata }: Snapshot) {
-    const { applier, committer } = this.#parts;
+    const { applier, committer } = this.#deps;
     return {
       'current-snapshot-index': committer.snapshotIndex,
       'current-applied-index': applier.applied,

@@ -24,7 +24,7 @@ const pauseMs = 1000;
 /** An installation reads and writes what the transfer has only written. */
 const installFactor = 4;
 
-export interface SnapshotSendsParts {
+export interface OutgoingSnapshotsDeps {
   readonly world: Pick<World, 'sendSnapshot' | 'cancelSnapshot' | 'nowMs'>;
   readonly applier: Pick<Applier, 'applied' | 'appliedTerm' | 'confState' | 'image'>;
   readonly log: Logger;
@@ -37,82 +37,82 @@ export interface SnapshotSendsParts {
   readonly report: RawNode['reportSnapshot'];
 }
 
-export class SnapshotSends {
-  readonly #parts: SnapshotSendsParts;
+export class OutgoingSnapshots {
+  readonly #deps: OutgoingSnapshotsDeps;
   /** For each follower, the index after which it will need entries. */
-  readonly #underWay = new Map<MemberId, number>();
+  readonly #inFlight = new Map<MemberId, number>();
   /** The receivers of the snapshots that raft has asked for. A repair's snapshot has no term, and needs no leader. */
   readonly #forRaft = new Set<MemberId>();
-  readonly #arrived: { readonly to: MemberId; readonly index: number; readonly untilMs: number }[] = [];
+  readonly #delivered: { readonly to: MemberId; readonly index: number; readonly untilMs: number }[] = [];
   readonly #installedByMs = new Map<MemberId, number>();
   readonly #retryAtMs = new Map<MemberId, number>();
 
-  constructor(parts: SnapshotSendsParts) {
-    this.#parts = parts;
+  constructor(deps: OutgoingSnapshotsDeps) {
+    this.#deps = deps;
   }
 
   /**
    * The followers that count and were sent a snapshot may need the entries after this index. `Infinity` if there are no
    * such followers.
    */
-  neededAfter(counts: (id: MemberId) => boolean): number {
-    const nowMs = this.#parts.world.nowMs();
-    while ((this.#arrived[0]?.untilMs ?? nowMs) < nowMs) this.#arrived.shift();
-    const sent = [...this.#underWay, ...this.#arrived.map(({ to, index }) => [to, index] as const)];
-    return Math.min(...sent.flatMap(([to, index]) => (counts(to) ? index : [])));
+  neededAfter(includes: (id: MemberId) => boolean): number {
+    const nowMs = this.#deps.world.nowMs();
+    while ((this.#delivered[0]?.untilMs ?? nowMs) < nowMs) this.#delivered.shift();
+    const sent = [...this.#inFlight, ...this.#delivered.map(({ to, index }) => [to, index] as const)];
+    return Math.min(...sent.flatMap(([to, index]) => (includes(to) ? index : [])));
   }
 
   isSending(to: MemberId): boolean {
-    return this.#underWay.has(to);
+    return this.#inFlight.has(to);
   }
 
   /** A follower acknowledges entries while it installs a snapshot, but cannot lead. This is a guess. */
   mayBeInstalling(id: MemberId): boolean {
-    return this.#parts.world.nowMs() < (this.#installedByMs.get(id) ?? 0);
+    return this.#deps.world.nowMs() < (this.#installedByMs.get(id) ?? 0);
   }
 
   /** This member no longer leads, so its followers would discard what it sends. */
   cancel(): void {
-    for (const to of this.#forRaft) this.#parts.world.cancelSnapshot?.(to);
+    for (const to of this.#forRaft) this.#deps.world.cancelSnapshot?.(to);
     this.#forRaft.clear();
   }
 
   /** Sends a current snapshot instead of the one in raft's `message`. */
   send(message: Message): void {
-    const { world, applier, betweenEntries, report } = this.#parts;
+    const { world, applier, betweenEntries, report } = this.#deps;
     const { to } = message;
     const isPaused = message.term !== 0 && world.nowMs() < (this.#retryAtMs.get(to) ?? 0);
-    if (isPaused || this.#underWay.has(to)) return report(to, 'failed');
-    this.#underWay.set(to, applier.applied);
+    if (isPaused || this.#inFlight.has(to)) return report(to, 'failed');
+    this.#inFlight.set(to, applier.applied);
     if (message.term !== 0) this.#forRaft.add(to);
-    betweenEntries.run(() => this.#begin(message));
+    betweenEntries.run(() => this.#start(message));
   }
 
-  #begin(message: Message): void {
-    const { world, applier, log, beginDump, report } = this.#parts;
+  #start(message: Message): void {
+    const { world, applier, log, beginDump, report } = this.#deps;
     const { to } = message;
     const dump = message.term === 0 || this.#forRaft.has(to) ? beginDump() : undefined;
     if (dump === undefined) {
-      this.#underWay.delete(to);
+      this.#inFlight.delete(to);
       this.#forRaft.delete(to);
       return report(to, 'failed');
     }
     const metadata = { index: applier.applied, term: applier.appliedTerm, confState: applier.confState };
     const { index } = metadata;
-    if (message.term !== 0) this.#parts.replaced(to, index);
-    const beganMs = world.nowMs();
+    if (message.term !== 0) this.#deps.replaced(to, index);
+    const startedMs = world.nowMs();
     const fields = { from: idToHex(message.from), to: idToHex(to), 'snapshot-index': index };
     log.info('sending merged snapshot', fields);
     world.sendSnapshot(to, { ...message, snapshot: { data: applier.image(), metadata } }, dump, (arrived) => {
       const nowMs = world.nowMs();
-      const kept = this.#underWay.get(to) ?? index;
-      this.#underWay.delete(to);
+      const neededAfter = this.#inFlight.get(to) ?? index;
+      this.#inFlight.delete(to);
       this.#forRaft.delete(to);
-      if (arrived) this.#arrived.push({ to, index: kept, untilMs: nowMs + workSizes.keptAfterSnapshotMs });
+      if (arrived) this.#delivered.push({ to, index: neededAfter, untilMs: nowMs + workSizes.retainAfterSnapshotMs });
       else this.#retryAtMs.set(to, nowMs + pauseMs);
-      const installMs = Math.max(workSizes.keptAfterSnapshotMs, installFactor * (nowMs - beganMs));
+      const installMs = Math.max(workSizes.retainAfterSnapshotMs, installFactor * (nowMs - startedMs));
       if (arrived) this.#installedByMs.set(to, nowMs + installMs);
-      const took = printDuration(nowMs - beganMs);
+      const took = printDuration(nowMs - startedMs);
       if (arrived) log.info('sent merged snapshot', { ...fields, ...sizeOf(dump), took });
       else log.warn('failed to send merged snapshot', { ...fields, took });
       report(to, arrived ? 'finished' : 'failed');

@@ -27,8 +27,8 @@ const options = { snapshotCount: 20, catchUpEntries: 5 };
 const buckets = ['lease', 'alarm', 'members', 'members_removed', 'cluster'];
 
 /** The whole state of a member, as text. */
-function stateOf({ values, replica }: TestMember): string[] {
-  const lines = [`revision ${replica.revision}`, `applied ${replica.applied}`];
+function stateOf({ values, localMember }: TestMember): string[] {
+  const lines = [`revision ${localMember.revision}`, `applied ${localMember.applied}`];
   values.scan(0, 0, Number.POSITIVE_INFINITY, (main, sub, tombstone, value) => {
     lines.push(`${main}.${sub} ${tombstone} ${Buffer.from(value).toString('hex')}`);
     return true;
@@ -46,15 +46,15 @@ function putWithLease(member: TestMember, key: string, lease: bigint): string[] 
 }
 
 /** Creates a cluster whose third member is a follower, and was isolated while many entries were applied. */
-function withOneAway(few = new MemoryCluster(3, options)): {
-  few: MemoryCluster;
+function withOneAway(cluster = new MemoryCluster(3, options)): {
+  cluster: MemoryCluster;
   leader: TestMember;
   away: TestMember;
 } {
-  few.until(() => few.leader !== undefined && few.leader.id !== 3n, 'a leader that is not the third');
-  few.settle();
-  const leader = few.leader as TestMember;
-  const away = few.member(3);
+  cluster.until(() => cluster.leader !== undefined && cluster.leader.id !== 3n, 'a leader that is not the third');
+  cluster.settle();
+  const leader = cluster.leader as TestMember;
+  const away = cluster.member(3);
   const grant = (id: bigint) =>
     leader.propose(
       requestField.leaseGrant,
@@ -62,24 +62,24 @@ function withOneAway(few = new MemoryCluster(3, options)): {
     );
   grant(71n);
   leader.put('watched', '0');
-  few.settle();
-  few.isolate(3);
+  cluster.settle();
+  cluster.isolate(3);
   grant(72n);
   for (let i = 0; i < 60; i++) {
     leader.put(`k${i % 10}`, String(i % 10));
     if (i % 20 === 0) leader.put('watched', String(1 + i / 20));
-    if (i % 7 === 0) few.pass(100);
+    if (i % 7 === 0) cluster.pass(100);
   }
-  few.pass(100);
+  cluster.pass(100);
   putWithLease(leader, 'leased', 72n);
   const alarm = { action: AlarmAction.ACTIVATE, memberID: 1n, alarm: AlarmType.NOSPACE };
   leader.propose(requestField.alarm, toBinary(AlarmRequestSchema, create(AlarmRequestSchema, alarm)));
-  few.pass(300);
-  return { few, leader, away };
+  cluster.pass(300);
+  return { cluster, leader, away };
 }
 
 function watch(member: TestMember, key: string): number[] {
-  const { hub } = member.parts;
+  const { hub } = member.assembled;
   const seen: number[] = [];
   const stream = hub.open({
     writable: true,
@@ -93,46 +93,46 @@ function watch(member: TestMember, key: string): number[] {
 }
 
 test('after a snapshot, the state, leases, alarms, watches and reads are correct, and the log continues', () => {
-  const few = new MemoryCluster(3, options);
-  few.until(() => few.leader !== undefined && few.leader.id !== 3n, 'a leader that is not the third');
-  few.settle();
-  const seen = watch(few.member(3), 'watched');
-  const { leader, away } = withOneAway(few);
+  const cluster = new MemoryCluster(3, options);
+  cluster.until(() => cluster.leader !== undefined && cluster.leader.id !== 3n, 'a leader that is not the third');
+  cluster.settle();
+  const seen = watch(cluster.member(3), 'watched');
+  const { leader, away } = withOneAway(cluster);
   equal(
     seen.reduce((sum, each) => sum + each, 0),
     1,
   );
   const read = away.read('k9');
-  const before = { applied: away.replica.applied, restorings: 0 };
-  away.parts.restoring.follow({ began: () => before.restorings++, ended() {} });
-  few.heal();
-  few.until(() => away.replica.applied > before.applied, 'the state of the snapshot');
+  const before = { applied: away.localMember.applied, restorings: 0 };
+  away.assembled.restorer.addListener({ restoreStarted: () => before.restorings++, restoreEnded() {} });
+  cluster.heal();
+  cluster.until(() => away.localMember.applied > before.applied, 'the state of the snapshot');
   equal(before.restorings, 1);
-  few.settle();
+  cluster.settle();
   deepEqual(stateOf(away), stateOf(leader));
   equal(
     seen.reduce((sum, each) => sum + each, 0),
     4,
     'each event once',
   );
-  ok(away.parts.leases.has(72n as never));
+  ok(away.assembled.leases.has(72n as never));
   const leased: string[] = [];
-  const { leases } = away.parts;
+  const { leases } = away.assembled;
   finish(leases.eachKey(leases.slotOf(72n as never), (key) => leased.push(text(key)), new Budget()));
   deepEqual(leased, ['leased']);
-  ok(away.parts.alarms.noSpace);
-  few.until(() => read.length > 0, 'the read that began during the isolation');
+  ok(away.assembled.alarms.noSpace);
+  cluster.until(() => read.length > 0, 'the read that began during the isolation');
   const more = away.read('k9');
-  few.until(() => more.length > 0, 'a read');
+  cluster.until(() => more.length > 0, 'a read');
   deepEqual(more, ['9']);
-  const snapshots = few.sent.get(messageType.app);
+  const snapshots = cluster.sent.get(messageType.app);
   ok(snapshots !== undefined);
   // The member is as good as any other: with only one more member, it has all the data.
-  (few.leader as TestMember).crash();
-  few.until(() => few.leader !== undefined, 'a leader among the two');
-  away.parts.alarms.deactivate(1n as never, AlarmType.NOSPACE);
+  (cluster.leader as TestMember).crash();
+  cluster.until(() => cluster.leader !== undefined, 'a leader among the two');
+  away.assembled.alarms.deactivate(1n as never, AlarmType.NOSPACE);
   const last = away.read('watched');
-  few.until(() => last.length > 0, 'a read');
+  cluster.until(() => last.length > 0, 'a read');
   deepEqual(last, ['3']);
 });
 
@@ -140,96 +140,96 @@ test('a member crashes before each disk operation of a restoring, once more soon
   let crashes = 0;
   for (const tears of [false, true])
     for (let at = 0; ; at++) {
-      const { few, leader, away } = withOneAway();
+      const { cluster, leader, away } = withOneAway();
       away.crashAtOperation = away.operations + at;
       away.tears = tears;
-      few.heal();
-      few.pass(1500);
+      cluster.heal();
+      cluster.pass(1500);
       const puts = ['x', 'y'].map((key) => leader.put(key, 'p'));
-      few.pass(500);
+      cluster.pass(500);
       if (away.isUp) break;
       crashes++;
       away.crashAtOperation = away.operations + 1 + (at % 4);
       away.restart();
-      few.pass(1000);
+      cluster.pass(1000);
       if (!away.isUp) {
         away.crashAtOperation = -1;
         away.restart();
       }
       away.crashAtOperation = -1;
-      few.settle();
-      ok(puts.every(([told]) => told === 'put' || told === 'noSpace'));
+      cluster.settle();
+      ok(puts.every(([results]) => results === 'put' || results === 'noSpace'));
       deepEqual(stateOf(away), stateOf(leader), `action ${at}`);
       const read = away.read('k3');
-      few.until(() => read.length > 0, 'a read');
+      cluster.until(() => read.length > 0, 'a read');
       deepEqual(read, ['3']);
     }
   ok(crashes >= 8, `${crashes} crashes`);
 });
 
 test('a new, empty member starts from a snapshot', () => {
-  const { few, leader } = withOneAway();
-  few.heal();
-  few.settle();
+  const { cluster, leader } = withOneAway();
+  cluster.heal();
+  cluster.settle();
   const id = 4n as never;
-  const joined = few.join(id);
+  const joined = cluster.join(id);
   const context = utf8('{"id":4,"peerURLs":["http://4"]}');
-  leader.replica.proposeConfChange(
+  leader.localMember.proposeConfChange(
     { type: confChangeType.addNode, nodeId: id, context },
     { context: backgroundContext, applied() {}, failed() {} },
   );
-  few.until(() => joined.replica.applied > 0, 'the snapshot');
-  few.settle();
+  cluster.until(() => joined.localMember.applied > 0, 'the snapshot');
+  cluster.settle();
   deepEqual(stateOf(joined), stateOf(leader));
   deepEqual([...joined.peerChanges].sort(), ['add 1', 'add 2', 'add 3']);
 });
 
 test('a member publishes itself again at once if its first announcement was part of its snapshot', () => {
-  const { few, leader } = withOneAway();
-  few.heal();
-  few.settle();
+  const { cluster, leader } = withOneAway();
+  cluster.heal();
+  cluster.settle();
   const id = 4n as never;
-  const joined = few.join(id);
+  const joined = cluster.join(id);
   let lost = 0;
   // This way, the snapshot that arrives was taken after the announcement.
-  few.lose = ({ type, to }) => type === messageType.snap && to === id && lost++ < 2;
+  cluster.lose = ({ type, to }) => type === messageType.snap && to === id && lost++ < 2;
   const context = utf8('{"id":4,"peerURLs":["http://4"]}');
-  leader.replica.proposeConfChange(
+  leader.localMember.proposeConfChange(
     { type: confChangeType.addNode, nodeId: id, context },
     { context: backgroundContext, applied() {}, failed() {} },
   );
-  const name = (member: TestMember) => member.parts.members.member(id)?.name;
-  few.until(() => name(leader) === 'm4', 'the announcement');
-  equal(joined.replica.applied, 0);
-  few.until(() => joined.replica.applied > 0, 'the snapshot');
+  const name = (member: TestMember) => member.assembled.members.member(id)?.name;
+  cluster.until(() => name(leader) === 'm4', 'the announcement');
+  equal(joined.localMember.applied, 0);
+  cluster.until(() => joined.localMember.applied > 0, 'the snapshot');
   equal(name(joined), 'm4');
-  const beganMs = few.nowMs;
-  few.until(() => joined.parts.background.publication.done, 'a member that serves');
-  ok(few.nowMs - beganMs < 200, `it served after ${few.nowMs - beganMs} ms`);
+  const startedMs = cluster.nowMs;
+  cluster.until(() => joined.assembled.background.publication.done, 'a member that serves');
+  ok(cluster.nowMs - startedMs < 200, `it served after ${cluster.nowMs - startedMs} ms`);
 });
 
 for (const source of ['the log', 'a snapshot'])
   test(`a learner serves as a voter once ${source} tells of its promotion`, () => {
-    const few = new MemoryCluster(3, options);
-    const leader = few.untilLed();
+    const cluster = new MemoryCluster(3, options);
+    const leader = cluster.untilLeader();
     const change = (type: ConfChangeType, fields: object) => {
       const context = utf8(JSON.stringify({ id: 4, peerURLs: ['http://4'], ...fields }));
-      leader.replica.proposeConfChange(
+      leader.localMember.proposeConfChange(
         { type, nodeId: 4n as never, context },
         { context: backgroundContext, applied() {}, failed() {} },
       );
-      few.pass(1000);
+      cluster.pass(1000);
     };
-    few.settle();
-    const learner = few.join(4n as never);
+    cluster.settle();
+    const learner = cluster.join(4n as never);
     change(confChangeType.addLearnerNode, { isLearner: true });
     const roles: boolean[] = [];
-    learner.parts.events.whenRole((isLearner) => roles.push(isLearner));
-    if (source === 'a snapshot') few.isolate(4);
+    learner.assembled.events.onRoleChange((isLearner) => roles.push(isLearner));
+    if (source === 'a snapshot') cluster.isolate(4);
     change(confChangeType.addNode, { isPromote: true });
-    for (let i = 0; i < 100; i++, few.pass(100)) leader.put('k');
-    few.heal();
-    few.settle();
+    for (let i = 0; i < 100; i++, cluster.pass(100)) leader.put('k');
+    cluster.heal();
+    cluster.settle();
     deepEqual([learner.received.size > 0, roles], [source === 'a snapshot', [true, false]]);
   });
 
@@ -238,133 +238,136 @@ for (const [what, [first, second], before, after] of [
   ['brings no removed voter back', [confChangeType.addNode, confChangeType.removeNode], '1,2,3,4 ', '1,2,3 '],
 ] as const)
   test(`a membership change that is applied after a later snapshot has arrived ${what}`, (t) => {
-    const few = new MemoryCluster(3, { ...options, sliceCost: 40 });
-    few.until(() => few.leader !== undefined && few.leader.id !== 3n, 'a leader that is not the third');
-    const [leader, slow] = [few.leader as TestMember, few.member(3)];
+    const cluster = new MemoryCluster(3, { ...options, sliceCost: 40 });
+    cluster.until(() => cluster.leader !== undefined && cluster.leader.id !== 3n, 'a leader that is not the third');
+    const [leader, slow] = [cluster.leader as TestMember, cluster.member(3)];
     const shown = ({ voters, learners }: Record<'voters' | 'learners', readonly bigint[]>) => `${voters} ${learners}`;
     const change = (type: ConfChangeType, fields: object) => {
       const context = utf8(JSON.stringify({ id: 4, peerURLs: ['http://4'], ...fields }));
-      leader.replica.proposeConfChange(
+      leader.localMember.proposeConfChange(
         { type, nodeId: 4n as never, context },
         { context: backgroundContext, applied() {}, failed() {} },
       );
-      few.pass(1000);
+      cluster.pass(1000);
     };
     for (let i = 0; i < 30; i++) leader.put(`k${i}`);
-    few.settle();
-    const stall = t.mock.method(slow.replica, 'applyMore', () => {});
+    cluster.settle();
+    const stall = t.mock.method(slow.localMember, 'applyMore', () => {});
     const deletion = create(DeleteRangeRequestSchema, { key: utf8('k'), rangeEnd: utf8('l') });
     leader.propose(requestField.deleteRange, toBinary(DeleteRangeRequestSchema, deletion));
-    few.join(4n as never);
+    cluster.join(4n as never);
     change(first, { isLearner: first === confChangeType.addLearnerNode });
-    const { committed } = slow.replica;
-    few.isolate(3);
+    const { committed } = slow.localMember;
+    cluster.isolate(3);
     change(second, { isPromote: true });
     for (let i = 0; i < 400; i++) {
       leader.put('k');
-      few.pass(100);
+      cluster.pass(100);
     }
-    few.heal();
-    const { raft } = slow.parts.node;
-    few.until(() => raft.log.firstIndex() > committed, 'the snapshot');
-    ok(slow.replica.applied < committed);
+    cluster.heal();
+    const { raft } = slow.assembled.node;
+    cluster.until(() => raft.log.firstIndex() > committed, 'the snapshot');
+    ok(slow.localMember.applied < committed);
     const recorded: string[] = [];
-    const began = () => {
-      slow.parts.committer.record();
+    const started = () => {
+      slow.assembled.committer.record();
       recorded.push(shown(decodeConfState(slow.values.getRecord('meta', utf8('confState')) ?? utf8('{}'))));
     };
-    slow.parts.restoring.follow({ began, ended() {} });
+    slow.assembled.restorer.addListener({ restoreStarted: started, restoreEnded() {} });
     stall.mock.restore();
-    few.until(() => slow.replica.applied === leader.replica.applied, 'the state of the snapshot');
+    cluster.until(() => slow.localMember.applied === leader.localMember.applied, 'the state of the snapshot');
     equal(shown(raft.tracker.configuration), after);
     deepEqual(recorded, [before]);
   });
 
 test('a lost snapshot is sent again', () => {
-  const { few, leader, away } = withOneAway();
+  const { cluster, leader, away } = withOneAway();
   let lost = 0;
-  few.lose = ({ type }) => type === messageType.snap && lost++ < 2;
-  few.heal();
-  few.settle();
+  cluster.lose = ({ type }) => type === messageType.snap && lost++ < 2;
+  cluster.heal();
+  cluster.settle();
   equal(lost, 3);
   deepEqual(stateOf(away), stateOf(leader));
 });
 
 test('the leader keeps the entries after a snapshot while it is sent, and for a while after that', () => {
-  const { few, leader, away } = withOneAway();
-  few.heal();
-  few.until(() => away.parts.mode.current === 'restoring' || away.replica.applied > 60, 'a snapshot in flight');
+  const { cluster, leader, away } = withOneAway();
+  cluster.heal();
+  cluster.until(
+    () => away.assembled.mode.current === 'restoring' || away.localMember.applied > 60,
+    'a snapshot in flight',
+  );
   away.isStalled = true;
   for (let i = 0; i < 100; i++) {
     leader.put(`k${i % 10}`, String(i % 10));
-    if (i % 5 === 0) few.pass(100);
+    if (i % 5 === 0) cluster.pass(100);
   }
   away.isStalled = false;
   let again = 0;
-  few.lose = ({ type }) => {
+  cluster.lose = ({ type }) => {
     if (type === messageType.snap) again++;
     return false;
   };
-  few.settle();
+  cluster.settle();
   equal(again, 0, 'no second snapshot');
   deepEqual(stateOf(away), stateOf(leader));
 });
 
 test('a compaction of the old state does not affect the new one', () => {
-  const { few, leader, away } = withOneAway();
+  const { cluster, leader, away } = withOneAway();
   const compact = create(CompactionRequestSchema, { revision: 20n });
   leader.propose(requestField.compaction, toBinary(CompactionRequestSchema, compact));
-  few.pass(300);
-  away.parts.store.compactor.schedule(away.replica.revision);
-  few.heal();
-  few.settle();
-  few.pass(500);
+  cluster.pass(300);
+  away.assembled.store.compactor.schedule(away.localMember.revision);
+  cluster.heal();
+  cluster.settle();
+  cluster.pass(500);
   deepEqual(stateOf(away), stateOf(leader));
-  equal(away.parts.store.compactedRevision, 20);
+  equal(away.assembled.store.compactedRevision, 20);
 });
 
 test('a waiter for a compaction is notified when the store is complete again', () => {
-  const { few, away } = withOneAway();
-  const { store, mode } = away.parts;
+  const { cluster, away } = withOneAway();
+  const { store, mode } = away.assembled;
   // This reader blocks the compaction until the snapshot arrives.
-  store.pins.add({ pinnedRevision: 0, lose() {} });
-  store.compactor.schedule(away.replica.revision);
+  store.pins.add({ pinnedRevision: 0, invalidate() {} });
+  store.compactor.schedule(away.localMember.revision);
   const seen: [revision: number, whole: boolean][] = [];
   store.compactor.whenDone({ compacted: () => seen.push([store.revision, mode.current === 'running']) });
-  few.heal();
-  few.settle();
-  deepEqual(seen, [[away.replica.revision, true]]);
+  cluster.heal();
+  cluster.settle();
+  deepEqual(seen, [[away.localMember.revision, true]]);
 });
 
 test('a hash in progress starts again, and callbacks that wait for the store run when it is complete', () => {
-  const { few, away } = withOneAway();
-  const { store } = away.parts;
-  const begun = withBudget(1, (budget) => hashAll(store, budget));
+  const { cluster, away } = withOneAway();
+  const { store } = away.assembled;
+  const hashing = withBudget(1, (budget) => hashAll(store, budget));
   const lost = withBudget(0, (budget) => hashKv(store, 0, budget));
-  deepEqual([begun.next().done, lost.next().done], [false, false]);
+  deepEqual([hashing.next().done, lost.next().done], [false, false]);
   const seen: number[] = [];
-  away.parts.restoring.follow({
-    began: () => away.parts.restoring.whenWhole(() => seen.push(away.replica.revision)),
-    ended: () => seen.push(-1),
+  away.assembled.restorer.addListener({
+    restoreStarted: () => away.assembled.restorer.afterInstall(() => seen.push(away.localMember.revision)),
+    restoreEnded: () => seen.push(-1),
   });
-  few.heal();
-  few.settle();
-  equal(finish(begun), finish(hashAll(store)));
+  cluster.heal();
+  cluster.settle();
+  equal(finish(hashing), finish(hashAll(store)));
   deepEqual(lost.next(), { done: true, value: undefined });
   equal(seen.length, 2);
   ok((seen[1] as number) > 1, 'followers are notified first');
 });
 
 test('an installing member keeps up with the log, says that it installs, and is passed over by a stopping leader', () => {
-  const { few, leader, away } = withOneAway();
-  few.heal();
-  away.parts.restoring.step = () => {};
-  few.until(() => away.parts.mode.current === 'restoring', 'an installation');
-  few.pass(500);
-  equal(leader.parts.node.raft.tracker.get(away.id)?.match, leader.replica.committed);
-  equal(away.parts.repair.describe().isStarting, true);
-  for (const { id } of few.members) if (id !== leader.id) leader.activeSince.set(id, id === away.id ? 0 : 1);
-  leader.parts.transfer.beforeStop(() => {});
-  few.pass(300);
-  ok(few.leader !== undefined && ![leader, away].includes(few.leader));
+  const { cluster, leader, away } = withOneAway();
+  cluster.heal();
+  away.assembled.restorer.step = () => {};
+  cluster.until(() => away.assembled.mode.current === 'restoring', 'an installation');
+  cluster.pass(500);
+  equal(leader.assembled.node.raft.tracker.get(away.id)?.match, leader.localMember.committed);
+  equal(away.assembled.repair.describe().isStarting, true);
+  for (const { id } of cluster.members) if (id !== leader.id) leader.activeSince.set(id, id === away.id ? 0 : 1);
+  leader.assembled.transfer.beforeStop(() => {});
+  cluster.pass(300);
+  ok(cluster.leader !== undefined && ![leader, away].includes(cluster.leader));
 });

@@ -4,21 +4,21 @@
 export const transferTickMs = 500;
 
 export class StallDetector {
-  #silentMs = 0;
+  #idleMs = 0;
 
   /** Bytes have moved, or the transfer is waiting for this member and not for the network. */
   progressed(): void {
-    this.#silentMs = 0;
+    this.#idleMs = 0;
   }
 
   /** Returns whether the transfer has stalled. */
   tick(timeoutMs: number): boolean {
-    this.#silentMs += transferTickMs;
-    return this.#silentMs > timeoutMs;
+    this.#idleMs += transferTickMs;
+    return this.#idleMs > timeoutMs;
   }
 }
 
-export type SendOutcome = 'arrived' | 'stalled' | 'noRoom' | 'failed';
+export type SendOutcome = 'arrived' | 'stalled' | 'noSpace' | 'failed';
 
 /** A receiver that has everything syncs and checks it before it answers. This allows for a slow disk. */
 const savedBytesPerMs = 4000;
@@ -27,7 +27,7 @@ const doublingsMax = 4;
 /** What a sender has learned from its attempts to reach one peer. */
 export class SendAttempts {
   /** The next snapshot then uses etcd's format, which omits dropped rows. */
-  lackedRoomForFiles = false;
+  filesDidNotFit = false;
   #stalls = 0;
 
   /**
@@ -39,7 +39,7 @@ export class SendAttempts {
   }
 
   ended(outcome: SendOutcome, hadFiles: boolean): void {
-    this.lackedRoomForFiles = hadFiles && outcome === 'noRoom';
+    this.filesDidNotFit = hadFiles && outcome === 'noSpace';
     if (outcome === 'stalled') this.#stalls++;
     else if (outcome === 'arrived') this.#stalls = 0;
   }

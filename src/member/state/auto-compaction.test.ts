@@ -6,7 +6,7 @@ import { forSeeds } from '../../base/fixtures/seeds.js';
 import { silentLogger } from '../../base/logger.js';
 import { CompactionRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { MemoryValues } from '../../mvcc/memory-values.js';
-import { type AutoCompactionParts, AutoCompactionTask } from './auto-compaction.js';
+import { type AutoCompactionDeps, AutoCompactionTask } from './auto-compaction.js';
 
 const stepMs = 10_000;
 const hourMs = 3_600_000;
@@ -15,7 +15,7 @@ const hourMs = 3_600_000;
 function stage(retentionMs: number) {
   const store = { values: new MemoryValues(), revision: 1, compactedRevision: -1 };
   const seen = { targets: [] as number[], saves: 0 };
-  const parts: AutoCompactionParts = {
+  const assembled: AutoCompactionDeps = {
     store,
     log: silentLogger,
     committer: { recordChanged: () => void seen.saves++ },
@@ -29,7 +29,7 @@ function stage(retentionMs: number) {
     },
   };
   const run = (ms: number, { clockMs = 0, isIdle = false, stepped = () => {} } = {}) => {
-    const task = new AutoCompactionTask({ mode: 'periodic', retentionMs }, parts);
+    const task = new AutoCompactionTask({ mode: 'periodic', retentionMs }, assembled);
     for (let passedMs = 0; passedMs < ms; passedMs += stepMs) {
       if (!isIdle) store.revision++;
       task.tick(clockMs + passedMs);
@@ -43,11 +43,11 @@ test('a member that restarts more often than its retention compacts, but never e
   forSeeds(10, (random) => {
     const retentionMs = random.pick([hourMs, 5 * hourMs, 48 * hourMs]);
     const { store, run } = stage(retentionMs);
-    const keptMs = () => (store.revision - store.compactedRevision) * stepMs;
-    const stepped = () => ok(store.compactedRevision < 0 || keptMs() >= retentionMs);
+    const retainedMs = () => (store.revision - store.compactedRevision) * stepMs;
+    const stepped = () => ok(store.compactedRevision < 0 || retainedMs() >= retentionMs);
     while (store.revision * stepMs < 3 * retentionMs)
       run(300_000 + random.below(retentionMs / 4), { clockMs: random.below(1e9), stepped });
-    ok(keptMs() < 1.25 * retentionMs + hourMs, `${keptMs()} ms of history are kept`);
+    ok(retainedMs() < 1.25 * retentionMs + hourMs, `${retainedMs()} ms of history are kept`);
   });
 });
 

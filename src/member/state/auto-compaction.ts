@@ -20,14 +20,14 @@ import {
 import { buckets, compactionSamplesKey } from '../../mvcc/buckets.js';
 import type { Store } from '../../mvcc/store.js';
 import type { MemberApi } from '../ports/member-api.js';
-import { proposeOwn } from '../ports/own-requests.js';
+import { proposeInternal } from '../ports/own-requests.js';
 import type { StateCommitter } from './state-committer.js';
 
 const saveEveryMsMax = 60_000;
 const savedSamplesMax = 256;
 const sampleBytes = 16;
 
-export interface AutoCompactionParts {
+export interface AutoCompactionDeps {
   readonly member: Pick<MemberApi, 'propose'> & { readonly isLeader: boolean };
   readonly store: Pick<Store, 'values' | 'revision' | 'compactedRevision'>;
   readonly committer: Pick<StateCommitter, 'recordChanged'>;
@@ -35,31 +35,31 @@ export interface AutoCompactionParts {
 }
 
 export class AutoCompactionTask {
-  readonly #wanted: AutoCompaction;
-  readonly #parts: AutoCompactionParts;
+  readonly #settings: AutoCompaction;
+  readonly #deps: AutoCompactionDeps;
   #compactor: AutoCompactor | undefined;
   #saveAtMs = 0;
 
-  constructor(wanted: AutoCompaction, parts: AutoCompactionParts) {
-    this.#wanted = wanted;
-    this.#parts = parts;
+  constructor(settings: AutoCompaction, deps: AutoCompactionDeps) {
+    this.#settings = settings;
+    this.#deps = deps;
   }
 
   /** Must not be called while the store is being replaced. */
   tick(nowMs: number): void {
-    const { store, member } = this.#parts;
-    this.#compactor ??= autoCompactor(this.#wanted, this.#useful(this.#load()));
+    const { store, member } = this.#deps;
+    this.#compactor ??= autoCompactor(this.#settings, this.#compactable(this.#load()));
     const compactor = this.#compactor;
     const revision = compactor?.tick(nowMs, store.revision, member.isLeader);
     if (revision !== undefined) this.#compact(revision);
     if (!(compactor instanceof PeriodicCompactor) || nowMs < this.#saveAtMs) return;
     this.#saveAtMs = nowMs + Math.min(compactor.sampleMs, saveEveryMsMax);
-    this.#save(this.#useful(compactor.samplesAt(nowMs)));
+    this.#save(this.#compactable(compactor.samplesAt(nowMs)));
   }
 
   /** The oldest sample of each revision that can still be compacted to. */
-  #useful(samples: readonly Sample[]): Sample[] {
-    const { store } = this.#parts;
+  #compactable(samples: readonly Sample[]): Sample[] {
+    const { store } = this.#deps;
     const compacted = Math.max(store.compactedRevision, 1);
     return samples.filter(
       ({ revision }, i) => compacted < revision && revision <= store.revision && revision !== samples[i - 1]?.revision,
@@ -67,7 +67,7 @@ export class AutoCompactionTask {
   }
 
   #load(): Sample[] {
-    const record = this.#parts.store.values.getRecord(buckets.local, compactionSamplesKey);
+    const record = this.#deps.store.values.getRecord(buckets.local, compactionSamplesKey);
     if (record === undefined) return [];
     const numberAt = (at: number) => uint64Of(record.subarray(at, at + 8));
     return Array.from({ length: Math.floor(record.length / sampleBytes) }, (_, i) => ({
@@ -79,8 +79,8 @@ export class AutoCompactionTask {
   /** Writes nothing once an idle member's history is compacted. */
   #save(samples: readonly Sample[]): void {
     if (samples.length === 0) return;
-    const { store, committer } = this.#parts;
-    const kept = thinned(samples);
+    const { store, committer } = this.#deps;
+    const kept = downsample(samples);
     const record = new Uint8Array(kept.length * sampleBytes);
     const view = new DataView(record.buffer);
     kept.forEach(({ ageMs, revision }, i) => {
@@ -92,14 +92,14 @@ export class AutoCompactionTask {
   }
 
   #compact(revision: number): void {
-    const { log, member } = this.#parts;
-    const what = `auto ${this.#wanted.mode} compaction`;
+    const { log, member } = this.#deps;
+    const what = `auto ${this.#settings.mode} compaction`;
     log.info(`starting ${what}`, { revision });
     const request = create(CompactionRequestSchema, { revision: BigInt(revision) });
-    proposeOwn(member, requestField.compaction, toBinary(CompactionRequestSchema, request), (error) => {
+    proposeInternal(member, requestField.compaction, toBinary(CompactionRequestSchema, request), (error) => {
       // `compacted` means that another compaction was faster, and the history is already gone.
       const done = error === undefined || error === 'compacted';
-      this.#compactor?.ended(done);
+      this.#compactor?.reportResult(done);
       if (done) log.info(`completed ${what}`, { revision });
       else log.warn(`failed ${what}`, { revision, error });
     });
@@ -107,7 +107,7 @@ export class AutoCompactionTask {
 }
 
 /** Keeps the record small under a long retention. It goes by age, so that thinning again after a restart loses little. */
-function thinned(samples: readonly Sample[]): Sample[] {
+function downsample(samples: readonly Sample[]): Sample[] {
   const distanceMs = (samples[0]?.ageMs ?? 0) / savedSamplesMax;
   const kept: Sample[] = [];
   for (const sample of samples) if ((kept.at(-1)?.ageMs ?? Infinity) - sample.ageMs >= distanceMs) kept.push(sample);

@@ -16,43 +16,43 @@ import type { PermanentStop } from './permanent-stop.js';
 import type { StorageVersion } from './storage-version.js';
 
 export class ClusterEvents {
-  readonly #own: MemberOptions;
+  readonly #options: MemberOptions;
   readonly #members: MembershipStore;
-  readonly #roster: PeerSync;
-  readonly #departure: PermanentStop;
+  readonly #peerSync: PeerSync;
+  readonly #permanentStop: PermanentStop;
   readonly #storageVersion: StorageVersion;
   readonly #log: Logger;
   #onRole: (isLearner: boolean) => void = () => {};
 
   constructor(
-    own: MemberOptions,
-    parts: {
+    options: MemberOptions,
+    deps: {
       readonly members: MembershipStore;
-      readonly roster: PeerSync;
-      readonly departure: PermanentStop;
+      readonly peerSync: PeerSync;
+      readonly permanentStop: PermanentStop;
       readonly storageVersion: StorageVersion;
       readonly log: Logger;
     },
   ) {
-    this.#own = own;
-    this.#members = parts.members;
-    this.#roster = parts.roster;
-    this.#departure = parts.departure;
-    this.#storageVersion = parts.storageVersion;
-    this.#log = parts.log;
+    this.#options = options;
+    this.#members = deps.members;
+    this.#peerSync = deps.peerSync;
+    this.#permanentStop = deps.permanentStop;
+    this.#storageVersion = deps.storageVersion;
+    this.#log = deps.log;
   }
 
   get isLearner(): boolean {
-    return this.#members.member(this.#own.memberId)?.isLearner === true;
+    return this.#members.member(this.#options.memberId)?.isLearner === true;
   }
 
   /** A member with `--replica` is one from its first start, before the log lists it, until it is promoted. */
   get isReadReplica(): boolean {
-    return this.#own.readReplica && this.#members.member(this.#own.memberId)?.isLearner !== false;
+    return this.#options.readReplica && this.#members.member(this.#options.memberId)?.isLearner !== false;
   }
 
   /** Calls `listener` now, and whenever this member's role changes. */
-  whenRole(listener: (isLearner: boolean) => void): void {
+  onRoleChange(listener: (isLearner: boolean) => void): void {
     this.#onRole = listener;
     listener(this.isLearner);
   }
@@ -64,58 +64,58 @@ export class ClusterEvents {
       const versions = { 'target-cluster-version': downgrade.targetVersion, 'current-server-version': apiVersion };
       this.#log.info('cluster is downgrading to target version', versions);
     }
-    if (version !== undefined) this.#refuseLowerServer(version);
+    if (version !== undefined) this.#rejectOlderServer(version);
     for (const member of this.#members.list()) {
       this.#logMember('recovered/added member from store', 'recovered-remote-peer', member);
     }
     if (version !== undefined) {
       this.#log.info('set cluster version from store', { 'cluster-version': shortVersion(version) });
     }
-    if (this.#members.isRemoved(this.#own.memberId)) this.#departure.removedSelf();
-    this.#roster.follow();
-    this.#storageVersion.follow();
+    if (this.#members.isRemoved(this.#options.memberId)) this.#permanentStop.removedSelf();
+    this.#peerSync.sync();
+    this.#storageVersion.sync();
     this.#roleChanged();
   }
 
   #roleChanged(): void {
-    if (this.#own.readReplica && !this.isReadReplica)
+    if (this.#options.readReplica && !this.isReadReplica)
       this.#log.warn('--replica has no effect, because this member is a voter', this.#ids());
     this.#onRole(this.isLearner);
   }
 
   /** Called after a membership change. `before` is the member's previous entry in the store. */
   changed({ type, nodeId }: ConfChange, before: Member | undefined): void {
-    this.#roster.follow();
-    if (nodeId === this.#own.memberId) this.#roleChanged();
+    this.#peerSync.sync();
+    if (nodeId === this.#options.memberId) this.#roleChanged();
     const now = this.#members.member(nodeId);
     if (type === confChangeType.removeNode) {
       this.#logMember('removed member', 'removed-remote-peer', before);
-      if (nodeId === this.#own.memberId) this.#departure.removedSelf();
+      if (nodeId === this.#options.memberId) this.#permanentStop.removedSelf();
     } else if (before === undefined) this.#logMember('added member', 'added-peer', now);
     else if (type === confChangeType.updateNode) this.#logMember('updated member', 'updated-remote-peer', now);
     else this.#log.info('promote member', { ...this.#ids(), 'promoted-member-id': idToHex(nodeId) });
   }
 
-  refused(error: string): void {
+  rejected(error: string): void {
     this.#log.error('Validation on configuration change failed', { shouldApplyV3: true, error });
   }
 
   versionSet(before: string | undefined): void {
     const { version } = this.#members;
     if (version === undefined) return;
-    const shown = { 'cluster-version': shortVersion(version) };
-    if (before === undefined) this.#log.info('set initial cluster version', { ...this.#ids(), ...shown });
+    const fields = { 'cluster-version': shortVersion(version) };
+    if (before === undefined) this.#log.info('set initial cluster version', { ...this.#ids(), ...fields });
     else {
       const change = { from: shortVersion(before), to: shortVersion(version) };
       this.#log.info('updated cluster version', { ...this.#ids(), ...change });
     }
-    this.#refuseLowerServer(version);
-    this.#log.info('enabled capabilities for version', shown);
-    this.#storageVersion.follow();
+    this.#rejectOlderServer(version);
+    this.#log.info('enabled capabilities for version', fields);
+    this.#storageVersion.sync();
   }
 
   /** Entries of a newer version may have a meaning that this version does not know, so applying them is not safe. */
-  #refuseLowerServer(version: string): void {
+  #rejectOlderServer(version: string): void {
     const [own, cluster] = [parseVersion(apiVersion), parseVersion(version)];
     check(own !== undefined && cluster !== undefined, 'cluster versions are checked before they are proposed');
     if (compareVersions(minorOf(own as Version), cluster as Version) >= 0) return;
@@ -139,7 +139,7 @@ export class ClusterEvents {
   }
 
   #ids() {
-    const { clusterId, memberId } = this.#own;
+    const { clusterId, memberId } = this.#options;
     return { 'cluster-id': idToHex(clusterId), 'local-member-id': idToHex(memberId) };
   }
 }

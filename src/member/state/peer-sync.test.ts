@@ -18,28 +18,28 @@ const member = (n: bigint, url: string) => ({
 });
 
 test('members are added, updated and removed', () => {
-  const told: string[] = [];
+  const calls: string[] = [];
   const store = new MembershipStore(1);
   const roster = new PeerSync(1n as MemberId, store, {
     ...noPeers,
-    add: (id, urls) => told.push(`add ${id} ${urls}`),
-    update: (id, urls) => told.push(`update ${id} ${urls}`),
-    remove: (id) => told.push(`remove ${id}`),
+    add: (id, urls) => calls.push(`add ${id} ${urls}`),
+    update: (id, urls) => calls.push(`update ${id} ${urls}`),
+    remove: (id) => calls.push(`remove ${id}`),
   });
   const change = (type: ConfChangeType, n: bigint, url = '') => {
     const context = type === removeNode ? undefined : encodeContext({ member: member(n, url), isPromote: false });
     store.apply({ id: 1n, type, nodeId: n as MemberId, context });
-    roster.follow();
-    return told.splice(0);
+    roster.sync();
+    return calls.splice(0);
   };
-  roster.introduce([member(1n, 'own'), member(2n, 'b'), member(3n, 'c')]);
-  deepEqual(told.splice(0), ['add 2 b', 'add 3 c']);
+  roster.addPeers([member(1n, 'own'), member(2n, 'b'), member(3n, 'c')]);
+  deepEqual(calls.splice(0), ['add 2 b', 'add 3 c']);
   deepEqual(change(addNode, 1n, 'own'), []);
   deepEqual(change(addNode, 2n, 'b'), []);
   deepEqual(change(updateNode, 2n, 'b2'), ['update 2 b2']);
   deepEqual(change(addNode, 4n, 'd'), ['add 4 d']);
   deepEqual(change(removeNode, 2n), ['remove 2']);
   deepEqual(change(removeNode, 1n), []);
-  roster.introduce([member(2n, 'b')]);
-  deepEqual(told, []);
+  roster.addPeers([member(2n, 'b')]);
+  deepEqual(calls, []);
 });

@@ -14,7 +14,7 @@ export class PeerSync {
   readonly #store: MembershipStore;
   readonly #peers: Peers;
   /** The URLs that `World.peers` has for each peer. */
-  readonly #announced = new Map<MemberId, string>();
+  readonly #knownUrls = new Map<MemberId, string>();
   readonly #removed = new Set<MemberId>();
 
   constructor(own: MemberId, store: MembershipStore, peers: Peers) {
@@ -24,8 +24,8 @@ export class PeerSync {
   }
 
   /** Adds members that are known from elsewhere, before the store contains them. */
-  introduce(members: readonly Member[]): void {
-    for (const member of members) this.#announce(member);
+  addPeers(members: readonly Member[]): void {
+    for (const member of members) this.#upsert(member);
   }
 
   /**
@@ -33,22 +33,22 @@ export class PeerSync {
    * removed. If the store does not contain it at all, it may have been added after the snapshot, and it would stop for
    * good if this member rejected it.
    */
-  follow(): void {
-    for (const member of this.#store.list()) this.#announce(member);
+  sync(): void {
+    for (const member of this.#store.list()) this.#upsert(member);
     for (const id of this.#store.removed) {
       if (id === this.#own || this.#removed.has(id)) continue;
       this.#removed.add(id);
-      this.#announced.delete(id);
+      this.#knownUrls.delete(id);
       this.#peers.remove(id);
     }
   }
 
-  #announce({ id, peerUrls }: Member): void {
+  #upsert({ id, peerUrls }: Member): void {
     if (id === this.#own || this.#removed.has(id)) return;
     const urls = peerUrls.join();
-    const before = this.#announced.get(id);
+    const before = this.#knownUrls.get(id);
     if (before === urls) return;
-    this.#announced.set(id, urls);
+    this.#knownUrls.set(id, urls);
     if (before === undefined) this.#peers.add(id, peerUrls);
     else this.#peers.update(id, peerUrls);
   }

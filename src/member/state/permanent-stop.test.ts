@@ -13,7 +13,7 @@ function logOf(isInOwnLog: boolean): string {
     () => 0,
     (id) => `m${id}`,
   );
-  stop.whenLeaving((refusal) => stops.push(refusal));
+  stop.onStop((error) => stops.push(error));
   if (isInOwnLog) stop.removedSelf();
   stop.removedByPeer(10n as MemberId);
   deepEqual(stops, [undefined]);

@@ -33,9 +33,9 @@ export class PermanentStop {
   readonly #log: Logger;
   readonly #nowMs: () => number;
   readonly #nameOf: (id: MemberId) => string | undefined;
-  #leaveAtMs = Number.POSITIVE_INFINITY;
-  #left = false;
-  readonly #onLeave: ((refusal?: Unservable) => void)[] = [];
+  #stopAtMs = Number.POSITIVE_INFINITY;
+  #isStopped = false;
+  readonly #listeners: ((error?: Unservable) => void)[] = [];
 
   constructor(log: Logger, nowMs: () => number, nameOf: (id: MemberId) => string | undefined) {
     this.#log = log;
@@ -47,38 +47,38 @@ export class PermanentStop {
    * Registers a callback that runs once, when the member must stop. If there is a refusal, no request is answered after
    * it.
    */
-  whenLeaving(listener: (refusal?: Unservable) => void): void {
-    this.#onLeave.push(listener);
+  onStop(listener: (error?: Unservable) => void): void {
+    this.#listeners.push(listener);
   }
 
   /** This member has applied its own removal. */
   removedSelf(): void {
-    this.#leaveAtMs = Math.min(this.#leaveAtMs, this.#nowMs() + lingerMs);
+    this.#stopAtMs = Math.min(this.#stopAtMs, this.#nowMs() + lingerMs);
   }
 
   /** A peer answered that this member was removed. */
   removedByPeer(peer: MemberId): void {
-    const isInOwnLog = Number.isFinite(this.#leaveAtMs);
-    this.#leave(isInOwnLog ? undefined : peer);
+    const isInOwnLog = Number.isFinite(this.#stopAtMs);
+    this.#stopRemoved(isInOwnLog ? undefined : peer);
   }
 
   /** This server version must not serve the member's data. */
-  refuse(refusal: Unservable): void {
-    if (this.#left) return;
-    this.#left = true;
-    for (const listener of this.#onLeave) listener(refusal);
+  stopUnservable(error: Unservable): void {
+    if (this.#isStopped) return;
+    this.#isStopped = true;
+    for (const listener of this.#listeners) listener(error);
   }
 
   tick(nowMs: number): void {
-    if (nowMs >= this.#leaveAtMs) this.#leave();
+    if (nowMs >= this.#stopAtMs) this.#stopRemoved();
   }
 
-  #leave(reporter?: MemberId): void {
-    if (this.#left) return;
-    this.#left = true;
+  #stopRemoved(reporter?: MemberId): void {
+    if (this.#isStopped) return;
+    this.#isStopped = true;
     this.#log.warn('server error', { error: 'the member has been permanently removed from the cluster' });
     if (reporter === undefined) this.#log.warn('data-dir used by this member must be removed');
     else warnOfReportedRemoval(this.#log, reporter, this.#nameOf(reporter));
-    for (const listener of this.#onLeave) listener();
+    for (const listener of this.#listeners) listener();
   }
 }

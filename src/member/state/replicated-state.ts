@@ -5,7 +5,7 @@
 
 import { AlarmStore } from '../../apply/alarm-store.js';
 import { KvApplier } from '../../apply/kv-applier.js';
-import { answerBytesMax } from '../../apply/outcome.js';
+import { responseBytesMax } from '../../apply/outcome.js';
 import { StateMachine } from '../../apply/state-machine.js';
 import type { Guard } from '../../auth/guard.js';
 import { AuthStore } from '../../auth/store.js';
@@ -17,7 +17,7 @@ import type { Logger } from '../../base/logger.js';
 import { Unservable } from '../../base/unservable.js';
 import { withBudget } from '../../base/work.js';
 import { MembershipStore } from '../../cluster/store.js';
-import { membershipTexts } from '../../cluster/texts.js';
+import { membershipErrors } from '../../cluster/texts.js';
 import { LeaseStore, ttlSecondsMin } from '../../lease/store.js';
 import { appliedKey, readRecordedNumber } from '../../mvcc/buckets.js';
 import { PagedKeyIndex, type PagedKeyIndexOptions } from '../../mvcc/index/paged-key-index.js';
@@ -34,7 +34,7 @@ import { memoryPlanOf } from '../config/memory-plan.js';
 import type { MemberOptions } from '../config/options.js';
 import { loadMembers } from '../records/recorded-members.js';
 
-export interface ReplicatedStateParts {
+export interface ReplicatedStateDeps {
   readonly values: ValueStore;
   readonly log: Logger;
   readonly counters: Counters;
@@ -63,15 +63,15 @@ export class ReplicatedState {
   readonly #options: MemberOptions;
   readonly #indexOptions: PagedKeyIndexOptions | undefined;
 
-  constructor(options: MemberOptions, parts: ReplicatedStateParts) {
-    const { values, log, counters, index, tokens } = parts;
+  constructor(options: MemberOptions, deps: ReplicatedStateDeps) {
+    const { values, log, counters, index, tokens } = deps;
     const budget = memoryPlanOf(options);
     this.budget = budget;
     this.log = log;
     this.auth = new AuthStore(values, tokens);
     this.tokens = tokens;
     const { usersByCertificate } = options;
-    this.guard = parts.guard ?? new UserGuard({ store: this.auth, tokens, usersByCertificate });
+    this.guard = deps.guard ?? new UserGuard({ store: this.auth, tokens, usersByCertificate });
     this.#options = options;
     this.#indexOptions = index;
     const { electionMs, heartbeatMs, learnersMax } = options;
@@ -79,7 +79,7 @@ export class ReplicatedState {
     if (options.plainIndex)
       log.warn('keys are found through the plain index, as --plain-index says: large reads are slow');
     // The operator may have chosen the plain index to avoid a crash that the saved one causes.
-    const savedIndex = options.plainIndex ? undefined : parts.loadIndex?.();
+    const savedIndex = options.plainIndex ? undefined : deps.loadIndex?.();
     const indexed = savedIndex?.revision;
     this.store = new Store(
       { index: savedIndex?.index ?? this.newIndex(), values, leases: this.leases, counters: counters.mvcc, log },
@@ -87,17 +87,17 @@ export class ReplicatedState {
     );
     this.leases.load(Number.POSITIVE_INFINITY);
     const loading = withBudget(4000, (slice) => loadStore(this.store, slice, indexed));
-    while (!loading.next().done) refuseTooLarge(this.store.index, budget);
+    while (!loading.next().done) rejectTooLarge(this.store.index, budget);
     countLeases(this.leases, counters.lease);
     this.members = new MembershipStore(learnersMax);
     loadMembers(values, this.members);
-    refuseTooManyLearners(this.members, learnersMax);
+    rejectTooManyLearners(this.members, learnersMax);
     this.alarms = new AlarmStore(values);
     this.v2 = new V2Store(values);
     while (!this.loadV2(Number.POSITIVE_INFINITY));
     // The records of the store exist as long as the lease that says so.
     openWithLease(this.leases, this.v2);
-    this.kv = new KvApplier(this.store, options.quotaBytes, answerBytesMax, options.sliceCost, budget);
+    this.kv = new KvApplier(this.store, options.quotaBytes, responseBytesMax, options.sliceCost, budget);
     this.machine = new StateMachine({ ...this, persistCheckpoints: options.leaseCheckpointPersist });
   }
 
@@ -114,7 +114,7 @@ export class ReplicatedState {
 }
 
 /** The limit was lowered, or the data came from a larger member. The kernel would kill this one without a word. */
-function refuseTooLarge(index: KeyIndex, { indexBytes, limitBytes }: MemoryPlan): void {
+function rejectTooLarge(index: KeyIndex, { indexBytes, limitBytes }: MemoryPlan): void {
   if (!(index instanceof PagedKeyIndex) || index.usedBytes <= indexBytes) return;
   throw new Unservable(
     `the keys and revisions do not fit in the memory limit of ${printBytes(limitBytes)}`,
@@ -123,13 +123,13 @@ function refuseTooLarge(index: KeyIndex, { indexBytes, limitBytes }: MemoryPlan)
 }
 
 /** `--max-learners` also applies to the learners that the cluster already has. */
-function refuseTooManyLearners(members: MembershipStore, max: number): void {
+function rejectTooManyLearners(members: MembershipStore, max: number): void {
   if (members.list().filter(({ isLearner }) => isLearner).length <= max) return;
-  throw new Error(membershipTexts.tooManyLearners);
+  throw new Error(membershipErrors.tooManyLearners);
 }
 
 function openWithLease(leases: LeaseStore, store: V2Store): void {
-  leases.follow({
+  leases.addListener({
     granted(slot) {
       if (leases.idOf(slot) === storeLease) store.open();
     },
@@ -142,7 +142,7 @@ function openWithLease(leases: LeaseStore, store: V2Store): void {
 
 /** Follows the store only after it is loaded, because the metrics count only leases that are granted from now on. */
 function countLeases(store: LeaseStore, counters: LeaseCounters): void {
-  store.follow({
+  store.addListener({
     granted(slot) {
       counters.granted++;
       counters.ttlSeconds.observe(store.ttlSecondsOf(slot));

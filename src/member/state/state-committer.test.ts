@@ -76,7 +76,7 @@ function stage(
     log: silentLogger,
     marshalSeconds: new Histogram([1]),
     memberId: 1n as MemberId,
-    neededAfter: (asked) => (asked === readers ? neededAfter : Number.POSITIVE_INFINITY),
+    neededAfter: (kind) => (kind === readers ? neededAfter : Number.POSITIVE_INFINITY),
     raftApplied: () => state.applied,
   });
   const apply = (index: number) => {
@@ -193,13 +193,13 @@ test('a shutdown completes even if a received snapshot waits for the same commit
   for (const endsFirst of [true, false]) {
     const { values, committer, apply } = stage([1n, 2n], Number.POSITIVE_INFINITY, (done) => done());
     for (let index = 1; index <= 70; index++) apply(index);
-    const told: string[] = [];
-    if (endsFirst) committer.finish(() => told.push('ended'));
-    committer.pause(() => told.push('rested'));
-    if (!endsFirst) committer.finish(() => told.push('ended'));
-    deepEqual(told, []);
+    const results: string[] = [];
+    if (endsFirst) committer.finish(() => results.push('ended'));
+    committer.pause(() => results.push('rested'));
+    if (!endsFirst) committer.finish(() => results.push('ended'));
+    deepEqual(results, []);
     values.finishCommits();
-    deepEqual(told.sort(), ['ended', 'rested']);
+    deepEqual(results.sort(), ['ended', 'rested']);
   }
 });
 

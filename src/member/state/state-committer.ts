@@ -26,8 +26,8 @@ type CommitLimits = Pick<
 >;
 
 /** The memory for a reachable follower that is still catching up, as a multiple of `logBytesMax`. */
-const awaitedFactor = { withFiles: 2, withoutFiles: 16 };
-const awaitedEntriesMax = 1_000_000;
+const catchUpFactor = { withFiles: 2, withoutFiles: 16 };
+const laggingEntriesMax = 1_000_000;
 /** About as much as `--max-wals` keeps on disk anyway. */
 const onDiskBytesMax = 256 << 20;
 
@@ -60,7 +60,7 @@ export interface CommittedState {
 /** Followers are waited for. Read replicas are served only from as much of the log as is kept on disk anyway. */
 export type LogReaders = 'followers' | 'replicas';
 
-export interface StateCommitterParts {
+export interface StateCommitterDeps {
   readonly world: World;
   readonly state: CommittedState;
   readonly storage: MemoryStorage;
@@ -84,7 +84,7 @@ export interface StateCommitterParts {
 
 export class StateCommitter {
   readonly #limits: CommitLimits;
-  readonly #parts: StateCommitterParts;
+  readonly #deps: StateCommitterDeps;
   readonly #world: World;
   readonly #state: CommittedState;
   readonly #storage: MemoryStorage;
@@ -105,9 +105,9 @@ export class StateCommitter {
    * one snapshot is taken at a time. Two could be recorded in the wrong order, and the log would then be read from the
    * older one, although the entries after it are gone.
    */
-  #taking = false;
+  #isSnapshotting = false;
   /** True while a `.snap` file is being written. */
-  #saving = false;
+  #isSaving = false;
   /** Callbacks of `finish` and `pause`, which wait for the work in progress. */
   #afterWork: (() => void)[] = [];
   /**
@@ -126,18 +126,18 @@ export class StateCommitter {
   #snapshotIndex: number;
   #isLogIncomplete: boolean;
 
-  constructor(limits: CommitLimits, parts: StateCommitterParts) {
+  constructor(limits: CommitLimits, deps: StateCommitterDeps) {
     this.#limits = limits;
     this.#bytesMax = limits.logBytesMax;
-    this.#parts = parts;
-    this.#world = parts.world;
-    this.#state = parts.state;
-    this.#storage = parts.storage;
-    this.#retained = parts.retained;
-    this.#snapshotIndex = parts.snapshotIndex;
-    this.#isLogIncomplete = parts.isLogIncomplete === true;
-    this.#recorded = this.#durable = parts.state.applied;
-    this.#recordedChanges = parts.state.changes;
+    this.#deps = deps;
+    this.#world = deps.world;
+    this.#state = deps.state;
+    this.#storage = deps.storage;
+    this.#retained = deps.retained;
+    this.#snapshotIndex = deps.snapshotIndex;
+    this.#isLogIncomplete = deps.isLogIncomplete === true;
+    this.#recorded = this.#durable = deps.state.applied;
+    this.#recordedChanges = deps.state.changes;
   }
 
   /** Entries up to this index are durable in the value store. */
@@ -170,7 +170,7 @@ export class StateCommitter {
     return (
       this.#state.applied - this.#recorded >= commitEntries ||
       (this.#retained.hasFiles && this.#unrecordedBytes > inMemoryShare * logBytesMax) ||
-      this.#holdsTooMuch
+      this.#exceedsMemory
     );
   }
 
@@ -178,7 +178,7 @@ export class StateCommitter {
     return this.committingSinceMs < Number.POSITIVE_INFINITY;
   }
 
-  get #holdsTooMuch(): boolean {
+  get #exceedsMemory(): boolean {
     return this.#storage.dataBytes + this.#movedBytes > this.#bytesMax;
   }
 
@@ -189,8 +189,8 @@ export class StateCommitter {
 
   tick(nowMs: number): void {
     // A snapshot that came due while another was being taken must not wait for the next write.
-    const isOwed = this.#lacksSnapshot || this.#durable - this.#snapshotIndex >= this.#limits.snapshotCount;
-    if (isOwed && this.#committed !== undefined && !this.#paused) this.#snapshot(this.#committed);
+    const isOverdue = this.#lacksSnapshot || this.#durable - this.#snapshotIndex >= this.#limits.snapshotCount;
+    if (isOverdue && this.#committed !== undefined && !this.#paused) this.#snapshot(this.#committed);
     if (nowMs < this.#commitAtMs && !this.#isDue && this.#world.values.space?.wantsSnapshot !== true) return;
     this.#commitAtMs = nowMs + this.#limits.commitIntervalMs;
     this.commit();
@@ -211,8 +211,8 @@ export class StateCommitter {
     this.#waitsForEntry = this.#state.isPartlyApplied;
     if (this.#committing || this.#paused || this.#waitsForEntry) return;
     if (this.#state.changes === this.#recordedChanges) return done();
-    const beganMs = this.#world.nowMs();
-    this.committingSinceMs = beganMs;
+    const startedMs = this.#world.nowMs();
+    this.committingSinceMs = startedMs;
     const position = {
       index: this.#state.applied,
       term: this.#state.appliedTerm,
@@ -223,11 +223,11 @@ export class StateCommitter {
     this.#recordedChanges = this.#state.changes;
     this.#state.record();
     this.#world.values.commit(() => {
-      const tookMs = this.#world.nowMs() - beganMs;
-      this.#parts.commitSeconds.observe(tookMs / 1000);
+      const tookMs = this.#world.nowMs() - startedMs;
+      this.#deps.commitSeconds.observe(tookMs / 1000);
       this.#commitAtMs = Math.max(
         this.#commitAtMs,
-        beganMs + Math.min(intervalMsMax, tookMs / this.#limits.commitShareMax),
+        startedMs + Math.min(intervalMsMax, tookMs / this.#limits.commitShareMax),
       );
       this.committingSinceMs = Number.POSITIVE_INFINITY;
       this.#durable = position.index;
@@ -255,17 +255,17 @@ export class StateCommitter {
    * that is being replaced is not committed.
    */
   finish(done: () => void): void {
-    if (this.#committing || this.#saving) this.#afterWork.push(() => this.finish(done));
+    if (this.#committing || this.#isSaving) this.#afterWork.push(() => this.finish(done));
     else if (this.#paused || this.#state.changes === this.#recordedChanges) done();
     // The commit may begin a snapshot file.
     else this.commit(() => this.finish(done));
   }
 
-  /** Stops committing, because the state will be replaced. Calls `rested` once no commit is in progress. */
-  pause(rested: () => void): void {
+  /** Stops committing, because the state will be replaced. Calls `onIdle` once no commit is in progress. */
+  pause(onIdle: () => void): void {
     this.#paused = true;
-    if (this.#committing) this.#afterWork.push(rested);
-    else rested();
+    if (this.#committing) this.#afterWork.push(onIdle);
+    else onIdle();
   }
 
   /** Continues after the state was replaced with the snapshot at `index`, which is durable and recorded in the log. */
@@ -292,20 +292,20 @@ export class StateCommitter {
 
   #snapshot(position: AppliedPosition): void {
     const { snapshotCount } = this.#limits;
-    if (this.#taking || position.index === this.#snapshotIndex) return;
+    if (this.#isSnapshotting || position.index === this.#snapshotIndex) return;
     // An older etcd applies the log again from the last snapshot, and panics at an entry that sets a later version.
     const { versionLoweredAt = 0 } = this.#state;
     const isDowngraded = this.#snapshotIndex < versionLoweredAt && versionLoweredAt <= position.index;
     const isForced =
-      this.#holdsTooMuch ||
+      this.#exceedsMemory ||
       this.#lacksSnapshot ||
       isDowngraded ||
       this.#isLogIncomplete ||
       this.#world.values.space?.wantsSnapshot === true;
     if (position.index - this.#snapshotIndex < snapshotCount && !isForced) return;
     const before = this.#snapshotIndex;
-    this.#parts.log.info('triggering snapshot', {
-      'local-member-id': idToHex(this.#parts.memberId),
+    this.#deps.log.info('triggering snapshot', {
+      'local-member-id': idToHex(this.#deps.memberId),
       'local-member-applied-index': position.index,
       'local-member-snapshot-index': before,
       'local-member-snapshot-count': snapshotCount,
@@ -313,18 +313,18 @@ export class StateCommitter {
       'snapshot-forced': position.index - before < snapshotCount,
     });
     this.#snapshotIndex = position.index;
-    this.#taking = true;
+    this.#isSnapshotting = true;
     this.#isLogIncomplete = false;
-    const beganMs = this.#world.nowMs();
+    const startedMs = this.#world.nowMs();
     const snapshot: Snapshot = { data: this.#state.image(), metadata: position };
-    this.#parts.marshalSeconds.observe((this.#world.nowMs() - beganMs) / 1000);
+    this.#deps.marshalSeconds.observe((this.#world.nowMs() - startedMs) / 1000);
     const storage = this.#storage;
     storage.createSnapshot(position.index, position.confState, snapshot.data);
-    this.#saving = true;
+    this.#isSaving = true;
     const saved = () => {
-      this.#saving = false;
-      this.#parts.persistSnapshot(snapshot, () => {
-        this.#taking = false;
+      this.#isSaving = false;
+      this.#deps.persistSnapshot(snapshot, () => {
+        this.#isSnapshotting = false;
         // The log is released one snapshot late, so that a start has two snapshots to choose from.
         const first = this.#retained.firstIndex();
         this.#release(first < storage.firstIndex() ? Math.min(before, first - 1) : before);
@@ -333,8 +333,8 @@ export class StateCommitter {
     };
     // Without the file, the log on disk is not released. The next snapshot makes up for that.
     const failed = () => {
-      this.#saving = false;
-      this.#taking = false;
+      this.#isSaving = false;
+      this.#isSnapshotting = false;
       this.#workEnded();
     };
     this.#world.saveSnapshot(snapshot, saved, failed);
@@ -351,8 +351,8 @@ export class StateCommitter {
       this.#retained.moveToDisk(
         Math.min(
           index,
-          this.#parts.raftApplied(),
-          this.#parts.neededAfter('followers'),
+          this.#deps.raftApplied(),
+          this.#deps.neededAfter('followers'),
           storage.indexBefore(newestBytes),
         ),
       );
@@ -363,26 +363,29 @@ export class StateCommitter {
   #compactLog({ index, confState }: AppliedPosition): void {
     const { catchUpEntries, logBytesMax } = this.#limits;
     const storage = this.#storage;
-    const needed = Math.min(index, this.#parts.neededAfter('followers'));
-    const wanted = hasFollowers(confState) ? Math.min(needed, index - catchUpEntries) : index;
+    const needed = Math.min(index, this.#deps.neededAfter('followers'));
+    const dropUpTo = hasFollowers(confState) ? Math.min(needed, index - catchUpEntries) : index;
     // More is kept for a known follower that is catching up than for an unknown one, because a snapshot costs more than
     // memory.
-    const isAwaited = needed < index;
+    const hasLagging = needed < index;
     const { values } = this.#world;
-    const factor = this.#retained.hasFiles ? awaitedFactor.withFiles : awaitedFactor.withoutFiles;
-    const bytesMax = logBytesMax * (isAwaited ? factor : 1 / 2);
-    const tooOld = isAwaited ? index - awaitedEntriesMax : 0;
+    const factor = this.#retained.hasFiles ? catchUpFactor.withFiles : catchUpFactor.withoutFiles;
+    const bytesMax = logBytesMax * (hasLagging ? factor : 1 / 2);
+    const tooOld = hasLagging ? index - laggingEntriesMax : 0;
     const keepFrom = Math.min(
       index,
-      this.#parts.raftApplied(),
-      Math.max(wanted, tooOld, storage.indexBefore(bytesMax)),
+      this.#deps.raftApplied(),
+      Math.max(dropUpTo, tooOld, storage.indexBefore(bytesMax)),
     );
     this.#retained.moveToDisk(keepFrom);
     // A follower that can catch up at all misses less than the size of the database while it receives a snapshot.
-    const diskBytesMax = Math.max(onDiskBytesMax, isAwaited ? 2 * values.sizeBytes() : 0);
+    const diskBytesMax = Math.max(onDiskBytesMax, hasLagging ? 2 * values.sizeBytes() : 0);
     // A voter is nearly always awaited for its last few entries, which must not extend what is kept for replicas.
-    const forReplicas = Math.max(this.#parts.neededAfter('replicas'), this.#retained.indexBefore(onDiskBytesMax));
-    this.#retained.compact(values.space?.wantsSnapshot === true ? index : Math.min(wanted, forReplicas), diskBytesMax);
+    const forReplicas = Math.max(this.#deps.neededAfter('replicas'), this.#retained.indexBefore(onDiskBytesMax));
+    this.#retained.compact(
+      values.space?.wantsSnapshot === true ? index : Math.min(dropUpTo, forReplicas),
+      diskBytesMax,
+    );
     this.#movedBytes = 0;
     this.#bytesMax = Math.max(logBytesMax, storage.dataBytes + logBytesMax / 2);
   }

@@ -1,7 +1,7 @@
 import { memberMarker, storeLease } from '../../v2/marker-leases.js';
 import type { ReplicatedState } from './replicated-state.js';
 
-export interface StateFigures {
+export interface StateStats {
   readonly revision: number;
   readonly compactedRevision: number;
   readonly authRevision: number;
@@ -19,7 +19,7 @@ type SummarizedState = Pick<ReplicatedState, 'store' | 'auth' | 'leases' | 'memb
 
 export class StateSummary {
   readonly #state: SummarizedState;
-  #beforeInstall: StateFigures | undefined;
+  #beforeInstall: StateStats | undefined;
 
   constructor(state: SummarizedState) {
     this.#state = state;
@@ -30,7 +30,7 @@ export class StateSummary {
     return this.#beforeInstall?.revision ?? this.#state.store.revision;
   }
 
-  get figures(): StateFigures {
+  get stats(): StateStats {
     if (this.#beforeInstall !== undefined) return this.#beforeInstall;
     const { store, auth, leases, members, v2 } = this.#state;
     const internal = [storeLease, ...members.list().map(({ id }) => memberMarker(id))];
@@ -48,7 +48,7 @@ export class StateSummary {
   }
 
   freeze(): void {
-    this.#beforeInstall = this.figures;
+    this.#beforeInstall = this.stats;
   }
 
   unfreeze(): void {

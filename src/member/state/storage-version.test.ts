@@ -18,6 +18,6 @@ test('the storage version changes only once the records have been replaced', () 
   values.deleteRecord(buckets.meta, storageVersionKey);
   equal(version.current, '3.6.0');
   values.setRecord(buckets.meta, storageVersionKey, utf8('3.7.0'));
-  version.follow();
+  version.sync();
   equal(version.current, '3.7.0');
 });

@@ -14,20 +14,20 @@ import type { ValueStore } from '../../mvcc/value-store.js';
 import type { MemberOptions } from '../config/options.js';
 
 export class StorageVersion {
-  readonly #own: MemberOptions;
+  readonly #options: MemberOptions;
   readonly #values: ValueStore;
   readonly #members: MembershipStore;
   readonly #log: Logger;
   #current: string | undefined;
 
   constructor(
-    own: MemberOptions,
-    parts: { readonly values: ValueStore; readonly members: MembershipStore; readonly log: Logger },
+    options: MemberOptions,
+    deps: { readonly values: ValueStore; readonly members: MembershipStore; readonly log: Logger },
   ) {
-    this.#own = own;
-    this.#values = parts.values;
-    this.#members = parts.members;
-    this.#log = parts.log;
+    this.#options = options;
+    this.#values = deps.values;
+    this.#members = deps.members;
+    this.#log = deps.log;
     this.#load();
   }
 
@@ -40,7 +40,7 @@ export class StorageVersion {
   }
 
   /** Called when the cluster's version has been set, or when the records have been replaced. */
-  follow(): void {
+  sync(): void {
     this.#load();
     this.#update();
     this.#load();
@@ -63,7 +63,7 @@ export class StorageVersion {
     if (current !== undefined && shortVersion(current) === shortVersion(version)) return;
     this.#values.setRecord(buckets.meta, storageVersionKey, utf8(version));
     this.#log.info('updated storage version', {
-      'local-member-id': idToHex(this.#own.memberId),
+      'local-member-id': idToHex(this.#options.memberId),
       'new-storage-version': version,
     });
     if (!downgrade.enabled) return;

@@ -22,7 +22,7 @@
  * `compaction.test.ts` runs this example.
  *
  * The revisions that a key drops are cut off as one chain, and no read can see them any more. Freeing a long chain may
- * take several slices. `#cut` is the part that is not freed yet.
+ * take several slices. `#garbage` is the part that is not freed yet.
  */
 import type { Bytes } from '../../base/bytes.js';
 import type { DroppedVisitor } from '../key-index.js';
@@ -38,9 +38,9 @@ export class Compaction {
   /** The key from which the current leaf is compacted, and the key that comes after that. */
   #key = new KeyBuffer();
   #nextKey = new KeyBuffer();
-  #cut = noRecord;
+  #garbage = noRecord;
   /** Number of keys and revisions that the current slice may still look at. */
-  #work = 0;
+  #budget = 0;
 
   constructor(tree: PageTree, history: OlderRevisions) {
     this.#tree = tree;
@@ -48,31 +48,31 @@ export class Compaction {
   }
 
   /** The chain that is being freed, or `noRecord`. */
-  get cut(): number {
-    return this.#cut;
+  get garbage(): number {
+    return this.#garbage;
   }
 
   /** Continues with a chain that another index had not freed completely. */
-  adopt(cut: number): void {
-    this.#cut = cut;
+  adopt(garbage: number): void {
+    this.#garbage = garbage;
   }
 
   /** Handles about `maxKeys` keys and dropped revisions. Returns the key to continue from. */
   slice(revision: number, from: Bytes, maxKeys: number, dropped: DroppedVisitor): Bytes | undefined {
-    this.#work = maxKeys;
-    this.#dropCut(dropped);
+    this.#budget = maxKeys;
+    this.#freeGarbage(dropped);
     this.#key.copyFrom(from);
-    while (this.#work > 0) {
+    while (this.#budget > 0) {
       const position = this.#compactLeaf(revision, dropped);
       const { leaf } = this.#tree;
       const next = this.#nextKey;
       const hasNext = position < leaf.count || this.#tree.nextLeafKey(next);
       if (position < leaf.count) leaf.keyInto(position, next);
-      this.#tree.settleHere();
+      this.#tree.rebalanceHere();
       if (hasNext) {
         this.#nextKey = this.#key;
         this.#key = next;
-      } else if (this.#cut === noRecord) return undefined;
+      } else if (this.#garbage === noRecord) return undefined;
     }
     return this.#key.copy();
   }
@@ -82,12 +82,12 @@ export class Compaction {
     const { leaf } = this.#tree;
     this.#tree.locate(this.#key.view());
     let { position } = this.#tree;
-    while (position < leaf.count && this.#work > 0) {
-      this.#work--;
+    while (position < leaf.count && this.#budget > 0) {
+      this.#budget--;
       this.#entry.open(leaf, leaf.entryAt(position));
       if (this.#compactEntry(revision, dropped)) this.#tree.removeAt(position);
       else position++;
-      this.#dropCut(dropped);
+      this.#freeGarbage(dropped);
     }
     return position;
   }
@@ -98,7 +98,7 @@ export class Compaction {
     const { main } = entry;
     if (main <= revision) {
       // The key has not changed since the target, so everything older than its current revision goes.
-      this.#cut = entry.history;
+      this.#garbage = entry.history;
       entry.history = noRecord;
       if (!entry.isDead || main === revision) return false;
       dropped(main, entry.sub, true);
@@ -120,7 +120,7 @@ export class Compaction {
     while (first !== noRecord) {
       const atMilestone = history.isMilestone(first);
       if (history.main(atMilestone ? history.older(first) : first) <= revision) break;
-      newer = atMilestone ? history.seekAndForget(first, revision) : first;
+      newer = atMilestone ? history.seekAndUnlink(first, revision) : first;
       first = history.older(newer);
     }
     if (first === noRecord) return;
@@ -128,21 +128,21 @@ export class Compaction {
     const stays = !history.isTombstone(record) || history.main(record) === revision;
     if (newer === noRecord) this.#entry.history = stays ? record : noRecord;
     else history.setOlder(newer, stays ? record : noRecord);
-    this.#cut = first;
+    this.#garbage = first;
     if (!stays) return;
-    this.#cut = history.older(record);
+    this.#garbage = history.older(record);
     history.setOlder(record, noRecord);
     if (first !== record) history.free(first);
   }
 
-  #dropCut(dropped: DroppedVisitor): void {
+  #freeGarbage(dropped: DroppedVisitor): void {
     const history = this.#history;
-    while (this.#cut !== noRecord && this.#work > 0) {
-      const record = this.#cut;
-      this.#cut = history.older(record);
+    while (this.#garbage !== noRecord && this.#budget > 0) {
+      const record = this.#garbage;
+      this.#garbage = history.older(record);
       if (!history.isMilestone(record)) dropped(history.main(record), history.sub(record), history.isTombstone(record));
       history.free(record);
-      this.#work--;
+      this.#budget--;
     }
   }
 }

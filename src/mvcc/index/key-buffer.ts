@@ -4,10 +4,10 @@
 import type { Bytes } from '../../base/bytes.js';
 
 /** Views of keys up to this length are cached. Longer ones are created on demand. */
-const keptViewsMax = 1024;
+const cachedLengthMax = 1024;
 
 export class KeyBuffer {
-  bytes: Bytes = new Uint8Array(keptViewsMax);
+  bytes: Bytes = new Uint8Array(cachedLengthMax);
   length = 0;
   #views: (Bytes | undefined)[] = [];
 
@@ -31,11 +31,11 @@ export class KeyBuffer {
    * view is cached per length.
    */
   view(): Bytes {
-    if (this.length > keptViewsMax) return this.bytes.subarray(0, this.length);
-    const kept = this.#views[this.length];
-    if (kept !== undefined) return kept;
+    if (this.length > cachedLengthMax) return this.bytes.subarray(0, this.length);
+    const cached = this.#views[this.length];
+    if (cached !== undefined) return cached;
     const view = this.bytes.subarray(0, this.length);
-    if (this.#views.length === 0) this.#views = new Array(keptViewsMax + 1);
+    if (this.#views.length === 0) this.#views = new Array(cachedLengthMax + 1);
     this.#views[this.length] = view;
     return view;
   }

@@ -2,26 +2,26 @@
  * A view of a key's newest revision, as an entry of a leaf stores it.
  *
  *     word 0      main, low
- *     word 1      main, high 21 bits; run, 10 bits; the top bit: dead, which means that this revision is a tombstone
+ *     word 1      main, high 21 bits; sinceMilestone, 10 bits; the top bit: dead (this revision is a tombstone)
  *     word 2      stored bytes
- *     life tail   creation revision, low; its 21 high bits and 11 of the version; version, low; newest older record
+ *     gen. tail   creation revision, low; its 21 high bits and 11 of the version; version, low; newest older record
  *     lease tail  lease
  *     sub tail    sub revision
  *
  * A key that was put once, without a lease, as the first change of its transaction has no tails. A tail is never
- * removed; its numbers are zero when they are not needed. `run` is the number of older revisions since the last
- * milestone of the key's history, or slightly more. A dead entry keeps creation revision and version of the generation
- * that it ended, for reads of the past.
+ * removed; its numbers are zero when they are not needed. `sinceMilestone` is the number of older revisions since the
+ * last milestone of the key's history, or slightly more. A dead entry keeps creation revision and version of the
+ * generation that it ended, for reads of the past.
  */
 
-import { wide } from '../../base/bytes.js';
+import { joinHalves } from '../../base/bytes.js';
 import { type LeaseId, noLease } from '../../base/ids.js';
 import type { KeyState } from '../key-index.js';
 import { noRecord, type OlderRevisions } from './older-revisions.js';
 import {
   deadBit,
+  generationTail,
   leaseTail,
-  lifeTail,
   longTail,
   type SlottedPage,
   subTail,
@@ -31,13 +31,13 @@ import {
 import { highBits, highMask, highWord, joinLease, lowWord, splitLease } from './wide-numbers.js';
 
 const absent = -1;
-const runMask = 0x7fe0_0000;
+const sinceMilestoneMask = 0x7fe0_0000;
 
 export class LeafEntry {
   #words: Uint32Array = new Uint32Array(0);
   #at = 0;
   /** Start of each tail in words, or `absent`. */
-  #life = absent;
+  #generation = absent;
   #lease = absent;
   #sub = absent;
   tails = 0;
@@ -48,31 +48,31 @@ export class LeafEntry {
     this.#words = page.chunk.words;
     this.#at = entry >>> 2;
     this.tails = tails;
-    this.#life = absent;
+    this.#generation = absent;
     this.#lease = absent;
     this.#sub = absent;
     if ((tails & ~longTail) === 0) return;
     const start = page.tailsAt(entry, shape);
     // Tails are stored in the order of their bits.
-    if (tails & lifeTail) this.#life = start + ((tailBytes[tails & (lifeTail - 1)] as number) >>> 2);
+    if (tails & generationTail) this.#generation = start + ((tailBytes[tails & (generationTail - 1)] as number) >>> 2);
     if (tails & leaseTail) this.#lease = start + ((tailBytes[tails & (leaseTail - 1)] as number) >>> 2);
     if (tails & subTail) this.#sub = start + ((tailBytes[tails & (subTail - 1)] as number) >>> 2);
   }
 
   get main(): number {
-    return wide(this.#words[this.#at] as number, (this.#words[this.#at + 1] as number) & highMask);
+    return joinHalves(this.#words[this.#at] as number, (this.#words[this.#at + 1] as number) & highMask);
   }
 
   get isDead(): boolean {
     return (this.#words[this.#at + 1] as number) >= deadBit;
   }
 
-  get run(): number {
-    return ((this.#words[this.#at + 1] as number) & runMask) >>> highBits;
+  get sinceMilestone(): number {
+    return ((this.#words[this.#at + 1] as number) & sinceMilestoneMask) >>> highBits;
   }
 
-  set run(value: number) {
-    this.#words[this.#at + 1] = ((this.#words[this.#at + 1] as number) & ~runMask) | (value << highBits);
+  set sinceMilestone(value: number) {
+    this.#words[this.#at + 1] = ((this.#words[this.#at + 1] as number) & ~sinceMilestoneMask) | (value << highBits);
   }
 
   get storedBytes(): number {
@@ -88,13 +88,19 @@ export class LeafEntry {
   }
 
   get create(): number {
-    if (this.#life === absent) return this.main;
-    return wide(this.#words[this.#life] as number, (this.#words[this.#life + 1] as number) & highMask);
+    if (this.#generation === absent) return this.main;
+    return joinHalves(
+      this.#words[this.#generation] as number,
+      (this.#words[this.#generation + 1] as number) & highMask,
+    );
   }
 
   get version(): number {
-    if (this.#life === absent) return 1;
-    return wide(this.#words[this.#life + 2] as number, (this.#words[this.#life + 1] as number) >>> highBits);
+    if (this.#generation === absent) return 1;
+    return joinHalves(
+      this.#words[this.#generation + 2] as number,
+      (this.#words[this.#generation + 1] as number) >>> highBits,
+    );
   }
 
   get lease(): LeaseId {
@@ -105,27 +111,27 @@ export class LeafEntry {
   }
 
   get history(): number {
-    return this.#life === absent ? noRecord : (this.#words[this.#life + 3] as number);
+    return this.#generation === absent ? noRecord : (this.#words[this.#generation + 3] as number);
   }
 
   set history(record: number) {
-    if (this.#life !== absent) this.#words[this.#life + 3] = record;
+    if (this.#generation !== absent) this.#words[this.#generation + 3] = record;
   }
 
   /** The entry must already have the tails that the values need. */
   setRevision(main: number, sub: number, dead: boolean): void {
     this.#words[this.#at] = lowWord(main);
-    const high = highWord(main) | ((this.#words[this.#at + 1] as number) & runMask);
+    const high = highWord(main) | ((this.#words[this.#at + 1] as number) & sinceMilestoneMask);
     this.#words[this.#at + 1] = dead ? high | deadBit : high;
     if (this.#sub !== absent) this.#words[this.#sub] = sub;
   }
 
-  setLife(create: number, version: number, history: number): void {
-    if (this.#life === absent) return;
-    this.#words[this.#life] = lowWord(create);
-    this.#words[this.#life + 1] = highWord(create) | (highWord(version) << highBits);
-    this.#words[this.#life + 2] = lowWord(version);
-    this.#words[this.#life + 3] = history;
+  setGeneration(create: number, version: number, history: number): void {
+    if (this.#generation === absent) return;
+    this.#words[this.#generation] = lowWord(create);
+    this.#words[this.#generation + 1] = highWord(create) | (highWord(version) << highBits);
+    this.#words[this.#generation + 2] = lowWord(version);
+    this.#words[this.#generation + 3] = history;
   }
 
   setLease(lease: LeaseId): void {

@@ -4,7 +4,7 @@
  *
  *     word   put                   tombstone                              milestone
  *     0      main, low             main, low                              the previous milestone
- *     1      main, high 21 bits    main, high 21 bits, and the top bit    its reach, above 21 bits
+ *     1      main, high 21 bits    main, high 21 bits, and the top bit    its level, above 21 bits
  *     2      sub                   sub                                    a milestone further back
  *     3      older record          older record                           the record that it marks
  *     4      stored bytes          creation revision, low                 as for a tombstone, but for
@@ -25,9 +25,9 @@
  * spans either one earlier milestone, or two that span equally many. A compaction cuts off the end of a history, and
  * clears all links into that part.
  */
-import { type Bytes, wide } from '../../base/bytes.js';
+import { type Bytes, joinHalves } from '../../base/bytes.js';
 import { type LeaseId, noLease } from '../../base/ids.js';
-import type { PoolMarks } from './pages.js';
+import type { PoolState } from './pages.js';
 import { highBits, highMask, highWord, joinLease, lowWord, splitLease } from './wide-numbers.js';
 
 export const recordWords = 7;
@@ -45,7 +45,7 @@ export class OlderRevisions {
   readonly #chunks: Uint32Array[] = [];
   readonly #shift: number;
   readonly #mask: number;
-  #taken = 1;
+  #allocated = 1;
   #freeHead = noRecord;
   #freeCount = 0;
 
@@ -56,11 +56,11 @@ export class OlderRevisions {
 
   /** Number of records in use. */
   get used(): number {
-    return this.#taken - 1 - this.#freeCount;
+    return this.#allocated - 1 - this.#freeCount;
   }
 
   get sizeBytes(): number {
-    return this.#taken * recordWords * 4;
+    return this.#allocated * recordWords * 4;
   }
 
   addPut(main: number, sub: number, older: number, storedBytes: number, lease: LeaseId): number {
@@ -102,23 +102,23 @@ export class OlderRevisions {
    * links to it.
    */
   addMilestone(record: number, create: number, version: number): number {
-    let before = this.older(record);
-    while (before !== noRecord && !this.isMilestone(before)) before = this.older(before);
-    let back = before;
-    let reach = 1;
-    if (before !== noRecord) {
-      const next = this.#back(before);
-      if (next !== noRecord && this.#reach(next) === this.#reach(before)) {
-        back = this.#back(next);
-        reach = this.#reach(before) + 1;
+    let previous = this.older(record);
+    while (previous !== noRecord && !this.isMilestone(previous)) previous = this.older(previous);
+    let skipLink = previous;
+    let level = 1;
+    if (previous !== noRecord) {
+      const next = this.#skipLink(previous);
+      if (next !== noRecord && this.#level(next) === this.#level(previous)) {
+        skipLink = this.#skipLink(next);
+        level = this.#level(previous) + 1;
       }
     }
     const milestone = this.#allocate();
     const words = this.#chunkOf(milestone);
     const at = this.#at(milestone);
-    words[at] = before;
-    words[at + 1] = reach << highBits;
-    words[at + 2] = back;
+    words[at] = previous;
+    words[at + 1] = level << highBits;
+    words[at + 2] = skipLink;
     words[at + 3] = record;
     words[at + 4] = lowWord(create);
     words[at + 5] = highWord(create) | (highWord(version) << highBits);
@@ -127,7 +127,7 @@ export class OlderRevisions {
   }
 
   isMilestone(record: number): boolean {
-    return this.#reach(record) > 0;
+    return this.#level(record) > 0;
   }
 
   /**
@@ -137,9 +137,9 @@ export class OlderRevisions {
   seek(milestone: number, revision: number): number {
     let at = milestone;
     for (;;) {
-      let next = this.#back(at);
+      let next = this.#skipLink(at);
       if (!this.#isNewer(next, revision)) {
-        next = this.#before(at);
+        next = this.#previous(at);
         if (!this.#isNewer(next, revision)) return at;
       }
       at = next;
@@ -151,14 +151,14 @@ export class OlderRevisions {
    * removed. The search passes every milestone with such a link, since the spans of two milestones are either nested or
    * disjoint.
    */
-  seekAndForget(milestone: number, revision: number): number {
+  seekAndUnlink(milestone: number, revision: number): number {
     let at = milestone;
     for (;;) {
-      let next = this.#back(at);
+      let next = this.#skipLink(at);
       if (!this.#isNewer(next, revision)) {
         this.beforeChange?.(at);
         this.#chunkOf(at)[this.#at(at) + 2] = noRecord;
-        next = this.#before(at);
+        next = this.#previous(at);
         if (!this.#isNewer(next, revision)) {
           this.#chunkOf(at)[this.#at(at)] = noRecord;
           return at;
@@ -172,23 +172,23 @@ export class OlderRevisions {
     return milestone !== noRecord && this.main(this.older(milestone)) > revision;
   }
 
-  #before(milestone: number): number {
+  #previous(milestone: number): number {
     return this.#chunkOf(milestone)[this.#at(milestone)] as number;
   }
 
-  #back(milestone: number): number {
+  #skipLink(milestone: number): number {
     return this.#chunkOf(milestone)[this.#at(milestone) + 2] as number;
   }
 
   /** 0 if the record is not a milestone. */
-  #reach(record: number): number {
+  #level(record: number): number {
     return ((this.#chunkOf(record)[this.#at(record) + 1] as number) & ~tombstoneBit) >>> highBits;
   }
 
   main(record: number): number {
     const words = this.#chunkOf(record);
     const at = this.#at(record);
-    return wide(words[at] as number, (words[at + 1] as number) & highMask);
+    return joinHalves(words[at] as number, (words[at + 1] as number) & highMask);
   }
 
   isTombstone(record: number): boolean {
@@ -227,14 +227,14 @@ export class OlderRevisions {
   create(record: number): number {
     const words = this.#chunkOf(record);
     const at = this.#at(record);
-    return wide(words[at + 4] as number, (words[at + 5] as number) & highMask);
+    return joinHalves(words[at + 4] as number, (words[at + 5] as number) & highMask);
   }
 
   /** For a tombstone, the version of the last put before it. For a milestone, the version of the put that it marks. */
   version(record: number): number {
     const words = this.#chunkOf(record);
     const at = this.#at(record);
-    return wide(words[at + 6] as number, (words[at + 5] as number) >>> highBits);
+    return joinHalves(words[at + 6] as number, (words[at + 5] as number) >>> highBits);
   }
 
   free(record: number): void {
@@ -249,17 +249,17 @@ export class OlderRevisions {
   }
 
   /** The state beside the records. */
-  get marks(): PoolMarks {
-    return { taken: this.#taken, freeHead: this.#freeHead, freeCount: this.#freeCount };
+  get poolState(): PoolState {
+    return { allocated: this.#allocated, freeHead: this.#freeHead, freeCount: this.#freeCount };
   }
 
   /** Allocates as many records as another instance had. Their bytes are then written through `bytesOf`. */
-  resize({ taken, freeHead, freeCount }: PoolMarks): void {
-    this.#taken = taken;
+  resize({ allocated, freeHead, freeCount }: PoolState): void {
+    this.#allocated = allocated;
     this.#freeHead = freeHead;
     this.#freeCount = freeCount;
     // Record 0 is never used, so a count of 1 needs no memory yet.
-    while (taken > 1 && this.#chunks.length << this.#shift < taken) this.#addChunk();
+    while (allocated > 1 && this.#chunks.length << this.#shift < allocated) this.#addChunk();
   }
 
   /** The memory of the records [from, to). */
@@ -284,8 +284,8 @@ export class OlderRevisions {
       this.#freeCount--;
       return record;
     }
-    if (this.#taken >>> this.#shift >= this.#chunks.length) this.#addChunk();
-    return this.#taken++;
+    if (this.#allocated >>> this.#shift >= this.#chunks.length) this.#addChunk();
+    return this.#allocated++;
   }
 
   #chunkOf(record: number): Uint32Array {

@@ -38,7 +38,7 @@ class Driven {
   }
 
   /** All live keys, and the number of keys that were alive halfway back. */
-  answers(): unknown[] {
+  results(): unknown[] {
     const rows: unknown[] = [];
     this.index.scan(noBytes, undefined, 0, (key, { main, sub, create, version, lease }) => {
       rows.push([keyText(key), main, sub, create, version, lease]);
@@ -116,7 +116,7 @@ test('agrees with the plain index under ordinary use', () => {
       plain.act(action);
       if (++actions % 1000 !== 0) continue;
       checkIndex(paged.index as PagedKeyIndex);
-      deepEqual(paged.answers(), plain.answers());
+      deepEqual(paged.results(), plain.results());
       if (random.oneIn(3)) paged.index = restarted(paged.index as PagedKeyIndex);
     }
   });

@@ -41,11 +41,11 @@ export class PageTree {
   position = 0;
 
   /** The path to the leaf: the inner page of each level, and the index of the child that was taken. */
-  readonly #trailPages: number[] = [];
-  readonly #trailIndexes: number[] = [];
+  readonly #pathPages: number[] = [];
+  readonly #pathIndexes: number[] = [];
   /** Page and position of the last insertion. They reveal keys that arrive in ascending order. */
-  #runPage = noPage;
-  #runPosition = 0;
+  #lastInsertPage = noPage;
+  #lastInsertPosition = 0;
 
   readonly #node: SlottedPage;
   readonly #other: SlottedPage;
@@ -59,12 +59,12 @@ export class PageTree {
   constructor(chunkPagesLog2?: number) {
     this.pool = new PagePool(chunkPagesLog2);
     this.longKeys = new LongKeys(this.pool);
-    const window = () => new SlottedPage(this.pool, this.longKeys);
-    this.leaf = window();
-    this.#node = window();
-    this.#other = window();
-    this.#parent = window();
-    this.#scratch = window();
+    const newPageView = () => new SlottedPage(this.pool, this.longKeys);
+    this.leaf = newPageView();
+    this.#node = newPageView();
+    this.#other = newPageView();
+    this.#parent = newPageView();
+    this.#scratch = newPageView();
     this.#scratchPage = this.pool.allocate();
     this.#scratch.create(this.#scratchPage, leafKind, noBytes, 0, noPage);
     this.root = this.pool.allocate();
@@ -79,8 +79,8 @@ export class PageTree {
       leaf.open(page);
       const at = leaf.search(key, 1);
       const index = leaf.found ? at : at - 1;
-      this.#trailPages[level] = page;
-      this.#trailIndexes[level] = index;
+      this.#pathPages[level] = page;
+      this.#pathIndexes[level] = index;
       page = leaf.chunk.words[leaf.entryAt(index) >>> 2] as number;
     }
     leaf.open(page);
@@ -94,21 +94,21 @@ export class PageTree {
    */
   insertHere(key: Bytes, tails: number): number {
     const { leaf } = this;
-    while (!leaf.hasRoom(leaf.needFor(key.length, tails))) {
+    while (!leaf.hasSpace(leaf.entryBytesFor(key.length, tails))) {
       this.#split(this.height, key);
       this.locate(key);
     }
-    this.#runPage = leaf.page;
-    this.#runPosition = this.position;
+    this.#lastInsertPage = leaf.page;
+    this.#lastInsertPosition = this.position;
     return leaf.insert(this.position, key, key.length, tails, this.#scratch);
   }
 
   /** Adds zeroed tails to the located entry. Returns its new start. */
   widenHere(key: Bytes, tails: number): number {
     const { leaf } = this;
-    const had = tailsOf(leaf.shapeOf(leaf.entryAt(this.position)));
-    const grown = (tailBytes[had | tails] as number) - (tailBytes[had] as number);
-    while (!leaf.hasRoom(grown)) {
+    const oldTails = tailsOf(leaf.shapeOf(leaf.entryAt(this.position)));
+    const grown = (tailBytes[oldTails | tails] as number) - (tailBytes[oldTails] as number);
+    while (!leaf.hasSpace(grown)) {
       this.#split(this.height, noBytes);
       this.locate(key);
     }
@@ -116,7 +116,7 @@ export class PageTree {
   }
 
   /**
-   * Removes the entry at `position` of the located leaf. The caller calls `settleHere` when it has finished with the
+   * Removes the entry at `position` of the located leaf. The caller calls `rebalanceHere` when it has finished with the
    * leaf.
    */
   removeAt(position: number): void {
@@ -127,16 +127,16 @@ export class PageTree {
    * Merges the located leaf with a neighbour if both fit into one page, and does the same for the levels above. The
    * path is invalid afterwards.
    */
-  settleHere(): void {
-    this.#settle(this.height);
+  rebalanceHere(): void {
+    this.#rebalance(this.height);
   }
 
   /** Adds `delta` to the number of live keys of every subtree on the path. */
   addLive(delta: number): void {
     const node = this.#node;
     for (let level = 0; level < this.height; level++) {
-      node.open(this.#trailPages[level] as number);
-      const word = (node.entryAt(this.#trailIndexes[level] as number) >>> 2) + 1;
+      node.open(this.#pathPages[level] as number);
+      const word = (node.entryAt(this.#pathIndexes[level] as number) >>> 2) + 1;
       node.chunk.words[word] = (node.chunk.words[word] as number) + delta;
     }
   }
@@ -146,10 +146,10 @@ export class PageTree {
     const node = this.#node;
     let rank = 0;
     for (let level = 0; level < this.height; level++) {
-      node.open(this.#trailPages[level] as number);
-      rank += liveChildren(node, this.#trailIndexes[level] as number);
+      node.open(this.#pathPages[level] as number);
+      rank += liveChildren(node, this.#pathIndexes[level] as number);
     }
-    return rank + livingEntries(this.leaf, this.position);
+    return rank + liveEntries(this.leaf, this.position);
   }
 
   /**
@@ -177,9 +177,9 @@ export class PageTree {
   /** The lower bound of the page that the path has at `level`. */
   #lowFence(level: number, into: KeyBuffer): void {
     for (let above = level - 1; above >= 0; above--) {
-      const index = this.#trailIndexes[above] as number;
+      const index = this.#pathIndexes[above] as number;
       if (index === 0) continue;
-      this.#other.open(this.#trailPages[above] as number);
+      this.#other.open(this.#pathPages[above] as number);
       this.#other.keyInto(index, into);
       return;
     }
@@ -188,8 +188,8 @@ export class PageTree {
 
   #highFence(level: number, into: KeyBuffer): void {
     for (let above = level - 1; above >= 0; above--) {
-      const index = (this.#trailIndexes[above] as number) + 1;
-      this.#other.open(this.#trailPages[above] as number);
+      const index = (this.#pathIndexes[above] as number) + 1;
+      this.#other.open(this.#pathPages[above] as number);
       if (index === this.#other.count) continue;
       this.#other.keyInto(index, into);
       return;
@@ -203,22 +203,22 @@ export class PageTree {
    */
   #split(level: number, key: Bytes): void {
     if (level === 0) {
-      this.#raiseRoot();
+      this.#growRoot();
       return;
     }
     const node = this.#node;
     const parent = this.#parent;
-    const page = level === this.height ? this.leaf.page : (this.#trailPages[level] as number);
+    const page = level === this.height ? this.leaf.page : (this.#pathPages[level] as number);
     node.open(page);
     const at = this.#splitPosition(node, level, key);
-    parent.open(this.#trailPages[level - 1] as number);
-    if (!parent.hasRoom(parent.needFor(this.#separator.length, 0))) {
+    parent.open(this.#pathPages[level - 1] as number);
+    if (!parent.hasSpace(parent.entryBytesFor(this.#separator.length, 0))) {
       this.#split(level - 1, noBytes);
       return;
     }
     const right = this.#divide(level, at);
     node.open(page);
-    const index = this.#trailIndexes[level - 1] as number;
+    const index = this.#pathIndexes[level - 1] as number;
     const left = parent.entryAt(index) >>> 2;
     parent.chunk.words[left + 1] = liveKeysOf(node);
     const entry = parent.insert(index + 1, this.#separator.bytes, this.#separator.length, 0, this.#scratch) >>> 2;
@@ -234,14 +234,14 @@ export class PageTree {
   #splitPosition(node: SlottedPage, level: number, key: Bytes): number {
     const { count } = node;
     if (level < this.height) {
-      const rising = this.#trailIndexes[level] === count - 1;
-      const at = rising ? count - 1 : halfOf(node);
+      const isRightmost = this.#pathIndexes[level] === count - 1;
+      const at = isRightmost ? count - 1 : midpointOf(node);
       node.keyInto(at, this.#separator);
       return at;
     }
     const atEnd = key.length > 0 && this.position === count;
-    const run = this.#runPage === node.page && this.#runPosition === count - 1;
-    const at = atEnd && (run || node.next === noPage) ? count : halfOf(node);
+    const isSequential = this.#lastInsertPage === node.page && this.#lastInsertPosition === count - 1;
+    const at = atEnd && (isSequential || node.next === noPage) ? count : midpointOf(node);
     node.keyInto(at - 1, this.#low);
     if (at === count) this.#separator.copyFrom(key);
     else node.keyInto(at, this.#separator);
@@ -255,24 +255,24 @@ export class PageTree {
   #divide(level: number, at: number): number {
     const left = this.#node;
     const right = this.#other;
-    const whole = this.#scratch;
+    const original = this.#scratch;
     const separator = this.#separator;
     this.#lowFence(level, this.#low);
     this.#highFence(level, this.#high);
-    whole.copyOf(left);
+    original.copyOf(left);
     const page = this.pool.allocate();
-    const { kind, next, count } = whole;
+    const { kind, next, count } = original;
     const isLeaf = kind === leafKind;
-    const leftPrefix = whole.prefixLengthFor(sharedPrefix(this.#low, separator), 0, at);
+    const leftPrefix = original.prefixLengthFor(sharedPrefix(this.#low, separator), 0, at);
     left.create(left.page, kind, separator.bytes, leftPrefix, isLeaf ? page : noPage);
-    left.append(whole, 0, at);
-    const rightPrefix = whole.prefixLengthFor(sharedPrefix(separator, this.#high), at, count);
+    left.append(original, 0, at);
+    const rightPrefix = original.prefixLengthFor(sharedPrefix(separator, this.#high), at, count);
     right.create(page, kind, separator.bytes, rightPrefix, next);
-    if (isLeaf) right.append(whole, at, count);
+    if (isLeaf) right.append(original, at, count);
     else {
-      this.#adoptChild(right, noBytes, 0, whole, at);
-      this.#forgetLongKey(whole, at); // It is copied to `separator`, which goes to the parent.
-      right.append(whole, at + 1, count);
+      this.#adoptChild(right, noBytes, 0, original, at);
+      this.#freeLongKey(original, at); // It is copied to `separator`, which goes to the parent.
+      right.append(original, at + 1, count);
     }
     return page;
   }
@@ -286,13 +286,13 @@ export class PageTree {
     to.chunk.words[entry + 1] = source.chunk.words[read + 1] as number;
   }
 
-  #forgetLongKey(page: SlottedPage, position: number): void {
+  #freeLongKey(page: SlottedPage, position: number): void {
     const entry = page.entryAt(position);
     const shape = page.shapeOf(entry);
     if (tailsOf(shape) & longTail) this.longKeys.remove(page.chunk.words[page.tailsAt(entry, shape)] as number);
   }
 
-  #raiseRoot(): void {
+  #growRoot(): void {
     const root = this.#node;
     root.open(this.root);
     const live = liveKeysOf(root);
@@ -305,22 +305,22 @@ export class PageTree {
     this.height++;
   }
 
-  #settle(level: number): void {
+  #rebalance(level: number): void {
     if (level === 0) {
-      this.#lowerRoot();
+      this.#collapseRoot();
       return;
     }
-    this.#node.open(level === this.height ? this.leaf.page : (this.#trailPages[level] as number));
+    this.#node.open(level === this.height ? this.leaf.page : (this.#pathPages[level] as number));
     if (this.#node.usedBytes >= sparseBytes) return;
-    this.#parent.open(this.#trailPages[level - 1] as number);
-    const index = this.#trailIndexes[level - 1] as number;
-    const joined =
-      (index + 1 < this.#parent.count && this.#join(level, index)) || (index > 0 && this.#join(level, index - 1));
-    if (joined) this.#settle(level - 1);
+    this.#parent.open(this.#pathPages[level - 1] as number);
+    const index = this.#pathIndexes[level - 1] as number;
+    const merged =
+      (index + 1 < this.#parent.count && this.#merge(level, index)) || (index > 0 && this.#merge(level, index - 1));
+    if (merged) this.#rebalance(level - 1);
   }
 
   /** Replaces a root that has only one child by that child. */
-  #lowerRoot(): void {
+  #collapseRoot(): void {
     const root = this.#node;
     for (root.open(this.root); this.height > 0 && root.count === 1; root.open(this.root)) {
       const child = root.chunk.words[root.entryAt(0) >>> 2] as number;
@@ -331,13 +331,13 @@ export class PageTree {
   }
 
   /** Merges the child after `index` into the child at `index`. Returns false if they do not fit into one page. */
-  #join(level: number, index: number): boolean {
+  #merge(level: number, index: number): boolean {
     const parent = this.#parent;
     const left = this.#node;
     const right = this.#other;
-    this.#trailIndexes[level - 1] = index;
+    this.#pathIndexes[level - 1] = index;
     this.#lowFence(level, this.#low);
-    this.#trailIndexes[level - 1] = index + 1;
+    this.#pathIndexes[level - 1] = index + 1;
     this.#highFence(level, this.#high);
     const prefixLength = sharedPrefix(this.#low, this.#high);
     const leftEntry = parent.entryAt(index) >>> 2;
@@ -351,13 +351,13 @@ export class PageTree {
     const need =
       left.bytesWith(prefixLength, 0, left.count) +
       right.bytesWith(prefixLength, moved, right.count) +
-      (isLeaf ? 0 : left.needFor(this.#separator.length, 0, prefixLength));
+      (isLeaf ? 0 : left.entryBytesFor(this.#separator.length, 0, prefixLength));
     if (need + paddedBytes(prefixLength) > pageCapacity) return false;
 
-    const whole = this.#scratch;
-    whole.copyOf(left);
-    left.create(left.page, whole.kind, this.#low.bytes, prefixLength, right.next);
-    left.append(whole, 0, whole.count);
+    const original = this.#scratch;
+    original.copyOf(left);
+    left.create(left.page, original.kind, this.#low.bytes, prefixLength, right.next);
+    left.append(original, 0, original.count);
     if (!isLeaf) this.#adoptChild(left, this.#separator.bytes, this.#separator.length, right, 0);
     left.append(right, moved, right.count);
     words[leftEntry + 1] = (words[leftEntry + 1] as number) + (words[rightEntry + 1] as number);
@@ -368,7 +368,7 @@ export class PageTree {
 }
 
 /** The position that splits the page into two halves of about the same size. */
-function halfOf(page: SlottedPage): number {
+function midpointOf(page: SlottedPage): number {
   const last = page.count - 1;
   const half = page.usedBytes / 2;
   let bytes = 0;
@@ -381,11 +381,11 @@ function halfOf(page: SlottedPage): number {
 
 /** Number of live keys in a page and all pages below it. */
 function liveKeysOf(page: SlottedPage): number {
-  return page.kind === leafKind ? livingEntries(page, page.count) : liveChildren(page, page.count);
+  return page.kind === leafKind ? liveEntries(page, page.count) : liveChildren(page, page.count);
 }
 
 /** Number of live keys among the first `count` entries of a leaf. */
-function livingEntries(page: SlottedPage, count: number): number {
+function liveEntries(page: SlottedPage, count: number): number {
   let live = 0;
   for (let position = 0; position < count; position++) {
     const word = page.chunk.words[(page.entryAt(position) >>> 2) + 1] as number;

@@ -288,11 +288,11 @@ test('many revisions of one key are dropped in slices', () => {
 });
 
 /** Counts how often the index reads a record of its history. */
-function countLooks({ history }: PagedKeyIndex): { looks: number } {
-  const counter = { looks: 0 };
+function countReads({ history }: PagedKeyIndex): { reads: number } {
+  const counter = { reads: 0 };
   const main = history.main.bind(history);
   history.main = (record) => {
-    counter.looks++;
+    counter.reads++;
     return main(record);
   };
   return counter;
@@ -301,15 +301,15 @@ function countLooks({ history }: PagedKeyIndex): { looks: number } {
 test('a revision of a key with a long history is found in a few steps, before and after compactions', () => {
   forSeeds(3, (random) => {
     const twin = new Twin(random, () => utf8('counter'));
-    const counter = countLooks(twin.index);
+    const counter = countReads(twin.index);
     const list = () => twin.plain.lists.get(hex(utf8('counter'))) ?? [];
     for (let round = 0; round < 5; round++) {
       while (list().length < 3000) twin.write();
       for (let i = 0; i < 200; i++) {
-        counter.looks = 0;
+        counter.reads = 0;
         const revision = twin.compacted + random.below(twin.main - twin.compacted) + 1;
         const found = twin.index.findAt(utf8('counter'), revision, twin.state);
-        ok(counter.looks < 100, `${counter.looks} looks`);
+        ok(counter.reads < 100, `${counter.reads} looks`);
         const expected = list().findLast(({ main }) => main <= revision);
         if (expected?.tombstone !== false) equal(found, false);
         else equal(shown('', twin.state), shown('', expected));
@@ -320,9 +320,9 @@ test('a revision of a key with a long history is found in a few steps, before an
       const note = (main: number, sub: number, tombstone: boolean) => dropped.push(`${main}/${sub}/${tombstone}`);
       let from: Bytes | undefined;
       do {
-        [counter.looks, dropped.length] = [0, 0];
+        [counter.reads, dropped.length] = [0, 0];
         from = twin.index.compact(twin.compacted, from, 100, note);
-        ok(counter.looks < 200, `${counter.looks} looks`);
+        ok(counter.reads < 200, `${counter.reads} looks`);
       } while (from !== undefined);
       twin.plain.compact(twin.compacted);
       checkIndex(twin.index);
@@ -393,13 +393,13 @@ test('a saved index can be loaded again, even in the middle of a compaction, and
 
 /** Whether a file that was begun before `change` has the index from before it. */
 function isSavedAsBefore(index: PagedKeyIndex, change: () => void): boolean {
-  const marks = { revision: 1, compactRevision: 0 };
+  const revisions = { revision: 1, compactRevision: 0 };
   const contentOf = (each: PagedKeyIndex) => {
     each.tree.pool.bytesOf(each.tree.scratchPage).fill(0);
-    return Buffer.concat([...writeSavedIndex(each, marks)].flat());
+    return Buffer.concat([...writeSavedIndex(each, revisions)].flat());
   };
   const before = contentOf(index);
-  const writing = writeSavedIndex(index, marks);
+  const writing = writeSavedIndex(index, revisions);
   const header = writing.next().value;
   change();
   const loaded = readSavedIndex(reader(concatBytes([header, ...writing].flat())));

@@ -25,7 +25,7 @@ import { LeafEntry } from './leaf-entry.js';
 import { milestoneEvery, noRecord, OlderRevisions, recordWords } from './older-revisions.js';
 import { PageTree } from './page-tree.js';
 import { noPage, pageBytes } from './pages.js';
-import { leaseTail, lifeTail, SlottedPage, subTail } from './slotted-page.js';
+import { generationTail, leaseTail, SlottedPage, subTail } from './slotted-page.js';
 
 /** Sizes of the memory chunks as powers of two. Tests use small ones. */
 export interface PagedKeyIndexOptions {
@@ -44,7 +44,7 @@ export class PagedKeyIndex implements KeyIndex {
   /** Number of active scans. A visitor may start another scan, so each depth has its own window. */
   #scans = 0;
   #beforePageChange: ((page: number) => void) | undefined;
-  readonly #scanWindows: ScanWindow[] = [];
+  readonly #scanCursors: ScanCursor[] = [];
 
   constructor(options: PagedKeyIndexOptions = {}) {
     this.tree = new PageTree(options.chunkPagesLog2);
@@ -76,9 +76,9 @@ export class PagedKeyIndex implements KeyIndex {
   }
 
   /** The watcher is told of each page and record before it changes, and of some pages that are only read. */
-  watchChanges(watcher: { page(page: number): void; record(record: number): void } | undefined): void {
-    this.tree.pool.beforeUse = this.#beforePageChange = watcher?.page;
-    this.history.beforeChange = watcher?.record;
+  observeChanges(observer: { page(page: number): void; record(record: number): void } | undefined): void {
+    this.tree.pool.beforeUse = this.#beforePageChange = observer?.page;
+    this.history.beforeChange = observer?.record;
   }
 
   #beginChange(): void {
@@ -109,19 +109,19 @@ export class PagedKeyIndex implements KeyIndex {
     let version = 1;
     let leaseBefore = noLease;
     if (this.tree.locate(key)) {
-      this.#widen(key, entry, tails | lifeTail);
+      this.#widen(key, entry, tails | generationTail);
       if (entry.isDead) this.#addLive(1);
       else {
         create = entry.create;
         version = entry.version + 1;
         leaseBefore = entry.lease;
       }
-      const older = this.#retire(entry, main, sub);
+      const older = this.#moveToHistory(entry, main, sub);
       entry.setRevision(main, sub, false);
-      entry.setLife(create, version, older);
+      entry.setGeneration(create, version, older);
     } else {
       entry.open(this.tree.leaf, this.tree.insertHere(key, tails));
-      entry.run = 0;
+      entry.sinceMilestone = 0;
       entry.setRevision(main, sub, false);
       this.#addLive(1);
     }
@@ -144,10 +144,10 @@ export class PagedKeyIndex implements KeyIndex {
     this.#beginChange();
     if (!this.#locate(key) || this.#entry.isDead) return false;
     const entry = this.#entry;
-    this.#widen(key, entry, lifeTail | (sub === 0 ? 0 : subTail));
+    this.#widen(key, entry, generationTail | (sub === 0 ? 0 : subTail));
     const { create, version } = entry;
-    const older = this.#retire(entry, main, sub);
-    this.#bury(entry, main, sub, create, version, older);
+    const older = this.#moveToHistory(entry, main, sub);
+    this.#setTombstone(entry, main, sub, create, version, older);
     this.#addLive(-1);
     return true;
   }
@@ -168,16 +168,16 @@ export class PagedKeyIndex implements KeyIndex {
     keysMax = Number.POSITIVE_INFINITY,
   ): Bytes | undefined {
     if (end !== undefined && compareBytes(key, end) >= 0) return undefined;
-    this.#scanWindows[this.#scans] ??= new ScanWindow(this.tree);
-    const window = this.#scanWindows[this.#scans] as ScanWindow;
+    this.#scanCursors[this.#scans] ??= new ScanCursor(this.tree);
+    const cursor = this.#scanCursors[this.#scans] as ScanCursor;
     this.#scans++;
     try {
-      window.begin(this.tree, key, end, keysMax);
-      while (window.nextAlive(revision, this.history)) {
-        window.readKey();
-        if (!visit(window.key.view(), window.state)) return undefined;
+      cursor.begin(this.tree, key, end, keysMax);
+      while (cursor.nextAlive(revision, this.history)) {
+        cursor.readKey();
+        if (!visit(cursor.key.view(), cursor.state)) return undefined;
       }
-      return window.cutKey();
+      return cursor.resumeKey();
     } finally {
       this.#scans--;
     }
@@ -198,12 +198,12 @@ export class PagedKeyIndex implements KeyIndex {
   measure(from: SizeCursor, end: Bytes | undefined, visit: SizeVisitor, revisionsMax: number): SizeCursor | undefined {
     if (end !== undefined && compareBytes(from.key, end) >= 0) return undefined;
     const { history } = this;
-    const window = new ScanWindow(this.tree);
-    window.begin(this.tree, from.key, end);
+    const cursor = new ScanCursor(this.tree);
+    cursor.begin(this.tree, from.key, end);
     let left = revisionsMax;
-    for (let entry = window.nextEntry(); entry !== undefined; entry = window.nextEntry()) {
-      window.readKey();
-      const key = window.key.view();
+    for (let entry = cursor.nextEntry(); entry !== undefined; entry = cursor.nextEntry()) {
+      cursor.readKey();
+      const key = cursor.key.view();
       const until = left === revisionsMax && compareBytes(key, from.key) === 0 ? from.until : Infinity;
       if (left-- <= 0) return { key: key.slice(), until };
       let count = entry.main <= until && entry.isDead ? 1 : 0;
@@ -233,16 +233,16 @@ export class PagedKeyIndex implements KeyIndex {
 
   /** A compaction keeps what a key had at `revision` if that is a put, which is exactly what a scan finds. */
   keep(revision: number, visit: (main: number, sub: number) => void): void {
-    const window = new ScanWindow(this.tree);
-    window.begin(this.tree, noBytes, undefined);
-    while (window.nextAlive(revision, this.history)) visit(window.state.main, window.state.sub);
+    const cursor = new ScanCursor(this.tree);
+    cursor.begin(this.tree, noBytes, undefined);
+    while (cursor.nextAlive(revision, this.history)) visit(cursor.state.main, cursor.state.sub);
   }
 
   #countAt(key: Bytes, end: Bytes | undefined, revision: number): number {
-    const window = new ScanWindow(this.tree);
-    window.begin(this.tree, key, end);
+    const cursor = new ScanCursor(this.tree);
+    cursor.begin(this.tree, key, end);
     let count = 0;
-    while (window.nextAlive(revision, this.history)) count++;
+    while (cursor.nextAlive(revision, this.history)) count++;
     return count;
   }
 
@@ -259,28 +259,28 @@ export class PagedKeyIndex implements KeyIndex {
     entry.open(leaf, leaf.entryAt(this.tree.position));
     if ((tails & ~entry.tails) === 0) return;
     const { main, version } = entry;
-    const grewLife = (tails & ~entry.tails & lifeTail) !== 0;
+    const addsGeneration = (tails & ~entry.tails & generationTail) !== 0;
     entry.open(leaf, this.tree.widenHere(key, tails & ~entry.tails));
-    if (grewLife) entry.setLife(main, version, noRecord);
+    if (addsGeneration) entry.setGeneration(main, version, noRecord);
   }
 
   /**
    * Moves the newest revision to a record, because a newer one follows at (main, sub). Returns the record, or its
    * milestone.
    */
-  #retire(entry: LeafEntry, main: number, sub: number): number {
+  #moveToHistory(entry: LeafEntry, main: number, sub: number): number {
     const mainBefore = entry.main;
     check(main > mainBefore || (main === mainBefore && sub > entry.sub), "a key's revisions only increase");
     const record = entry.isDead
       ? this.history.addTombstone(mainBefore, entry.sub, entry.history, entry.create, entry.version)
       : this.history.addPut(mainBefore, entry.sub, entry.history, entry.storedBytes, entry.lease);
-    entry.run = (entry.run + 1) % milestoneEvery;
-    return entry.run > 0 ? record : this.history.addMilestone(record, entry.create, entry.version);
+    entry.sinceMilestone = (entry.sinceMilestone + 1) % milestoneEvery;
+    return entry.sinceMilestone > 0 ? record : this.history.addMilestone(record, entry.create, entry.version);
   }
 
-  #bury(entry: LeafEntry, main: number, sub: number, create: number, version: number, older: number): void {
+  #setTombstone(entry: LeafEntry, main: number, sub: number, create: number, version: number, older: number): void {
     entry.setRevision(main, sub, true);
-    entry.setLife(create, version, older);
+    entry.setGeneration(create, version, older);
     entry.setLease(noLease);
     entry.storedBytes = 0;
   }
@@ -295,8 +295,8 @@ export class PagedKeyIndex implements KeyIndex {
     state.create = create;
     state.version = version;
     this.#locate(key);
-    this.#widen(key, this.#entry, lifeTail);
-    this.#entry.setLife(create, version, this.#entry.history);
+    this.#widen(key, this.#entry, generationTail);
+    this.#entry.setGeneration(create, version, this.#entry.history);
   }
 
   /**
@@ -304,17 +304,17 @@ export class PagedKeyIndex implements KeyIndex {
    * disk too.
    */
   #restoreTombstone(key: Bytes, main: number, sub: number): void {
-    const tails = lifeTail | (sub === 0 ? 0 : subTail);
+    const tails = generationTail | (sub === 0 ? 0 : subTail);
     const entry = this.#entry;
     let older = noRecord;
     if (this.tree.locate(key)) {
       this.#widen(key, entry, tails);
-      older = this.#retire(entry, main, sub);
+      older = this.#moveToHistory(entry, main, sub);
     } else {
       entry.open(this.tree.leaf, this.tree.insertHere(key, tails));
-      entry.run = 0;
+      entry.sinceMilestone = 0;
     }
-    this.#bury(entry, main, sub, 0, 0, older);
+    this.#setTombstone(entry, main, sub, 0, 0, older);
   }
 
   #addLive(delta: number): void {
@@ -324,7 +324,7 @@ export class PagedKeyIndex implements KeyIndex {
 }
 
 /** The position of a scan, and the data that its visitor is shown. */
-class ScanWindow {
+class ScanCursor {
   readonly key = new KeyBuffer();
   readonly state = new KeyState();
   readonly #leaf: SlottedPage;
@@ -392,7 +392,7 @@ class ScanWindow {
   }
 
   /** The next key, if the scan ended because of its limit. */
-  cutKey(): Bytes | undefined {
+  resumeKey(): Bytes | undefined {
     if (this.#left >= 0) return undefined;
     this.readKey();
     return this.key.view().slice();

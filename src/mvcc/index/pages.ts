@@ -17,8 +17,8 @@ export const noPage = 0;
 const defaultChunkPagesLog2 = 10;
 
 /** The state of a pool beside its pages: how many were ever allocated, and the list of free ones. */
-export interface PoolMarks {
-  readonly taken: number;
+export interface PoolState {
+  readonly allocated: number;
   readonly freeHead: number;
   readonly freeCount: number;
 }
@@ -44,7 +44,7 @@ export class PagePool {
   readonly #chunkShift: number;
   readonly #chunkMask: number;
   /** Number of pages ever allocated, including page 0. */
-  #taken = 1;
+  #allocated = 1;
   #freeHead = noPage;
   #freeCount = 0;
 
@@ -72,12 +72,12 @@ export class PagePool {
       this.#freeCount--;
       return page;
     }
-    if (this.#taken >>> this.#chunkShift === this.#chunks.length) this.#addChunk();
-    return this.#taken++;
+    if (this.#allocated >>> this.#chunkShift === this.#chunks.length) this.#addChunk();
+    return this.#allocated++;
   }
 
   free(page: number): void {
-    check(page !== noPage && page < this.#taken, 'only an allocated page is freed');
+    check(page !== noPage && page < this.#allocated, 'only an allocated page is freed');
     this.chunkOf(page).words[this.baseOf(page) >>> 2] = this.#freeHead;
     this.#freeHead = page;
     this.#freeCount++;
@@ -85,11 +85,11 @@ export class PagePool {
 
   /** Number of pages in use. */
   get usedPages(): number {
-    return this.#taken - 1 - this.#freeCount;
+    return this.#allocated - 1 - this.#freeCount;
   }
 
   get sizeBytes(): number {
-    return this.#taken * pageBytes;
+    return this.#allocated * pageBytes;
   }
 
   /** Calls `visit` for every free page. */
@@ -99,16 +99,16 @@ export class PagePool {
   }
 
   /** The state of the pool beside its bytes. */
-  get marks(): PoolMarks {
-    return { taken: this.#taken, freeHead: this.#freeHead, freeCount: this.#freeCount };
+  get poolState(): PoolState {
+    return { allocated: this.#allocated, freeHead: this.#freeHead, freeCount: this.#freeCount };
   }
 
   /** Gives the pool the size of another one, whose bytes are then written through `bytesOf`. */
-  resize({ taken, freeHead, freeCount }: PoolMarks): void {
-    this.#taken = taken;
+  resize({ allocated, freeHead, freeCount }: PoolState): void {
+    this.#allocated = allocated;
     this.#freeHead = freeHead;
     this.#freeCount = freeCount;
-    while (this.#chunks.length << this.#chunkShift < taken) this.#addChunk();
+    while (this.#chunks.length << this.#chunkShift < allocated) this.#addChunk();
   }
 
   bytesOf(page: number): Bytes {

@@ -31,14 +31,14 @@ const batchBytes = listBytes + unitsPerBatch * pageBytes;
 /** Copies that wait to be written may take this much, and a sixteenth of the index. */
 const waitingBytesMin = 8 << 20;
 /** Far more than any index that fits into memory. Protects from allocating memory for a corrupt count. */
-const takenMax = 0x4000_0000;
+const allocatedMax = 0x4000_0000;
 
 /** The revisions that the index had reached. */
 export interface IndexedRevisions {
   readonly revision: number;
   readonly compactRevision: number;
   /** The checksum of the first value of `revision`. It tells this history from another. */
-  readonly valueSum?: number | undefined;
+  readonly valueCrc?: number | undefined;
 }
 
 export interface SavedIndex extends IndexedRevisions {
@@ -55,10 +55,10 @@ export function indexToSave({
   values,
 }: Store): SavedIndex | undefined {
   if (!(index instanceof PagedKeyIndex) || !compactor.idle || isChanging) return undefined;
-  return { index, revision, compactRevision: compactedRevision, valueSum: valueSumAt(revision, values) };
+  return { index, revision, compactRevision: compactedRevision, valueCrc: valueCrcAt(revision, values) };
 }
 
-export function valueSumAt(revision: number, values: ValueStore): number | undefined {
+export function valueCrcAt(revision: number, values: ValueStore): number | undefined {
   let sum: number | undefined;
   values.scan(revision, 0, revision + 1, (_main, _sub, _tombstone, value) => {
     sum = crc32c(value);
@@ -74,8 +74,8 @@ class Units {
   readonly count: number;
 
   constructor(readonly index: PagedKeyIndex) {
-    this.pages = index.tree.pool.marks.taken;
-    this.records = index.history.marks.taken;
+    this.pages = index.tree.pool.poolState.allocated;
+    this.records = index.history.poolState.allocated;
     this.count = this.pages + Math.ceil(this.records / recordsPerUnit);
   }
 
@@ -128,19 +128,19 @@ class Batches {
 }
 
 /**
- * Yields the file in groups of parts, for the index as it is at the first step. With `reuses`, a group is valid only
- * until the next step. Throws if the index changes much faster than the caller steps.
+ * Yields the file in groups of parts, for the index as it is at the first step. With `reuseBuffers`, a group is valid
+ * only until the next step. Throws if the index changes much faster than the caller steps.
  */
 export function* writeSavedIndex(
   index: PagedKeyIndex,
-  marks: IndexedRevisions,
-  { checksum = crc32c, reuses = false }: { checksum?: Checksum; reuses?: boolean } = {},
+  revisions: IndexedRevisions,
+  { checksum = crc32c, reuseBuffers = false }: { checksum?: Checksum; reuseBuffers?: boolean } = {},
 ): Generator<Bytes[]> {
   const units = new Units(index);
   const batches = new Batches(units);
-  const header = headerOf(index, marks);
+  const header = headerOf(index, revisions);
   let sum = crc32c(header);
-  index.watchChanges({
+  index.observeChanges({
     page: (page) => page < units.pages && batches.add(page),
     record: (record) => batches.add(units.pages + Math.floor(record / recordsPerUnit)),
   });
@@ -153,21 +153,24 @@ export function* writeSavedIndex(
       const parts = batches.full.splice(0);
       for (const part of parts) sum = checksum(part, 0, part.length, sum);
       yield parts;
-      if (reuses) batches.spare.push(...parts.map(({ buffer }) => buffer));
+      if (reuseBuffers) batches.spare.push(...parts.map(({ buffer }) => buffer));
     }
   } finally {
-    index.watchChanges(undefined);
+    index.observeChanges(undefined);
   }
   yield [new Uint8Array(Uint32Array.of(sum).buffer)];
 }
 
-function headerOf({ tree, history, compaction, liveKeys }: PagedKeyIndex, marks: IndexedRevisions): Bytes {
-  const [pool, records] = [tree.pool.marks, history.marks];
+function headerOf({ tree, history, compaction, liveKeys }: PagedKeyIndex, revisions: IndexedRevisions): Bytes {
+  const [pool, records] = [tree.pool.poolState, history.poolState];
   const header = new Float64Array(headerBytes / 8);
-  header.set([magic, version, marks.revision, marks.compactRevision]);
-  header.set([tree.root, tree.height, tree.scratchPage, liveKeys, compaction.cut], 4);
-  header.set([pool.taken, pool.freeHead, pool.freeCount, records.taken, records.freeHead, records.freeCount], 9);
-  header[15] = marks.valueSum ?? -1;
+  header.set([magic, version, revisions.revision, revisions.compactRevision]);
+  header.set([tree.root, tree.height, tree.scratchPage, liveKeys, compaction.garbage], 4);
+  header.set(
+    [pool.allocated, pool.freeHead, pool.freeCount, records.allocated, records.freeHead, records.freeCount],
+    9,
+  );
+  header[15] = revisions.valueCrc ?? -1;
   return new Uint8Array(header.buffer);
 }
 
@@ -177,7 +180,7 @@ function headerOf({ tree, history, compaction, liveKeys }: PagedKeyIndex, marks:
  */
 export function readSavedIndex(
   fill: (bytes: Bytes) => boolean,
-  options?: PagedKeyIndexOptions & { readonly checksum?: Checksum; isWanted?(marks: IndexedRevisions): boolean },
+  options?: PagedKeyIndexOptions & { readonly checksum?: Checksum; accepts?(revisions: IndexedRevisions): boolean },
   fileBytes = Number.POSITIVE_INFINITY,
 ): SavedIndex | undefined {
   let sum = 0;
@@ -189,13 +192,13 @@ export function readSavedIndex(
   const header = new Float64Array(headerBytes / 8);
   if (!read(new Uint8Array(header.buffer)) || header[0] !== magic || header[1] !== version) return undefined;
   const at = (field: number) => header[field] as number;
-  const marks = { revision: at(2), compactRevision: at(3), valueSum: at(15) };
-  if (!isCount(at(9)) || !isCount(at(12)) || options?.isWanted?.(marks) === false) return undefined;
+  const revisions = { revision: at(2), compactRevision: at(3), valueCrc: at(15) };
+  if (!isCount(at(9)) || !isCount(at(12)) || options?.accepts?.(revisions) === false) return undefined;
   // Record 0 is never used.
   if (at(9) * pageBytes + (at(12) - 1) * recordBytes > fileBytes) return undefined;
   const index = new PagedKeyIndex(options);
-  index.tree.pool.resize({ taken: at(9), freeHead: at(10), freeCount: at(11) });
-  index.history.resize({ taken: at(12), freeHead: at(13), freeCount: at(14) });
+  index.tree.pool.resize({ allocated: at(9), freeHead: at(10), freeCount: at(11) });
+  index.history.resize({ allocated: at(12), freeHead: at(13), freeCount: at(14) });
   const stored = new Uint32Array(1);
   if (!readBatches(new Units(index), read) || !fill(new Uint8Array(stored.buffer)) || stored[0] !== sum)
     return undefined;
@@ -203,7 +206,7 @@ export function readSavedIndex(
   index.adoptLiveKeys(at(7));
   index.compaction.adopt(at(8));
   index.tree.locate(noBytes);
-  return { index, ...marks };
+  return { index, ...revisions };
 }
 
 function readBatches(units: Units, read: (bytes: Bytes) => boolean): boolean {
@@ -235,18 +238,18 @@ function readBatches(units: Units, read: (bytes: Bytes) => boolean): boolean {
  * True if the values have reached the index, and still have every later revision. A compaction beyond the index may have
  * dropped deletions that it has not seen.
  */
-export function fits({ revision, compactRevision, valueSum = -1 }: IndexedRevisions, values: ValueStore): boolean {
+export function isUsable({ revision, compactRevision, valueCrc = -1 }: IndexedRevisions, values: ValueStore): boolean {
   const { scheduled, finished } = readCompactions({ values });
   const isInRange =
     Number.isSafeInteger(revision) && Math.max(scheduled, finished) <= revision && finished >= compactRevision;
-  return isInRange && valueSumAt(revision, values) === valueSum;
+  return isInRange && valueCrcAt(revision, values) === valueCrc;
 }
 
-/** Repeats the compactions that the values have finished since an index that `fits` was saved. */
+/** Repeats the compactions that the values have finished since an index that `isUsable` was saved. */
 export function compactSaved(saved: SavedIndex, values: ValueStore): SavedIndex {
   const { finished } = readCompactions({ values });
   if (finished > saved.compactRevision) saved.index.compact(finished, undefined, Number.POSITIVE_INFINITY, () => {});
   return { ...saved, compactRevision: finished };
 }
 
-const isCount = (taken: number) => Number.isInteger(taken) && taken >= 1 && taken < takenMax;
+const isCount = (count: number) => Number.isInteger(count) && count >= 1 && count < allocatedMax;

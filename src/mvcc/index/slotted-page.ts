@@ -37,15 +37,15 @@ const prefixBytesMax = 956;
 
 /** Tails of an entry, in the order in which they are stored. Entries of inner pages can have only `long`. */
 export const longTail = 1; // First page of the long key 4, its length 4.
-export const lifeTail = 2; // Creation revision and version 12, newest older revision 4.
+export const generationTail = 2; // Creation revision and version 12, newest older revision 4.
 export const leaseTail = 4; // Lease 8.
 export const subTail = 8; // Sub revision 4.
 export const tailsOf = (shape: number) => shape >>> 10;
 export const tailBytes = Uint8Array.from({ length: 16 }, (_, tails) => {
   const long = tails & longTail ? 8 : 0;
-  const life = tails & lifeTail ? 16 : 0;
+  const generation = tails & generationTail ? 16 : 0;
   const lease = tails & leaseTail ? 8 : 0;
-  return long + life + lease + (tails & subTail ? 4 : 0);
+  return long + generation + lease + (tails & subTail ? 4 : 0);
 });
 const suffixMask = 1023;
 /** Everything in a page begins at a multiple of 4. */
@@ -168,9 +168,9 @@ export class SlottedPage {
     while (low < high) {
       const middle = (low + high) >>> 1;
       const slot = words[slots + middle] as number;
-      const headHere = slot >>> 10;
-      if (headHere < head) low = middle + 1;
-      else if (headHere > head) high = middle;
+      const slotHead = slot >>> 10;
+      if (slotHead < head) low = middle + 1;
+      else if (slotHead > head) high = middle;
       else {
         const order = this.#compare(key, this.base + ((slot & suffixMask) << 2), Math.min(sameBelow, sameAbove));
         if (order > 0) {
@@ -250,14 +250,14 @@ export class SlottedPage {
   /**
    * Size of an entry for a key of `keyLength` bytes in a page of this kind with the given prefix, including its slot.
    */
-  needFor(keyLength: number, tails: number, prefixLength = this.prefixLength): number {
+  entryBytesFor(keyLength: number, tails: number, prefixLength = this.prefixLength): number {
     const long = keyLength > inlineKeyBytesMax;
     const suffixLength = long ? 0 : Math.max(0, keyLength - prefixLength);
     return this.#sizeOf(suffixLength | ((long ? tails | longTail : tails) << 10)) + 4;
   }
 
   /** True when `bytes` more would fit after a sweep. */
-  hasRoom(bytes: number): boolean {
+  hasSpace(bytes: number): boolean {
     return this.usedBytes + bytes <= pageCapacity;
   }
 
@@ -271,7 +271,7 @@ export class SlottedPage {
     const suffixLength = long ? 0 : Math.max(0, keyLength - prefixLength);
     const shape = suffixLength | ((long ? tails | longTail : tails) << 10);
     const size = this.#sizeOf(shape);
-    if (this.#gapBytes < size + 4) this.sweep(scratch);
+    if (this.#gapBytes < size + 4) this.defragment(scratch);
     const entry = this.#place(position, headOf(key, prefixLength, keyLength), shape, size);
     const { bytes, words } = this.chunk;
     const suffix = entry + this.shapeAt + 2;
@@ -308,7 +308,7 @@ export class SlottedPage {
     const grown = (tailBytes[tailsBefore | moreTails] as number) - (tailBytes[tailsBefore] as number);
     const sizeBefore = this.#sizeOf(this.shapeOf(this.entryAt(position)));
     // The entry moves, and its old bytes are only freed by a later sweep, so the gap must hold all of it.
-    if (this.#gapBytes < sizeBefore + grown) return this.#widenSweeping(position, moreTails, scratch);
+    if (this.#gapBytes < sizeBefore + grown) return this.#widenAndDefragment(position, moreTails, scratch);
     const before = this.entryAt(position);
     const half = this.base >>> 1;
     const { halves, words } = this.chunk;
@@ -323,7 +323,7 @@ export class SlottedPage {
   }
 
   /** Like `widen`, but sweeps the page and drops the old entry in the same pass. */
-  #widenSweeping(position: number, moreTails: number, scratch: SlottedPage): number {
+  #widenAndDefragment(position: number, moreTails: number, scratch: SlottedPage): number {
     scratch.copyOf(this);
     this.create(this.page, this.kind, scratch.#prefix(), scratch.prefixLength, scratch.next);
     this.append(scratch, 0, position);
@@ -370,7 +370,7 @@ export class SlottedPage {
   }
 
   /** Moves all entries together, so that all free bytes form one gap. */
-  sweep(scratch: SlottedPage): void {
+  defragment(scratch: SlottedPage): void {
     scratch.copyOf(this);
     this.create(this.page, this.kind, scratch.#prefix(), scratch.prefixLength, scratch.next);
     this.append(scratch, 0, scratch.count);
@@ -455,8 +455,8 @@ export class SlottedPage {
 
 /** Length of the prefix for a page between these two separators. A separator of length -1 stands for "no bound". */
 export function sharedPrefix(low: KeyBuffer, high: KeyBuffer): number {
-  const most = Math.min(low.length, high.length, prefixBytesMax);
+  const maxLength = Math.min(low.length, high.length, prefixBytesMax);
   let length = 0;
-  while (length < most && low.bytes[length] === high.bytes[length]) length++;
+  while (length < maxLength && low.bytes[length] === high.bytes[length]) length++;
   return length;
 }

@@ -6,16 +6,16 @@ import type { Usage } from '../../base/usage.js';
 import type { History } from '../changes.js';
 import type { EventBatch } from './event-batch.js';
 import type { EventSender } from './event-sender.js';
-import { HistoryScan, type Subscribers } from './history-scan.js';
+import { HistoryScan, type ScanOptions } from './history-scan.js';
 import type { HubLimits } from './hub-limits.js';
 import { laggingStreams } from './lagging-stream.js';
 import type { Ranges } from './ranges.js';
-import { RoundChoice } from './round-choice.js';
+import { RoundPicker } from './round-choice.js';
 import { type Watcher, type WatcherList, wantsPrevKvs } from './watcher.js';
 
 const tooLargeReason = "the events of one revision do not fit in the member's memory limit";
 
-export interface CatchUpParts {
+export interface CatchUpDeps {
   readonly history: History;
   readonly limits: HubLimits;
   readonly ranges: Ranges;
@@ -34,7 +34,7 @@ export class CatchUpRounds {
   /** Watchers of the current round. One that has left the round since is no longer in state `catching`. */
   #round: Watcher[] = [];
   #roundSlices = 0;
-  readonly #choice = new RoundChoice();
+  readonly #picker = new RoundPicker();
   /** The client for whom the current or last round began. */
   servedClient: Usage | undefined;
   /** Whether that round's watchers asked for history. Otherwise they were synced, and have fallen behind. */
@@ -44,9 +44,9 @@ export class CatchUpRounds {
   readonly #history: History;
   readonly #limits: HubLimits;
   readonly #sender: EventSender;
-  readonly #listener: Pick<CatchUpParts, 'synced' | 'compacted'>;
+  readonly #listener: Pick<CatchUpDeps, 'synced' | 'compacted'>;
 
-  constructor({ history, limits, ranges, sender, ...listener }: CatchUpParts) {
+  constructor({ history, limits, ranges, sender, ...listener }: CatchUpDeps) {
     this.#history = history;
     this.#limits = limits;
     this.#sender = sender;
@@ -77,10 +77,10 @@ export class CatchUpRounds {
   }
 
   /** Removes the watcher from the list, so that it reads the events later. */
-  postpone(watcher: Watcher, row: WatcherList, live: number): void {
-    row.remove(watcher);
-    if (live > 0) {
-      watcher.next = Math.max(watcher.next, live);
+  postpone(watcher: Watcher, list: WatcherList, liveRev: number): void {
+    list.remove(watcher);
+    if (liveRev > 0) {
+      watcher.next = Math.max(watcher.next, liveRev);
       this.lagging.add(watcher);
     }
     if (watcher.stream.sink.writable) this.#queue(watcher);
@@ -92,28 +92,28 @@ export class CatchUpRounds {
     if (this.#round.length === 0) this.#beginRound();
     if (this.#round.length === 0) return this.isBehind;
     const scan = this.#scan;
-    if (!scan.isWhole) {
-      if (!this.#isKept(scan.cursor)) return this.#abandonRound();
+    if (!scan.isComplete) {
+      if (!this.#isReadable(scan.cursor)) return this.#abandonRound();
       // A round that collects few events goes on for long, so others on its way join it.
-      if (++this.#roundSlices % this.#limits.slicesMax === 0) this.#recruit(scan.cursor + 1);
+      if (++this.#roundSlices % this.#limits.slicesMax === 0) this.#addWatchers(scan.cursor + 1);
       scan.events.batch.oldest = this.#round.reduce((least, { oldest }) => Math.min(least, oldest), Infinity);
-      scan.step(this.#subscribers());
+      scan.step(this.#scanOptions());
       if (scan.isInRevision && this.#isTooLarge(scan.events.batch)) return this.#dropLargest();
     }
-    if (!scan.isWhole || !this.#sender.sendSome(scan.events, scan.cursor - 1)) return true;
-    scan.sent();
+    if (!scan.isComplete || !this.#sender.sendSome(scan.events, scan.cursor - 1)) return true;
+    scan.clearEvents();
     this.#sender.endBatch();
-    this.#settleRound();
+    this.#advanceRound();
     return this.isBehind;
   }
 
   /** Whether the changes of this revision can still be read, from the store or from a view. */
-  #isKept(revision: number): boolean {
+  #isReadable(revision: number): boolean {
     return revision >= this.#history.keptRevision || this.#history.pins.viewAt(revision) !== undefined;
   }
 
   #isCompacted({ next, oldest }: Watcher): boolean {
-    return next < oldest || !this.#isKept(next);
+    return next < oldest || !this.#isReadable(next);
   }
 
   /** Returns the round's watchers to the queue, and drops what it has collected. */
@@ -139,10 +139,10 @@ export class CatchUpRounds {
    */
   #dropLargest(): boolean {
     const { cursor, events } = this.#scan;
-    const sizes = events.places.slice(0, events.count).map((places) => events.batch.heldBytesOf(places));
+    const sizes = events.indexes.slice(0, events.count).map((indexes) => events.batch.heldBytesOf(indexes));
     const largest = events.groups[sizes.indexOf(Math.max(...sizes))];
     // Those that begin after this revision go first, or a round would collect it for them again.
-    this.#choice.skipPast(cursor);
+    this.#picker.skipPast(cursor);
     for (const watcher of this.#round) {
       if (watcher.state === 'catching' && watcher.group === largest && watcher.next <= cursor)
         this.#listener.compacted(watcher, cursor + 1, tooLargeReason);
@@ -150,36 +150,36 @@ export class CatchUpRounds {
     return this.#abandonRound();
   }
 
-  #subscribers(): Subscribers {
+  #scanOptions(): ScanOptions {
     const { bytesMax, collectedBytesMax, collectingSlicesMax } = this.#limits;
     const keepsOthersWaiting = this.#roundSlices >= collectingSlicesMax && this.#behind.size > 0;
     // The events are in memory twice: as they were collected, and encoded.
-    const wholeBytes = Math.min(collectedBytesMax, this.#sender.roomBytes / 2);
+    const resumeBytesMax = Math.min(collectedBytesMax, this.#sender.freeBytes / 2);
     // etcd sends an up-to-date watcher each revision alone, so its client may not accept a large response.
-    const eventBytesMax = this.#round[0]?.isResuming === true ? Math.max(bytesMax, wholeBytes) : bytesMax;
+    const eventBytesMax = this.#round[0]?.isResuming === true ? Math.max(bytesMax, resumeBytesMax) : bytesMax;
     return { eventBytesMax: keepsOthersWaiting ? 0 : eventBytesMax, wantsPrevKvs: this.#round.some(wantsPrevKvs) };
   }
 
   #beginRound(): void {
-    const first = this.#choice.first(this.#behind, this.#history.revision);
+    const first = this.#picker.pick(this.#behind, this.#history.revision);
     if (first === undefined) return;
     this.servedClient = first.stream.sink.usage;
     this.isReplaying = first.isResuming;
     this.#roundSlices = 0;
     this.#join(first);
-    this.#recruit(first.next, first);
+    this.#addWatchers(first.next, first);
     if (this.#round.length > 0) this.#scan.begin(Math.min(...this.#round.map((watcher) => watcher.next)));
   }
 
   /** Adds the waiting watchers that begin at `from` or a little later, and settles those with nothing to read. */
-  #recruit(from: number, first = this.#round[0] as Watcher): void {
+  #addWatchers(from: number, first = this.#round[0] as Watcher): void {
     const { watchersMax, spreadMax } = this.#limits;
     let left = watchersMax - Math.max(1, this.#round.length);
     for (const watcher of this.#behind) {
       if (left <= 0) break;
       // A round looks up previous values, and builds large responses, either for all of its watchers or for none.
-      const isAlike = wantsPrevKvs(watcher) === wantsPrevKvs(first) && watcher.isResuming === first.isResuming;
-      const fits = isAlike && watcher.next >= from && watcher.next <= from + spreadMax;
+      const isCompatible = wantsPrevKvs(watcher) === wantsPrevKvs(first) && watcher.isResuming === first.isResuming;
+      const fits = isCompatible && watcher.next >= from && watcher.next <= from + spreadMax;
       if (!fits && watcher.next <= this.#history.revision && !this.#isCompacted(watcher)) continue;
       this.#join(watcher);
       left--;
@@ -198,10 +198,10 @@ export class CatchUpRounds {
     this.#round.push(watcher);
   }
 
-  #settleRound(): void {
-    const isRead = this.#scan.cursor > this.#history.revision;
-    const isOver = isRead || this.#roundSlices >= this.#limits.slicesMax;
-    this.#choice.advanced(this.#scan.cursor);
+  #advanceRound(): void {
+    const isCaughtUp = this.#scan.cursor > this.#history.revision;
+    const isOver = isCaughtUp || this.#roundSlices >= this.#limits.slicesMax;
+    this.#picker.advanced(this.#scan.cursor);
     const staying: Watcher[] = [];
     for (const watcher of this.#round) {
       if (watcher.state !== 'catching') continue;
@@ -211,7 +211,7 @@ export class CatchUpRounds {
         continue;
       }
       watcher.group.catching.remove(watcher);
-      if (isRead) this.#synced(watcher);
+      if (isCaughtUp) this.#synced(watcher);
       else this.#queue(watcher);
     }
     this.#round = staying;

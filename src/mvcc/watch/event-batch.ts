@@ -4,7 +4,7 @@
  * Events are collected once. For each group with events they are encoded once per variant of watcher, and all watchers
  * of that variant share the bytes. The room before `start` is for the parts that differ between watchers.
  *
- *     | room for header and id | 5a len event | 5a len event | ...
+ *     | headroom (header, id)  | 5a len event | 5a len event | ...
  *                              ^start         ^endOf(0)      ^endOf(1)
  *
  * A watcher that begins later gets the end of a large buffer, or a small one that is encoded again.
@@ -17,10 +17,10 @@ import { PackedBytes } from './packed-bytes.js';
 import { variantBit } from './watcher.js';
 
 /** At most 46 bytes of header, 11 of watch id and 2 of fragment flag. */
-export const headRoomBytes = 64;
+export const headroomBytes = 64;
 /** A slice of encoding ends after this many bytes. */
 const sliceBytesMax = 4 << 20;
-const eventsMany = 2000;
+const presizeEvents = 2000;
 /** Maximum size of an event beside its one or two `KeyValue`s. */
 const eventBytesMax = 20;
 /** What an event takes in the columns. */
@@ -31,12 +31,12 @@ const kvTag = 0x12;
 const prevKvTag = 0x1a;
 
 /** The columns are kept for the next batch up to this number of events. */
-const columnsKept = 4096;
+const reusedEventsMax = 4096;
 /** Special values for a previous `KeyValue`: not looked up yet, and not there. */
 const unknown = 0xffff_ffff;
 const none = 0xffff_fffe;
 
-const noPlaces: readonly number[] = [];
+const noIndexes: readonly number[] = [];
 
 const kv = new KeyValue();
 
@@ -51,10 +51,10 @@ export class EventBatch {
   /** The number of encoded events that the current watcher does not get. */
   #skipped = 0;
   /** The place of each encoded event. */
-  #sent = new Uint32Array(16);
+  #encodedIndexes = new Uint32Array(16);
   #writer = new Writer(4096);
   /** The places that are being encoded, and the next one of them. */
-  #places: readonly number[] = noPlaces;
+  #indexes: readonly number[] = noIndexes;
   #from = 0;
   #variant = 0;
   #next = 0;
@@ -95,19 +95,19 @@ export class EventBatch {
   }
 
   /** The part of `heldBytes` that belongs to these events. */
-  heldBytesOf(places: readonly number[]): number {
+  heldBytesOf(indexes: readonly number[]): number {
     const lengthOf = (number = none) => (number >= none ? 0 : this.#kvs.lengthOf(number));
-    return places.reduce(
+    return indexes.reduce(
       (bytes, at) => bytes + columnBytes + lengthOf(this.#kvOf[at]) + lengthOf(this.#prevKvOf[at]),
       0,
     );
   }
 
   /** Looks up the previous values of these events. Stops and returns false once the batch holds more than `bytesMax`. */
-  lookUpWithin(places: readonly number[], bytesMax: number): boolean {
-    for (const place of places) {
+  lookUpWithin(indexes: readonly number[], bytesMax: number): boolean {
+    for (const index of indexes) {
       if (this.heldBytes > bytesMax) return false;
-      this.#prevKv(place);
+      this.#prevKv(index);
     }
     return true;
   }
@@ -117,7 +117,7 @@ export class EventBatch {
   }
 
   get start(): number {
-    return this.#skipped === 0 ? headRoomBytes : this.endOf(-1);
+    return this.#skipped === 0 ? headroomBytes : this.endOf(-1);
   }
 
   get end(): number {
@@ -131,42 +131,42 @@ export class EventBatch {
 
   clear(): void {
     this.#kvs.clear();
-    this.#places = noPlaces;
+    this.#indexes = noIndexes;
     this.#count = this.#encoded = this.#skipped = 0;
     if (this.isRetainable) this.#writer = new Writer(4096);
-    if (this.#mains.length > columnsKept) this.#resize(16);
+    if (this.#mains.length > reusedEventsMax) this.#resize(16);
   }
 
   /** Adds a change and returns its place. `value` is copied. */
   add(main: number, tombstone: boolean, key: Bytes, value: Bytes): number {
-    const place = this.#count++;
-    if (place === this.#mains.length) this.#resize(2 * place);
-    this.#mains[place] = main;
-    this.#tombstones[place] = tombstone ? 1 : 0;
-    this.#kvOf[place] = this.#kvs.add(tombstone ? deletedKeyValue(key, main) : value);
-    this.#prevKvOf[place] = unknown;
-    return place;
+    const index = this.#count++;
+    if (index === this.#mains.length) this.#resize(2 * index);
+    this.#mains[index] = main;
+    this.#tombstones[index] = tombstone ? 1 : 0;
+    this.#kvOf[index] = this.#kvs.add(tombstone ? deletedKeyValue(key, main) : value);
+    this.#prevKvOf[index] = unknown;
+    return index;
   }
 
   /** The place of the n-th encoded event. */
-  sentAt(n: number): number {
-    return this.#sent[this.#skipped + n] as number;
+  indexAt(n: number): number {
+    return this.#encodedIndexes[this.#skipped + n] as number;
   }
 
-  mainOf(place: number): number {
-    return this.#mains[place] as number;
+  mainOf(index: number): number {
+    return this.#mains[index] as number;
   }
 
-  isTombstone(place: number): boolean {
-    return this.#tombstones[place] === 1;
+  isTombstone(index: number): boolean {
+    return this.#tombstones[index] === 1;
   }
 
   /**
    * The encoded `KeyValue` of the event. For a deletion, it has only key and revision. Valid while the batch is being
    * sent.
    */
-  keyValueOf(place: number): Bytes {
-    const number = this.#kvOf[place] as number;
+  keyValueOf(index: number): Bytes {
+    const number = this.#kvOf[index] as number;
     return this.#kvs.memoryOf(number).subarray(this.#kvs.startOf(number), this.#kvs.endOf(number));
   }
 
@@ -177,7 +177,7 @@ export class EventBatch {
     this.#kvOf = new Uint32Array(length);
     this.#prevKvOf = new Uint32Array(length);
     this.#ends = new Uint32Array(length);
-    this.#sent = new Uint32Array(length);
+    this.#encodedIndexes = new Uint32Array(length);
     if (length < mains.length) return;
     this.#mains.set(mains);
     this.#tombstones.set(tombstones);
@@ -185,85 +185,85 @@ export class EventBatch {
     this.#prevKvOf.set(prevKvOf);
   }
 
-  /** True when the variant's filters let any of `places[from...)` pass. */
-  anyPasses(places: readonly number[], from: number, variant: number): boolean {
-    for (let i = from; i < places.length; i++) {
-      const bit = this.isTombstone(places[i] as number) ? variantBit.noDelete : variantBit.noPut;
+  /** True when the variant's filters let any of `indexes[from...)` pass. */
+  anyMatches(indexes: readonly number[], from: number, variant: number): boolean {
+    for (let i = from; i < indexes.length; i++) {
+      const bit = this.isTombstone(indexes[i] as number) ? variantBit.noDelete : variantBit.noPut;
       if ((variant & bit) === 0) return true;
     }
     return false;
   }
 
   /**
-   * Encodes those of `places[from...)` that pass the variant's filters, unless that is already done. Returns the number
-   * of encoded events.
+   * Encodes those of `indexes[from...)` that pass the variant's filters, unless that is already done. Returns the
+   * number of encoded events.
    */
-  encode(places: readonly number[], from: number, variant: number): number {
-    const hasThem = this.isRetainable ? this.#from <= from : this.#from === from;
-    if (this.#places !== places || this.#variant !== variant || !hasThem) this.#begin(places, from, variant);
-    this.#encodeTo(places.length, Number.POSITIVE_INFINITY);
-    this.#skipped = from === this.#from ? 0 : this.#encodedBefore(places[from] as number);
+  encode(indexes: readonly number[], from: number, variant: number): number {
+    const isReusable = this.isRetainable ? this.#from <= from : this.#from === from;
+    if (this.#indexes !== indexes || this.#variant !== variant || !isReusable) this.#begin(indexes, from, variant);
+    this.#encodeTo(indexes.length, Number.POSITIVE_INFINITY);
+    this.#skipped = from === this.#from ? 0 : this.#encodedBefore(indexes[from] as number);
     return this.encoded;
   }
 
-  #encodedBefore(place: number): number {
+  #encodedBefore(index: number): number {
     let [low, high] = [0, this.#encoded];
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if ((this.#sent[middle] as number) < place) low = middle + 1;
+      if ((this.#encodedIndexes[middle] as number) < index) low = middle + 1;
       else high = middle;
     }
     return low;
   }
 
   /**
-   * Does part of the work of `encode` for all `places`: about `eventsMax` events. Returns true when everything is
+   * Does part of the work of `encode` for all `indexes`: about `eventsMax` events. Returns true when everything is
    * encoded.
    */
-  encodeSome(places: readonly number[], variant: number, eventsMax: number): boolean {
-    if (this.#places !== places || this.#from !== 0 || this.#variant !== variant) this.#begin(places, 0, variant);
-    this.#encodeTo(Math.min(places.length, this.#next + eventsMax), this.end + sliceBytesMax);
-    return this.#next === places.length;
+  encodeSome(indexes: readonly number[], variant: number, eventsMax: number): boolean {
+    if (this.#indexes !== indexes || this.#from !== 0 || this.#variant !== variant) this.#begin(indexes, 0, variant);
+    this.#encodeTo(Math.min(indexes.length, this.#next + eventsMax), this.end + sliceBytesMax);
+    return this.#next === indexes.length;
   }
 
-  #begin(places: readonly number[], from: number, variant: number): void {
+  #begin(indexes: readonly number[], from: number, variant: number): void {
     if (this.isRetainable) this.#writer = new Writer(4096);
-    this.#writer.at = headRoomBytes;
+    this.#writer.at = headroomBytes;
     this.#encoded = this.#skipped = 0;
-    this.#places = places;
+    this.#indexes = indexes;
     this.#from = this.#next = from;
     this.#variant = variant;
     // A buffer that grows step by step is copied at each step.
-    if (places.length - from > eventsMany || this.#kvs.bytes > 2 * this.#reusedBytesMax)
-      this.#writer.reserve(this.#sizeOf(places, from, variant));
+    if (indexes.length - from > presizeEvents || this.#kvs.bytes > 2 * this.#reusedBytesMax)
+      this.#writer.reserve(this.#sizeOf(indexes, from, variant));
   }
 
   #encodeTo(end: number, endBytes: number): void {
     const to = this.#writer;
     const variant = this.#variant;
     for (; this.#next < end && to.at < endBytes; this.#next++) {
-      const place = this.#places[this.#next] as number;
-      const tombstone = this.isTombstone(place);
+      const index = this.#indexes[this.#next] as number;
+      const tombstone = this.isTombstone(index);
       if ((variant & (tombstone ? variantBit.noDelete : variantBit.noPut)) !== 0) continue;
-      const previous = (variant & variantBit.prevKv) === 0 ? none : this.#prevKv(place);
-      this.#event(to, this.#kvOf[place] as number, tombstone, previous);
-      this.#sent[this.#encoded] = place;
+      const previous = (variant & variantBit.prevKv) === 0 ? none : this.#prevKv(index);
+      this.#writeEvent(to, this.#kvOf[index] as number, tombstone, previous);
+      this.#encodedIndexes[this.#encoded] = index;
       this.#ends[this.#encoded++] = to.at;
     }
   }
 
   /** An upper bound for the size of the encoded events. */
-  #sizeOf(places: readonly number[], from: number, variant: number): number {
+  #sizeOf(indexes: readonly number[], from: number, variant: number): number {
     let size = 0;
-    for (let i = from; i < places.length; i++) {
-      const place = places[i] as number;
-      size += eventBytesMax + this.#kvs.lengthOf(this.#kvOf[place] as number);
-      if ((variant & variantBit.prevKv) !== 0) size += this.lookUpPrevKv(place);
+    for (let i = from; i < indexes.length; i++) {
+      const index = indexes[i] as number;
+      size += eventBytesMax + this.#kvs.lengthOf(this.#kvOf[index] as number);
+      if ((variant & variantBit.prevKv) !== 0) size += this.lookUpPrevKv(index);
     }
     return size;
   }
 
-  #event(to: Writer, value: number, tombstone: boolean, previous: number): void {
+  #writeEvent(to: Writer, value: number, tombstone: boolean, previous: number): void {
     const kvs = this.#kvs;
     let length = (tombstone ? 2 : 0) + bytesFieldSize(kvs.lengthOf(value));
     if (previous !== none) length += bytesFieldSize(kvs.lengthOf(previous));
@@ -278,28 +278,28 @@ export class EventBatch {
   }
 
   /** Looks up the previous `KeyValue` of the event. Returns its length, or 0 if there is none. */
-  lookUpPrevKv(place: number): number {
-    const previous = this.#prevKv(place);
+  lookUpPrevKv(index: number): number {
+    const previous = this.#prevKv(index);
     return previous === none ? 0 : this.#kvs.lengthOf(previous);
   }
 
-  #prevKv(place: number): number {
-    if (this.#prevKvOf[place] === unknown) {
-      const found = this.#findPrevKv(place);
-      this.#prevKvOf[place] = found === undefined ? none : this.#kvs.add(found);
+  #prevKv(index: number): number {
+    if (this.#prevKvOf[index] === unknown) {
+      const found = this.#findPrevKv(index);
+      this.#prevKvOf[index] = found === undefined ? none : this.#kvs.add(found);
     }
-    return this.#prevKvOf[place] as number;
+    return this.#prevKvOf[index] as number;
   }
 
   /**
    * The `KeyValue` that the event replaced: the key's state one revision earlier. Undefined if that was compacted or
    * the key is new.
    */
-  #findPrevKv(place: number): Bytes | undefined {
-    const main = this.mainOf(place);
-    const value = this.#kvOf[place] as number;
+  #findPrevKv(index: number): Bytes | undefined {
+    const main = this.mainOf(index);
+    const value = this.#kvOf[index] as number;
     kv.decode(this.#kvs.memoryOf(value), this.#kvs.startOf(value), this.#kvs.endOf(value));
-    if (!this.isTombstone(place) && kv.createRevision === main) return undefined;
+    if (!this.isTombstone(index) && kv.createRevision === main) return undefined;
     if (main - 1 < Math.max(this.#history.keptRevision, this.oldest, 1)) return undefined;
     return this.#history.valueAt(kv.key, main - 1);
   }

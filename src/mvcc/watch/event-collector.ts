@@ -7,34 +7,34 @@ export class EventCollector {
   readonly batch: EventBatch;
   /** Only the first `count` elements are valid. */
   readonly groups: WatcherGroup[] = [];
-  readonly places: number[][] = [];
+  readonly indexes: number[][] = [];
   count = 0;
 
   constructor(history: History, reusedBytesMax: number) {
     this.batch = new EventBatch(history, reusedBytesMax);
   }
 
-  touch(group: WatcherGroup, place: number): void {
-    if (group.touched < 0) {
-      group.touched = this.count++;
-      this.groups[group.touched] = group;
-      if (this.places.length < this.count) this.places.push([]);
+  addToGroup(group: WatcherGroup, index: number): void {
+    if (group.collectorIndex < 0) {
+      group.collectorIndex = this.count++;
+      this.groups[group.collectorIndex] = group;
+      if (this.indexes.length < this.count) this.indexes.push([]);
     }
-    (this.places[group.touched] as number[]).push(place);
+    (this.indexes[group.collectorIndex] as number[]).push(index);
   }
 
   /** Clears the marks on the groups, because other events are collected before this collection continues. */
   suspend(): void {
-    for (let i = 0; i < this.count; i++) (this.groups[i] as WatcherGroup).touched = -1;
+    for (let i = 0; i < this.count; i++) (this.groups[i] as WatcherGroup).collectorIndex = -1;
   }
 
   resume(): void {
-    for (let i = 0; i < this.count; i++) (this.groups[i] as WatcherGroup).touched = i;
+    for (let i = 0; i < this.count; i++) (this.groups[i] as WatcherGroup).collectorIndex = i;
   }
 
   clear(): void {
     this.suspend();
-    for (let i = 0; i < this.count; i++) (this.places[i] as number[]).length = 0;
+    for (let i = 0; i < this.count; i++) (this.indexes[i] as number[]).length = 0;
     this.count = 0;
     this.batch.clear();
   }

@@ -22,7 +22,7 @@ export interface ScanLimits {
 }
 
 /** What the watchers of a slice need. */
-export interface Subscribers {
+export interface ScanOptions {
   /** No more revisions are added after this many bytes of events. */
   readonly eventBytesMax: number;
   readonly wantsPrevKvs: boolean;
@@ -38,7 +38,7 @@ export class HistoryScan {
   /** All older revisions have been collected. */
   cursor = 0;
   /** True when the events, if there are any, are to be sent now. They then end with a complete revision. */
-  isWhole = false;
+  isComplete = false;
   /**
    * The sub revision at which the next slice continues in the revision at the cursor. 0 if that revision was not begun.
    */
@@ -46,7 +46,7 @@ export class HistoryScan {
   readonly #history: History;
   readonly #ranges: Ranges;
   readonly #limits: ScanLimits;
-  #subscribers: Subscribers = { eventBytesMax: 0, wantsPrevKvs: false };
+  #options: ScanOptions = { eventBytesMax: 0, wantsPrevKvs: false };
   /** The last revision that was read. */
   #main = 0;
   /** The number of revisions in the events of each group, and the highest of these numbers. */
@@ -67,14 +67,14 @@ export class HistoryScan {
 
   /** Starts again at a revision, without any events. */
   begin(revision: number): void {
-    this.sent();
+    this.clearEvents();
     this.cursor = revision;
     this.#sub = this.#main = 0;
   }
 
   /** Collects events for one slice. */
-  step(subscribers: Subscribers): void {
-    this.#subscribers = subscribers;
+  step(options: ScanOptions): void {
+    this.#options = options;
     this.#values = this.#bytes = 0;
     const [main, sub, { revision, keptRevision, values, pins }] = [this.cursor, this.#sub, this.#history];
     const retained = main < keptRevision ? pins.viewAt(main) : undefined;
@@ -83,7 +83,7 @@ export class HistoryScan {
     this.events.resume();
     (retained?.view ?? values).scan(main, sub, this.cursor, this.#visit);
     this.events.suspend();
-    this.isWhole = this.#sub === 0 && (this.cursor > revision || this.#isFull || this.events.count === 0);
+    this.isComplete = this.#sub === 0 && (this.cursor > revision || this.#isFull || this.events.count === 0);
   }
 
   /** True in the middle of a revision. */
@@ -92,62 +92,62 @@ export class HistoryScan {
   }
 
   /** Called when the events are sent. The next ones belong to another response. */
-  sent(): void {
+  clearEvents(): void {
     this.events.clear();
-    this.isWhole = false;
+    this.isComplete = false;
     this.#revisions = this.#eventBytes = 0;
   }
 
-  get #isSpent(): boolean {
+  get #isOverBudget(): boolean {
     return this.#values >= this.#limits.valuesMax || this.#bytes >= this.#limits.bytesMax;
   }
 
   get #isFull(): boolean {
-    return this.#revisions === this.#limits.revisionsMax || this.#eventBytes > this.#subscribers.eventBytesMax;
+    return this.#revisions === this.#limits.revisionsMax || this.#eventBytes > this.#options.eventBytesMax;
   }
 
   readonly #visit: ValueVisitor = (main, sub, tombstone, value, skippedBytes) => {
-    const isWhole = main !== this.#main;
-    if (this.#isSpent || (isWhole && this.#isFull)) {
+    const isNewRevision = main !== this.#main;
+    if (this.#isOverBudget || (isNewRevision && this.#isFull)) {
       this.cursor = main;
-      this.#sub = isWhole ? 0 : sub;
+      this.#sub = isNewRevision ? 0 : sub;
       return false;
     }
     this.#main = main;
     this.#values++;
     this.#bytes += value.length + skippedBytes;
-    this.#note(main, tombstone, value);
+    this.#collect(main, tombstone, value);
     return true;
   };
 
   /** Adds a value to the events of all groups that contain its key and have watchers catching up. */
-  #note(main: number, tombstone: boolean, value: Bytes): void {
+  #collect(main: number, tombstone: boolean, value: Bytes): void {
     const key = keyOfValue(value);
     const hits = this.#ranges.match(key);
-    let place = -1;
+    let index = -1;
     let groups = 0;
     for (let i = 0; i < hits; i++) {
       const group = this.#ranges.hits[i] as WatcherGroup;
       if (group.catching.first === undefined) continue;
-      if (place < 0) place = this.events.batch.add(main, tombstone, key, value);
-      this.#touch(group, place);
+      if (index < 0) index = this.events.batch.add(main, tombstone, key, value);
+      this.#addToGroup(group, index);
       groups++;
     }
-    if (place < 0) return;
-    const { wantsPrevKvs } = this.#subscribers;
-    const previousBytes = wantsPrevKvs ? this.events.batch.lookUpPrevKv(place) : 0;
+    if (index < 0) return;
+    const { wantsPrevKvs } = this.#options;
+    const previousBytes = wantsPrevKvs ? this.events.batch.lookUpPrevKv(index) : 0;
     if (wantsPrevKvs) this.#values += valuesPerLookUp;
     this.#bytes += previousBytes;
     this.#eventBytes += groups * (columnBytes + value.length + previousBytes);
   }
 
-  #touch(group: WatcherGroup, place: number): void {
+  #addToGroup(group: WatcherGroup, index: number): void {
     const { events } = this;
-    const last = group.touched < 0 ? undefined : events.places[group.touched]?.at(-1);
-    events.touch(group, place);
-    if (last !== undefined && events.batch.mainOf(last) === events.batch.mainOf(place)) return;
-    const revisions = last === undefined ? 1 : (this.#revisionsOf[group.touched] as number) + 1;
-    this.#revisionsOf[group.touched] = revisions;
+    const last = group.collectorIndex < 0 ? undefined : events.indexes[group.collectorIndex]?.at(-1);
+    events.addToGroup(group, index);
+    if (last !== undefined && events.batch.mainOf(last) === events.batch.mainOf(index)) return;
+    const revisions = last === undefined ? 1 : (this.#revisionsOf[group.collectorIndex] as number) + 1;
+    this.#revisionsOf[group.collectorIndex] = revisions;
     this.#revisions = Math.max(this.#revisions, revisions);
   }
 }

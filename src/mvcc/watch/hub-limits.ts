@@ -22,7 +22,7 @@ export type HubLimits = ScanLimits & {
   /** Number of events that a slice encodes. A larger response takes several slices. */
   readonly encodedMax: number;
   /** A transaction with more events than this is not sent at once. Its watchers catch up instead. */
-  readonly newsMax: number;
+  readonly liveEventsMax: number;
   /** Number of bytes that one call sends, including a fixed cost per watcher. A single response may be larger. */
   readonly sentBytesMax: number;
   /** The time for sending in a slice of history, and for sending to synced watchers in a whole turn. */
@@ -34,7 +34,7 @@ export type HubLimits = ScanLimits & {
 };
 
 /** The simulator lowers these, as it does `workSizes`. */
-export const usualLimits: HubLimits = {
+export const defaultHubLimits: HubLimits = {
   watchersMax: 2048,
   spreadMax: 10_000,
   slicesMax: 10,
@@ -44,7 +44,7 @@ export const usualLimits: HubLimits = {
   revisionsMax: 1000,
   valuesMax: 2000,
   encodedMax: 1000,
-  newsMax: 500,
+  liveEventsMax: 500,
   bytesMax: 1 << 20,
   sentBytesMax: 8 << 20,
   sendMsMax: 2,

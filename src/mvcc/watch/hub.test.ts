@@ -43,7 +43,7 @@ function decodeEvents(batch: EventBatch): Sent[] {
 class RecordingSink implements WatchSink {
   writable = true;
   /** Number of responses until the sink is full. */
-  room = Number.POSITIVE_INFINITY;
+  capacity = Number.POSITIVE_INFINITY;
   readonly sent = new Map<Watcher, Sent[]>();
   readonly compactedAt = new Map<Watcher, number>();
   readonly headers = new Map<Watcher, number>();
@@ -62,7 +62,7 @@ class RecordingSink implements WatchSink {
     ok((this.headers.get(watcher) ?? 0) < (events[0]?.main ?? 0), 'resuming from a header skips nothing');
     this.headers.set(watcher, batch.revision);
     for (const event of events) before.push(event);
-    if (--this.room <= 0) this.writable = false;
+    if (--this.capacity <= 0) this.writable = false;
   }
 
   compacted(watcher: Watcher, compactedRevision: number): void {
@@ -70,13 +70,16 @@ class RecordingSink implements WatchSink {
   }
 }
 
-type Asked = { key: Bytes; end: Bytes | undefined; from: number; variant: number };
+type WatchRequest = { key: Bytes; end: Bytes | undefined; from: number; variant: number };
 
-function expectedEvents(history: PlainHistory, asked: Asked): { main: number; tombstone: boolean; key: Bytes }[] {
+function expectedEvents(
+  history: PlainHistory,
+  requested: WatchRequest,
+): { main: number; tombstone: boolean; key: Bytes }[] {
   return history.changes.filter((change) => {
-    if (change.main < asked.from || compareBytes(change.key, asked.key) < 0) return false;
-    if (asked.end !== undefined && compareBytes(change.key, asked.end) >= 0) return false;
-    return (asked.variant & (change.tombstone ? variantBit.noDelete : variantBit.noPut)) === 0;
+    if (change.main < requested.from || compareBytes(change.key, requested.key) < 0) return false;
+    if (requested.end !== undefined && compareBytes(change.key, requested.end) >= 0) return false;
+    return (requested.variant & (change.tombstone ? variantBit.noDelete : variantBit.noPut)) === 0;
   });
 }
 
@@ -93,7 +96,7 @@ class World {
   readonly hub = new WatchHub(this.history, {
     revisionsMax: 3,
     valuesMax: 5,
-    newsMax: 2,
+    liveEventsMax: 2,
     encodedMax: 2,
     slicesMax: 2,
     collectingSlicesMax: 5,
@@ -102,7 +105,7 @@ class World {
   });
   readonly sinks = [new RecordingSink(), new RecordingSink(), new RecordingSink()];
   readonly streams = this.sinks.map((sink) => this.hub.open(sink));
-  readonly asked = new Map<Watcher, Asked>();
+  readonly requested = new Map<Watcher, WatchRequest>();
   compactedEver = -1;
   /** Watchers that a compaction may cancel: they began too early, or have lost a view. */
   readonly mayEnd = new Set<Watcher>();
@@ -118,7 +121,7 @@ class World {
       case 1: {
         const { key, end } = someRange(random);
         const startRevision = random.oneIn(2) ? 0 : random.below(history.revision + 4);
-        const wanted = {
+        const spec = {
           key,
           end,
           startRevision,
@@ -127,19 +130,19 @@ class World {
           progressNotify: false,
           fragment: false,
         };
-        const watched = hub.watch(random.pick(this.streams), wanted);
+        const watched = hub.watch(random.pick(this.streams), spec);
         ok(watched.ok);
         const from = startRevision === 0 ? history.revision + 1 : startRevision;
-        this.asked.set(watched.watcher, { key, end, from, variant: wanted.variant });
+        this.requested.set(watched.watcher, { key, end, from, variant: spec.variant });
         if (from < history.compactedRevision) this.mayEnd.add(watched.watcher);
         return;
       }
       case 2: {
-        const [watcher] = random.shuffle([...this.asked.keys()]);
+        const [watcher] = random.shuffle([...this.requested.keys()]);
         if (watcher === undefined) return;
         ok(hub.cancel(watcher.stream, watcher.id));
         equal(hub.cancel(watcher.stream, watcher.id), false);
-        this.asked.delete(watcher);
+        this.requested.delete(watcher);
         return;
       }
       case 3: {
@@ -147,7 +150,7 @@ class World {
         const sink = this.sinks[at] as RecordingSink;
         const wasFull = !sink.writable;
         sink.writable = random.oneIn(2);
-        sink.room = 1 + random.below(6);
+        sink.capacity = 1 + random.below(6);
         const stream = this.streams[at];
         if (wasFull && sink.writable && stream !== undefined) hub.drained(stream);
         return;
@@ -157,8 +160,8 @@ class World {
         this.compactedEver = history.revision - random.below(5);
         history.compact(this.compactedEver);
         if (!random.oneIn(4)) return;
-        history.pins.loseAll();
-        for (const watcher of this.asked.keys()) this.mayEnd.add(watcher);
+        history.pins.invalidateAll();
+        for (const watcher of this.requested.keys()) this.mayEnd.add(watcher);
         return;
       case 5:
         hub.catchUp();
@@ -190,7 +193,7 @@ class World {
 
   settle(): void {
     this.sinks.forEach((sink, at) => {
-      sink.room = Number.POSITIVE_INFINITY;
+      sink.capacity = Number.POSITIVE_INFINITY;
       sink.writable = true;
       const stream = this.streams[at];
       if (stream !== undefined) this.hub.drained(stream);
@@ -199,10 +202,10 @@ class World {
     equal(this.hub.rounds.isBehind, false);
   }
 
-  verify(watcher: Watcher, asked: Asked): void {
+  verify(watcher: Watcher, requested: WatchRequest): void {
     const { sent, compactedAt } = watcher.stream.sink as RecordingSink;
     const events = sent.get(watcher) ?? [];
-    const all = expectedEvents(this.history, asked);
+    const all = expectedEvents(this.history, requested);
     const compacted = compactedAt.get(watcher);
     if (compacted === undefined) equal(watcher.state, 'synced');
     else ok(compacted <= this.compactedEver && this.mayEnd.has(watcher));
@@ -212,7 +215,7 @@ class World {
       events.map((event) => `${event.main} ${event.tombstone}`),
       expected.map((change) => `${change.main} ${change.tombstone}`),
     );
-    const wantsPrev = (asked.variant & variantBit.prevKv) !== 0;
+    const wantsPrev = (requested.variant & variantBit.prevKv) !== 0;
     for (const [i, event] of events.entries()) this.checkEvent(event, expected[i]?.key ?? noBytes, wantsPrev);
   }
 
@@ -234,9 +237,9 @@ test('watchers are sent the whole history, filtered', () => {
     const world = new World(random);
     for (let step = 0; step < 150; step++) world.step();
     world.settle();
-    for (const [watcher, asked] of world.asked) world.verify(watcher, asked);
+    for (const [watcher, requested] of world.requested) world.verify(watcher, requested);
     let living = 0;
-    for (const watcher of world.asked.keys()) if (watcher.state === 'synced') living++;
+    for (const watcher of world.requested.keys()) if (watcher.state === 'synced') living++;
     equal(world.hub.watchers, living);
     equal(world.hub.slowWatchers, 0);
     const { pins, revision } = world.history;
@@ -251,7 +254,7 @@ test('watchers are sent the whole history, filtered', () => {
 test('the server chooses the next free id, and refuses an id that is in use', () => {
   const hub = new WatchHub(new PlainHistory());
   const stream = hub.open(new RecordingSink());
-  const wanted = {
+  const spec = {
     key: utf8('k'),
     end: undefined,
     startRevision: 0,
@@ -260,13 +263,13 @@ test('the server chooses the next free id, and refuses an id that is in use', ()
     fragment: false,
   };
   const ids = [0, 2, 0, -1, 0, 0].map((id) => {
-    const watched = hub.watch(stream, { ...wanted, id });
+    const watched = hub.watch(stream, { ...spec, id });
     return watched.ok ? watched.watcher.id : watched.error;
   });
   deepEqual(ids, [0, 2, 1, -1, 3, 4]);
-  deepEqual(hub.watch(stream, { ...wanted, id: 2 }), { ok: false, error: 'watchIdDuplicate' });
+  deepEqual(hub.watch(stream, { ...spec, id: 2 }), { ok: false, error: 'watchIdDuplicate' });
   ok(hub.cancel(stream, 2));
-  ok(hub.watch(stream, { ...wanted, id: 2 }).ok);
+  ok(hub.watch(stream, { ...spec, id: 2 }).ok);
 });
 
 test('a response from history holds at most a thousand revisions', () => {
@@ -279,7 +282,7 @@ test('a response from history holds at most a thousand revisions', () => {
   const events = sink.events.bind(sink);
   sink.events = (watcher, batch) => {
     sizes.push(batch.encoded);
-    equal(batch.revision, batch.mainOf(batch.sentAt(batch.encoded - 1)));
+    equal(batch.revision, batch.mainOf(batch.indexAt(batch.encoded - 1)));
     events(watcher, batch);
   };
   hub.watch(stream, {
@@ -320,7 +323,7 @@ test('missed events come in one response, however far apart they are, unless the
   const catchUp = (limits: object, ...starts: number[]) => {
     const hub = new WatchHub(history, { valuesMax: 10, ...limits });
     const { sink, responses } = responsesOf(hub, ...starts);
-    sink.room = starts.length > 1 ? 1 : Number.POSITIVE_INFINITY;
+    sink.capacity = starts.length > 1 ? 1 : Number.POSITIVE_INFINITY;
     while (hub.catchUp());
     return responses;
   };
@@ -394,8 +397,8 @@ test('a slice of history stays within its limits, for unwatched values, for look
   };
   const sink = new RecordingSink();
   const stream = hub.open(sink);
-  const wanted = { id: 0, key: utf8('k'), end: utf8('l'), startRevision: 2, progressNotify: false, fragment: false };
-  for (const variant of [0, variantBit.prevKv]) hub.watch(stream, { ...wanted, variant });
+  const spec = { id: 0, key: utf8('k'), end: utf8('l'), startRevision: 2, progressNotify: false, fragment: false };
+  for (const variant of [0, variantBit.prevKv]) hub.watch(stream, { ...spec, variant });
   while (hub.rounds.isBehind) {
     Object.assign(done, { values: 0, bytes: 0, lookUps: 0 });
     hub.catchUp();
@@ -413,8 +416,8 @@ test('a watcher without previous values does not wait for lookups of other watch
     const hub = new WatchHub(history, { valuesMax: 100, bytesMax: 100_000, slicesMax: 1000 });
     for (let i = 0; i < 400; i++) history.write([[utf8('k'), new Uint8Array(5000)]]);
     const sink = new RecordingSink();
-    const wanted = { id: 0, key: utf8('k'), end: utf8('l'), startRevision: 3, progressNotify: false, fragment: false };
-    const [plain] = variants.map((variant) => hub.watch(hub.open(sink), { ...wanted, variant }));
+    const spec = { id: 0, key: utf8('k'), end: utf8('l'), startRevision: 3, progressNotify: false, fragment: false };
+    const [plain] = variants.map((variant) => hub.watch(hub.open(sink), { ...spec, variant }));
     ok(plain?.ok);
     let slices = 1;
     while (hub.catchUp() && (sink.sent.get(plain.watcher)?.length ?? 0) < 399) slices++;
@@ -430,10 +433,10 @@ test('one huge revision is read once for all of its watchers, and sent to one in
   history.write(names.map((key) => [key, new Uint8Array(5000)]));
   let values = 0;
   const scan = history.values.scan.bind(history.values);
-  history.values.scan = (from, sub, end, visit) => scan(from, sub, end, (...row) => ++values > 0 && visit(...row));
+  history.values.scan = (from, sub, end, visit) => scan(from, sub, end, (...list) => ++values > 0 && visit(...list));
   const sink = new RecordingSink();
-  const wanted = { id: 0, key: utf8('k'), end: utf8('l'), startRevision: 2, progressNotify: false, fragment: false };
-  for (let i = 0; i < 20; i++) hub.watch(hub.open(sink), { ...wanted, variant: 0 });
+  const spec = { id: 0, key: utf8('k'), end: utf8('l'), startRevision: 2, progressNotify: false, fragment: false };
+  for (let i = 0; i < 20; i++) hub.watch(hub.open(sink), { ...spec, variant: 0 });
   for (let sent = 0, isBehind = true; isBehind; sent = hub.eventsSent) {
     isBehind = hub.catchUp();
     ok(hub.eventsSent - sent <= names.length);
@@ -450,17 +453,17 @@ test('a response with many events is encoded in several slices, while other watc
   const hub = new WatchHub(history, { encodedMax: 100 });
   history.listener = hub;
   history.write(Array.from({ length: 1000 }, (_, at) => [utf8(`k${at}`), utf8('v')] as const));
-  const wanted = { id: 0, key: utf8('k'), end: utf8('l'), progressNotify: false, fragment: false };
+  const spec = { id: 0, key: utf8('k'), end: utf8('l'), progressNotify: false, fragment: false };
   const [late, early] = [new RecordingSink(), new RecordingSink()];
-  for (const variant of [0, variantBit.noDelete]) hub.watch(hub.open(late), { ...wanted, startRevision: 2, variant });
-  hub.watch(hub.open(early), { ...wanted, startRevision: 0, variant: 0 });
+  for (const variant of [0, variantBit.noDelete]) hub.watch(hub.open(late), { ...spec, startRevision: 2, variant });
+  hub.watch(hub.open(early), { ...spec, startRevision: 0, variant: 0 });
   let slices = 1;
   for (; hub.catchUp(); slices++) if (slices < 15) history.write([[utf8('k1'), utf8(String(slices))]]);
   ok(slices >= 20, `${slices} slices`);
   const mains = [...late.sent.values()].map((events) => events.slice(1000).map(({ main }) => main));
-  const told = [...early.sent.values()].map((events) => events.map(({ main }) => main));
-  deepEqual(mains, [told[0], told[0]]);
-  equal(told[0]?.length, 14);
+  const revisions = [...early.sent.values()].map((events) => events.map(({ main }) => main));
+  deepEqual(mains, [revisions[0], revisions[0]]);
+  equal(revisions[0]?.length, 14);
 });
 
 test('progress is reported only when all live watchers are current', () => {
@@ -469,15 +472,15 @@ test('progress is reported only when all live watchers are current', () => {
   history.listener = hub;
   const stream = hub.open(new RecordingSink());
   equal(hub.areAllCurrent(stream), false);
-  const wanted = { id: 0, key: utf8('k'), end: undefined, variant: 0, progressNotify: false, fragment: false };
-  hub.watch(stream, { ...wanted, startRevision: 0 });
+  const spec = { id: 0, key: utf8('k'), end: undefined, variant: 0, progressNotify: false, fragment: false };
+  hub.watch(stream, { ...spec, startRevision: 0 });
   equal(hub.areAllCurrent(stream), true);
-  hub.watch(stream, { ...wanted, startRevision: 3 });
+  hub.watch(stream, { ...spec, startRevision: 3 });
   equal(hub.areAllCurrent(stream), false);
   history.write([[utf8('k'), utf8('1')]]);
   history.write([[utf8('k'), utf8('2')]]);
   equal(hub.areAllCurrent(stream), true);
-  hub.watch(stream, { ...wanted, startRevision: 2 });
+  hub.watch(stream, { ...spec, startRevision: 2 });
   equal(hub.areAllCurrent(stream), false);
   while (hub.catchUp());
   equal(hub.areAllCurrent(stream), true);
@@ -487,9 +490,9 @@ test('a sink may cancel the watcher that is next', () => {
   const history = new PlainHistory();
   const hub = new WatchHub(history);
   history.listener = hub;
-  let told = 0;
+  let notified = 0;
   const events = () => {
-    told++;
+    notified++;
     for (const stream of streams) hub.cancel(stream, 0);
   };
   const streams = [1, 2, 3].map(() => hub.open({ writable: true, events, compacted: () => {} }));
@@ -505,7 +508,7 @@ test('a sink may cancel the watcher that is next', () => {
     });
   }
   history.write([[utf8('k'), utf8('1')]]);
-  equal(told, 1);
+  equal(notified, 1);
 });
 
 test('a revision that does not fit in memory cancels only the watchers that need most of it', () => {
@@ -516,10 +519,10 @@ test('a revision that does not fit in memory cancels only the watchers that need
   history.write([[utf8('k1'), utf8('w')]]);
   const sink = new RecordingSink();
   const stream = hub.open(sink);
-  const wanted = { id: 0, variant: 0, progressNotify: false, fragment: false, key: utf8('k'), end: undefined };
-  hub.watch(stream, { ...wanted, startRevision: large });
-  hub.watch(stream, { ...wanted, startRevision: large, key: utf8('k1'), end: endOfKey(utf8('k1')) });
-  hub.watch(stream, { ...wanted, startRevision: next });
+  const spec = { id: 0, variant: 0, progressNotify: false, fragment: false, key: utf8('k'), end: undefined };
+  hub.watch(stream, { ...spec, startRevision: large });
+  hub.watch(stream, { ...spec, startRevision: large, key: utf8('k1'), end: endOfKey(utf8('k1')) });
+  hub.watch(stream, { ...spec, startRevision: next });
   for (let slices = 0; hub.catchUp(); slices++) ok(slices < 1000);
   deepEqual(
     [...stream.watchers.values()].map(

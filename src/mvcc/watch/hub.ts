@@ -28,18 +28,18 @@ import type { ChangeListener, History } from '../changes.js';
 import { CatchUpRounds } from './catch-up-rounds.js';
 import { EventCollector } from './event-collector.js';
 import { EventSender } from './event-sender.js';
-import { type HubLimits, usualLimits } from './hub-limits.js';
+import { defaultHubLimits, type HubLimits } from './hub-limits.js';
 import { Ranges } from './ranges.js';
-import { skipQuietHistory } from './round-choice.js';
+import { skipToNextChange } from './round-choice.js';
 import { Watcher, type WatcherGroup, type WatchSink, WatchStream } from './watcher.js';
 
 /** A larger response to synced watchers is shared by them instead of copied. */
-const copiedNewsBytesMax = 1 << 20;
+const copiedLiveBytesMax = 1 << 20;
 /** Estimates of the memory that these take in the heap. A stream includes its call. */
 const heapBytes = { stream: 2048, watcher: 256, group: 512 } as const;
 const groupBytesOf = ({ key, end }: WatcherGroup): number => heapBytes.group + 2 * (key.length + (end?.length ?? 0));
 
-export type WatchWanted = {
+export type WatchSpec = {
   /** 0 lets the stream choose an id. */
   readonly id: Int64;
   readonly key: Bytes;
@@ -53,7 +53,7 @@ export type WatchWanted = {
   readonly fragment: boolean;
 };
 
-export type Watched =
+export type WatchResult =
   | { readonly ok: true; readonly watcher: Watcher }
   | { readonly ok: false; readonly error: 'watchIdDuplicate' };
 
@@ -67,7 +67,7 @@ export class WatchHub implements ChangeListener {
   readonly #sender: EventSender;
   readonly #ranges = new Ranges();
   /** Events of the current transaction. */
-  readonly #news: EventCollector;
+  readonly #liveEvents: EventCollector;
   /**
    * Undefined unless a transaction takes several turns. Then it holds the groups that the transaction has changed, and
    * those that got a synced watcher since it began.
@@ -77,18 +77,20 @@ export class WatchHub implements ChangeListener {
   #sentRevision: number;
   #groupBytes = 0;
 
-  constructor(history: History, given: Partial<HubLimits> = {}, thread = new ThreadTime()) {
-    const limits = { ...usualLimits, ...given };
+  constructor(history: History, overrides: Partial<HubLimits> = {}, thread = new ThreadTime()) {
+    const limits = { ...defaultHubLimits, ...overrides };
     this.#history = history;
-    this.#sender = new EventSender(limits, thread, (watcher, row, live) => this.rounds.postpone(watcher, row, live));
-    this.#news = new EventCollector(history, copiedNewsBytesMax);
+    this.#sender = new EventSender(limits, thread, (watcher, list, liveRev) =>
+      this.rounds.postpone(watcher, list, liveRev),
+    );
+    this.#liveEvents = new EventCollector(history, copiedLiveBytesMax);
     this.rounds = new CatchUpRounds({
       history,
       limits,
       ranges: this.#ranges,
       sender: this.#sender,
       synced: (watcher) => this.#markSynced(watcher),
-      compacted: (watcher, revision, reason) => this.#drop(watcher, revision, reason),
+      compacted: (watcher, revision, reason) => this.#cancelCompacted(watcher, revision, reason),
     });
     this.#sentRevision = history.revision;
   }
@@ -120,21 +122,21 @@ export class WatchHub implements ChangeListener {
   close(stream: WatchStream): void {
     for (const watcher of stream.watchers.values()) this.#end(watcher);
     stream.watchers.clear();
-    this.#sender.unread.forget(stream);
+    this.#sender.unread.release(stream);
     this.streams--;
     if (stream.sink.usage !== undefined) stream.sink.usage.watchBytes -= heapBytes.stream;
   }
 
-  watch(stream: WatchStream, wanted: WatchWanted): Watched {
-    let id = wanted.id;
+  watch(stream: WatchStream, spec: WatchSpec): WatchResult {
+    let id = spec.id;
     if (id === 0) {
       while (stream.watchers.has(stream.nextId)) stream.nextId++;
       id = stream.nextId++;
     } else if (stream.watchers.has(id)) {
       return { ok: false, error: 'watchIdDuplicate' };
     }
-    const { startRevision, variant, progressNotify, fragment } = wanted;
-    const group = this.#ranges.groupOf(wanted.key, wanted.end);
+    const { startRevision, variant, progressNotify, fragment } = spec;
+    const group = this.#ranges.groupOf(spec.key, spec.end);
     const watcher = new Watcher(stream, id, group, startRevision, variant, progressNotify, fragment);
     watcher.oldest = this.#history.compactedRevision;
     stream.watchers.set(id, watcher);
@@ -146,7 +148,7 @@ export class WatchHub implements ChangeListener {
       this.#markSynced(watcher);
     } else {
       watcher.isResuming = true;
-      skipQuietHistory(watcher, this.#history);
+      skipToNextChange(watcher, this.#history);
       this.rounds.add(watcher);
     }
     return { ok: true, watcher };
@@ -164,7 +166,7 @@ export class WatchHub implements ChangeListener {
   /** Called when the stream accepts data again. The watchers that waited for it catch up. */
   drained(stream: WatchStream): void {
     stream.drains++;
-    this.#sender.unread.forget(stream);
+    this.#sender.unread.release(stream);
     for (let watcher = stream.parked.first; watcher !== undefined; watcher = stream.parked.first) {
       stream.parked.remove(watcher);
       this.rounds.add(watcher);
@@ -185,28 +187,28 @@ export class WatchHub implements ChangeListener {
    * here. In etcd, such a watcher stops the stream's progress notifications for good.
    */
   areAllCurrent(stream: WatchStream): boolean {
-    let living = 0;
+    let active = 0;
     for (const watcher of stream.watchers.values()) {
       if (watcher.state === 'compacted') continue;
       if (!this.isCurrent(watcher)) return false;
-      living++;
+      active++;
     }
-    return living > 0;
+    return active > 0;
   }
 
   /** True when watchers of the stream have fallen behind, and none began at a past or future revision. etcd's would be current. */
-  hasOnlyFallenBehind({ watchers }: WatchStream): boolean {
-    const living = [...watchers.values()].filter(({ state }) => state !== 'compacted');
+  isOnlyLagging({ watchers }: WatchStream): boolean {
+    const active = [...watchers.values()].filter(({ state }) => state !== 'compacted');
     return (
-      living.some(({ state }) => state !== 'synced') &&
-      living.every(({ isResuming, startRevision }) => !isResuming && startRevision <= this.#history.revision)
+      active.some(({ state }) => state !== 'synced') &&
+      active.every(({ isResuming, startRevision }) => !isResuming && startRevision <= this.#history.revision)
     );
   }
 
   changed(main: number, _sub: number, tombstone: boolean, key: Bytes, value: Bytes): void {
     if (this.#ranges.size === 0) return;
     const hits = this.#ranges.match(key);
-    let place = -1;
+    let index = -1;
     for (let i = 0; i < hits; i++) {
       const group = this.#ranges.hits[i] as WatcherGroup;
       if (group.lastRevision !== main) group.revisions++;
@@ -216,8 +218,8 @@ export class WatchHub implements ChangeListener {
         this.#suspended.add(group);
         continue;
       }
-      if (place < 0) place = this.#news.batch.add(main, tombstone, key, value);
-      this.#news.touch(group, place);
+      if (index < 0) index = this.#liveEvents.batch.add(main, tombstone, key, value);
+      this.#liveEvents.addToGroup(group, index);
     }
   }
 
@@ -227,19 +229,19 @@ export class WatchHub implements ChangeListener {
    */
   suspended(): void {
     this.#suspended ??= new Set();
-    for (let i = 0; i < this.#news.count; i++) this.#suspended.add(this.#news.groups[i] as WatcherGroup);
-    this.#news.clear();
+    for (let i = 0; i < this.#liveEvents.count; i++) this.#suspended.add(this.#liveEvents.groups[i] as WatcherGroup);
+    this.#liveEvents.clear();
   }
 
   committed(main: number): void {
     this.#sentRevision = main;
-    if (this.#suspended !== undefined) return this.#leaveBehind(main);
-    if (this.#news.count === 0) return;
-    this.#sender.sendNews(this.#news, main);
-    this.#news.clear();
+    if (this.#suspended !== undefined) return this.#deferToCatchUp(main);
+    if (this.#liveEvents.count === 0) return;
+    this.#sender.sendLive(this.#liveEvents, main);
+    this.#liveEvents.clear();
   }
 
-  #leaveBehind(main: number): void {
+  #deferToCatchUp(main: number): void {
     this.suspended();
     const groups = this.#suspended ?? [];
     this.#suspended = undefined;
@@ -271,7 +273,7 @@ export class WatchHub implements ChangeListener {
   }
 
   endTurn(): void {
-    this.#sender.newsMs = 0;
+    this.#sender.liveSendMs = 0;
   }
 
   /** Reads one slice of history for the watchers that are behind. Returns true while there is more to do. */
@@ -285,7 +287,7 @@ export class WatchHub implements ChangeListener {
     this.#suspended?.add(watcher.group);
   }
 
-  #drop(watcher: Watcher, compacted: number, reason?: string): void {
+  #cancelCompacted(watcher: Watcher, compacted: number, reason?: string): void {
     this.#end(watcher);
     watcher.state = 'compacted';
     watcher.stream.sink.compacted(watcher, compacted, reason);

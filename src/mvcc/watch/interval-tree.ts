@@ -15,13 +15,13 @@ class Node {
   left: Node | undefined = undefined;
   right: Node | undefined = undefined;
   /** The furthest end in this subtree. Undefined if one of its ranges has no end. */
-  furthest: Bytes | undefined;
+  maxEnd: Bytes | undefined;
 
   constructor(
     readonly group: WatcherGroup,
     readonly priority: number,
   ) {
-    this.furthest = group.end;
+    this.maxEnd = group.end;
   }
 }
 
@@ -74,7 +74,7 @@ export class IntervalTree {
 }
 
 function stab(node: Node | undefined, key: Bytes, into: WatcherGroup[], count: number): number {
-  if (node === undefined || !isBefore(key, node.furthest)) return count;
+  if (node === undefined || !isBefore(key, node.maxEnd)) return count;
   count = stab(node.left, key, into, count);
   if (compareBytes(node.group.key, key) > 0) return count;
   if (isBefore(key, node.group.end)) into[count++] = node.group;
@@ -89,11 +89,11 @@ function compareRanges(keyA: Bytes, endA: Bytes | undefined, keyB: Bytes, endB: 
   return compareBytes(keyA, keyB) || compareEnds(endA, endB);
 }
 
-function settle(node: Node): Node {
-  let furthest = node.group.end;
-  if (node.left !== undefined && compareEnds(node.left.furthest, furthest) > 0) furthest = node.left.furthest;
-  if (node.right !== undefined && compareEnds(node.right.furthest, furthest) > 0) furthest = node.right.furthest;
-  node.furthest = furthest;
+function updateMaxEnd(node: Node): Node {
+  let maxEnd = node.group.end;
+  if (node.left !== undefined && compareEnds(node.left.maxEnd, maxEnd) > 0) maxEnd = node.left.maxEnd;
+  if (node.right !== undefined && compareEnds(node.right.maxEnd, maxEnd) > 0) maxEnd = node.right.maxEnd;
+  node.maxEnd = maxEnd;
   return node;
 }
 
@@ -103,17 +103,17 @@ function insert(node: Node | undefined, added: Node): Node {
   if (compareRanges(group.key, group.end, node.group.key, node.group.end) < 0) {
     const left = insert(node.left, added);
     node.left = left;
-    if (left.priority <= node.priority) return settle(node);
+    if (left.priority <= node.priority) return updateMaxEnd(node);
     node.left = left.right;
-    left.right = settle(node);
-    return settle(left);
+    left.right = updateMaxEnd(node);
+    return updateMaxEnd(left);
   }
   const right = insert(node.right, added);
   node.right = right;
-  if (right.priority <= node.priority) return settle(node);
+  if (right.priority <= node.priority) return updateMaxEnd(node);
   node.right = right.left;
-  right.left = settle(node);
-  return settle(right);
+  right.left = updateMaxEnd(node);
+  return updateMaxEnd(right);
 }
 
 function remove(node: Node | undefined, group: WatcherGroup): Node | undefined {
@@ -121,7 +121,7 @@ function remove(node: Node | undefined, group: WatcherGroup): Node | undefined {
   if (node.group === group) return merge(node.left, node.right);
   if (compareRanges(group.key, group.end, node.group.key, node.group.end) < 0) node.left = remove(node.left, group);
   else node.right = remove(node.right, group);
-  return settle(node);
+  return updateMaxEnd(node);
 }
 
 /** All ranges in `left` come before all ranges in `right`. */
@@ -130,8 +130,8 @@ function merge(left: Node | undefined, right: Node | undefined): Node | undefine
   if (right === undefined) return left;
   if (left.priority > right.priority) {
     left.right = merge(left.right, right);
-    return settle(left);
+    return updateMaxEnd(left);
   }
   right.left = merge(left, right.left);
-  return settle(right);
+  return updateMaxEnd(right);
 }

@@ -4,7 +4,7 @@
  * etcd copies the events of an up-to-date watcher when they happen, so no compaction can take them. Here, such a watcher
  * may have to read them from the store, because a transaction was large or its stream was full for a moment.
  */
-import type { Detachment, Pinned } from '../pins.js';
+import type { DetachStatus, PinnedReader } from '../pins.js';
 import { type Watcher, type WatchStream, wantsPrevKvs } from './watcher.js';
 
 /** Previous values are found through the index. As in etcd, events lack them once it is compacted. */
@@ -15,14 +15,14 @@ export const missedRevisionsMax = 128;
 /** A burst of writes fills any stream. Only one that stays full for this long has a client that does not keep up. */
 const fullMsMin = 1000;
 
-const hasStopped = ({ state, group, parkedAt, stream }: Watcher, nowMs: number): boolean =>
+const isStalled = ({ state, group, parkedAt, stream }: Watcher, nowMs: number): boolean =>
   state === 'parked' && group.revisions - parkedAt > missedRevisionsMax && nowMs - stream.fullSinceMs >= fullMsMin;
 
 /** Groups those of `lagging` that are in the way of a compaction to `until` by their streams. */
-export function laggingStreams(lagging: Iterable<Watcher>, until: number, nowMs: number): Pinned[] {
+export function laggingStreams(lagging: Iterable<Watcher>, until: number, nowMs: number): PinnedReader[] {
   const streams = new Map<WatchStream, LaggingStream>();
   for (const watcher of lagging) {
-    if (hasStopped(watcher, nowMs)) watcher.oldest = Math.max(watcher.oldest, until);
+    if (isStalled(watcher, nowMs)) watcher.oldest = Math.max(watcher.oldest, until);
     if (neededBy(watcher) >= until) continue;
     const stream = streams.get(watcher.stream) ?? new LaggingStream(watcher.stream, until);
     streams.set(watcher.stream, stream);
@@ -31,12 +31,12 @@ export function laggingStreams(lagging: Iterable<Watcher>, until: number, nowMs:
   return [...streams.values()];
 }
 
-class LaggingStream implements Pinned {
+class LaggingStream implements PinnedReader {
   readonly watchers: Watcher[] = [];
   readonly #stream: WatchStream;
   readonly #until: number;
   #progress = 0;
-  #seen = '';
+  #lastState = '';
 
   constructor(stream: WatchStream, until: number) {
     this.#stream = stream;
@@ -50,19 +50,19 @@ class LaggingStream implements Pinned {
   /** A stream that has room waits for the member, and has not stalled. */
   get progress(): number {
     const { sink, drains } = this.#stream;
-    const seen = `${drains} ${sink.queuedBytes}`;
-    if (sink.writable || seen !== this.#seen) this.#progress++;
-    this.#seen = seen;
+    const state = `${drains} ${sink.queuedBytes}`;
+    if (sink.writable || state !== this.#lastState) this.#progress++;
+    this.#lastState = state;
     return this.#progress;
   }
 
-  detach(waitedMs: number): Detachment {
+  detach(waitedMs: number): DetachStatus {
     const needsIndex = this.watchers.some((watcher) => wantsPrevKvs(watcher) && neededBy(watcher) < this.#until);
     return needsIndex && waitedMs < prevKvWaitMsMax ? 'waiting' : 'done';
   }
 
   /** The hub cancels the watchers when it is their turn to read. */
-  lose(): void {
+  invalidate(): void {
     for (const watcher of this.watchers) watcher.oldest = Math.max(watcher.oldest, this.#until);
   }
 }

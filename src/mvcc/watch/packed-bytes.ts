@@ -4,18 +4,18 @@
  */
 
 import type { Bytes } from '../../base/bytes.js';
-import { grown } from '../../base/bytes.js';
+import { growInto } from '../../base/bytes.js';
 
 const chunkBytes = 64 * 1024;
 /** Longer arrays get a chunk of their own. */
 const packedMax = chunkBytes / 8;
 /** `clear` frees columns that are longer than this. */
-const keptMax = 4096;
+const reusedCountMax = 4096;
 
 export class PackedBytes {
   #chunks: Bytes[] = [new Uint8Array(chunkBytes)];
   /** The chunk that is being filled, and the number of bytes used in it. */
-  #open = 0;
+  #currentChunk = 0;
   #used = 0;
   #count = 0;
   /** The length of all arrays. */
@@ -29,15 +29,15 @@ export class PackedBytes {
   add(bytes: Bytes): number {
     const { length } = bytes;
     this.bytes += length;
-    if (length > packedMax) return this.#note(this.#chunks.push(new Uint8Array(bytes)) - 1, 0, length);
+    if (length > packedMax) return this.#addEntry(this.#chunks.push(new Uint8Array(bytes)) - 1, 0, length);
     if (this.#used + length > chunkBytes) {
-      this.#open = this.#chunks.push(new Uint8Array(chunkBytes)) - 1;
+      this.#currentChunk = this.#chunks.push(new Uint8Array(chunkBytes)) - 1;
       this.#used = 0;
     }
     const start = this.#used;
-    (this.#chunks[this.#open] as Bytes).set(bytes, start);
+    (this.#chunks[this.#currentChunk] as Bytes).set(bytes, start);
     this.#used += length;
-    return this.#note(this.#open, start, this.#used);
+    return this.#addEntry(this.#currentChunk, start, this.#used);
   }
 
   /** The memory that holds array `number`, from `startOf` to `endOf`. */
@@ -58,21 +58,21 @@ export class PackedBytes {
   }
 
   clear(): void {
-    if (this.#count > keptMax) {
+    if (this.#count > reusedCountMax) {
       this.#chunkOf = new Uint32Array(16);
       this.#starts = new Uint32Array(16);
       this.#ends = new Uint32Array(16);
     }
     if (this.#chunks.length > 1) this.#chunks = this.#chunks.slice(0, 1);
-    this.#open = this.#used = this.#count = this.bytes = 0;
+    this.#currentChunk = this.#used = this.#count = this.bytes = 0;
   }
 
-  #note(chunk: number, start: number, end: number): number {
+  #addEntry(chunk: number, start: number, end: number): number {
     const at = this.#count++;
     if (at === this.#starts.length) {
-      this.#chunkOf = grown(this.#chunkOf, new Uint32Array(2 * this.#chunkOf.length));
-      this.#starts = grown(this.#starts, new Uint32Array(2 * this.#starts.length));
-      this.#ends = grown(this.#ends, new Uint32Array(2 * this.#ends.length));
+      this.#chunkOf = growInto(this.#chunkOf, new Uint32Array(2 * this.#chunkOf.length));
+      this.#starts = growInto(this.#starts, new Uint32Array(2 * this.#starts.length));
+      this.#ends = growInto(this.#ends, new Uint32Array(2 * this.#ends.length));
     }
     this.#chunkOf[at] = chunk;
     this.#starts[at] = start;

@@ -8,7 +8,7 @@
 import type { History } from '../changes.js';
 import type { Watcher } from './watcher.js';
 
-export class RoundChoice {
+export class RoundPicker {
   #rounds = 0;
   /** Where the sweep continues, and the newest revision when it began. */
   #sweptTo = 0;
@@ -20,7 +20,7 @@ export class RoundChoice {
   }
 
   /** `waiting` has the longest waiting first. */
-  first(waiting: Iterable<Watcher>, revision: number): Watcher | undefined {
+  pick(waiting: Iterable<Watcher>, revision: number): Watcher | undefined {
     this.#rounds++;
     this.#revision = revision;
     const chosen = this.#isSweep ? this.#nextOfSweep(waiting, revision) : lowest(waiting, lastRoundOf);
@@ -67,7 +67,7 @@ function lowest(watchers: Iterable<Watcher>, rankOf: (watcher: Watcher) => numbe
 const lookUpsMax = 8;
 
 /** Moves the watcher of a single key to that key's next change, if the index finds it in a few steps. */
-export function skipQuietHistory(watcher: Watcher, history: History): void {
+export function skipToNextChange(watcher: Watcher, history: History): void {
   const { group, next } = watcher;
   if (group.kind !== 'key' || next < history.compactedRevision || history.changedAt === undefined) return;
   for (let i = 0, first = history.revision + 1; i < lookUpsMax; i++) {

@@ -23,7 +23,7 @@ export class UnreadResponses {
   }
 
   /** The stream has drained, or is closed. */
-  forget(stream: WatchStream): void {
+  release(stream: WatchStream): void {
     for (const response of this.#byStream.get(stream) ?? []) if (--response.streams === 0) this.bytes -= response.bytes;
     this.#byStream.delete(stream);
   }

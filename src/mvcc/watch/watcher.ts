@@ -8,7 +8,7 @@
  *     behind     has history to catch up with; waits in the queue for a round
  *     catching   catches up in the current round; is in its group
  *     parked     its stream is full; is on the stream and holds no events
- *     compacted  the next revision that it needs is gone; its id stays in use until the client cancels it
+ *     compacted  the next revision that it needs was dropped; its id stays in use until the client cancels it
  *     ended      canceled, or its stream is closed
  */
 
@@ -43,7 +43,7 @@ export class Watcher {
   /** `group.revisions` when it was parked. */
   parkedAt = 0;
   /** False when the watcher was sent events since the stream's last progress tick. */
-  quiet = true;
+  isIdle = true;
 
   constructor(
     readonly stream: WatchStream,
@@ -90,7 +90,7 @@ export class WatcherGroup {
   /** Number of watchers of this range, wherever they are. The group is removed with the last one. */
   watchers = 0;
   /** Index among the groups with events in the current transaction or slice, or -1. */
-  touched = -1;
+  collectorIndex = -1;
   /** The number of revisions that have changed the range since the group began, and the last of them. */
   revisions = 0;
   lastRevision = 0;

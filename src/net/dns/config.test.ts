@@ -5,9 +5,9 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test } from 'node:test';
-import { Hosts, namesToTry, othersMayKnow, parseNsswitch, parseResolvConf } from './config.js';
+import { Hosts, namesToTry, needsLibc, parseNsswitch, parseResolvConf } from './config.js';
 import { inDialOrder } from './dial-order.js';
-import { followFile } from './system.js';
+import { reloadingFile } from './system.js';
 
 test('resolv.conf, as an editor on Windows saves it', () => {
   const lines = [
@@ -60,7 +60,7 @@ test('nsswitch.conf', () => {
   };
   for (const [text, order] of Object.entries(orders)) equal(parseNsswitch(text).order.join(), order, text);
   const desktop = parseNsswitch('hosts: files mdns4_minimal dns myhostname');
-  const known = ['printer.local', 'Me', 'a.localhost', 'a.test'].map((name) => othersMayKnow(desktop, name, 'me'));
+  const known = ['printer.local', 'Me', 'a.localhost', 'a.test'].map((name) => needsLibc(desktop, name, 'me'));
   deepEqual(known, [true, true, true, false]);
 });
 
@@ -69,7 +69,7 @@ test('a file is read again after it has changed', (t) => {
   t.after(() => rmSync(folder, { recursive: true }));
   const path = join(folder, 'hosts');
   let [nowMs, parses] = [0, 0];
-  const read = followFile(
+  const read = reloadingFile(
     path,
     (text) => `${++parses} ${text}`,
     () => nowMs,

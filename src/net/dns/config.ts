@@ -25,7 +25,7 @@ const ndotsMax = 15;
 const timeoutMsMax = 2 ** 31 - 1;
 const localServers = ['127.0.0.1:53', '[::1]:53'];
 
-const rooted = (name: string): string => (name.endsWith('.') ? name : `${name}.`);
+const withFinalDot = (name: string): string => (name.endsWith('.') ? name : `${name}.`);
 
 /** The words of each line. `trim` also removes a byte order mark. */
 const linesOf = (text: string, comment: RegExp): string[][] =>
@@ -47,11 +47,11 @@ export function parseResolvConf(text: string, hostname: string): DnsConfig {
     const option = options.findLast((each) => each.startsWith(`${name}:`));
     return option === undefined ? fallback : Number(/:(\d*)/.exec(option)?.[1]);
   };
-  const domains = search.map(rooted).filter((domain) => domain !== '.');
+  const domains = search.map(withFinalDot).filter((domain) => domain !== '.');
   const ownDomain = /\.(.+)/.exec(hostname)?.[1];
   return {
     servers: servers.length === 0 ? localServers : servers.slice(0, serversMax),
-    search: domains.length === 0 && ownDomain !== undefined ? [rooted(ownDomain)] : domains,
+    search: domains.length === 0 && ownDomain !== undefined ? [withFinalDot(ownDomain)] : domains,
     ndots: Math.min(number('ndots', 1), ndotsMax),
     timeoutMs: Math.min(Math.max(number('timeout', 5), 1) * 1000, timeoutMsMax),
     attempts: Math.max(number('attempts', 2), 1),
@@ -66,7 +66,7 @@ const nameBytesMax = 254;
 export function namesToTry(name: string, { search, ndots }: DnsConfig): readonly string[] {
   if (!isDomainName(name)) return [];
   const searched = name.endsWith('.') ? [] : search.map((domain) => `${name}.${domain}`);
-  const names = name.split('.').length > ndots ? [rooted(name), ...searched] : [...searched, rooted(name)];
+  const names = name.split('.').length > ndots ? [withFinalDot(name), ...searched] : [...searched, withFinalDot(name)];
   // RFC 7686 forbids DNS queries for `.onion` names.
   return names.filter((each) => each.length <= nameBytesMax && !/\.onion\.$/i.test(each));
 }
@@ -86,14 +86,14 @@ export class Hosts {
       if (parseIp(first) === undefined) continue;
       const address = canonicalHost(first);
       for (const name of names) {
-        append(this.#addresses, rooted(name).toLowerCase(), address);
+        append(this.#addresses, withFinalDot(name).toLowerCase(), address);
         append(this.#names, address, name.replace(/\.$/, ''));
       }
     }
   }
 
   addressesOf(name: string): readonly string[] {
-    return this.#addresses.get(rooted(name).toLowerCase()) ?? [];
+    return this.#addresses.get(withFinalDot(name).toLowerCase()) ?? [];
   }
 
   namesOf(address: string): readonly string[] {
@@ -126,7 +126,7 @@ export function parseNsswitch(text: string): Sources {
 }
 
 /** Whether a source that only the C library supports may resolve this name. The rules match Go's with cgo. */
-export function othersMayKnow({ others }: Sources, name: string, hostname: string): boolean {
+export function needsLibc({ others }: Sources, name: string, hostname: string): boolean {
   const plain = name.toLowerCase().replace(/\.$/, '');
   return others.some((source) => {
     if (source.startsWith('mdns')) return plain.endsWith('.local');

@@ -62,17 +62,17 @@ export async function search<Found>(
 ): Promise<Found[]> {
   let failure: LookupError | undefined;
   for (const fullName of namesToTry(name, config)) {
-    const asked: Promise<Found[] | LookupError>[] = [];
+    const pending: Promise<Found[] | LookupError>[] = [];
     for (const query of queries) {
-      if (config.isSingleRequest) await asked.at(-1);
-      asked.push(askServers(fullName, query, config, signal));
+      if (config.isSingleRequest) await pending.at(-1);
+      pending.push(queryServers(fullName, query, config, signal));
     }
-    const answers = await Promise.all(asked);
-    const records = answers.flatMap((answer) => (answer instanceof LookupError ? [] : answer));
+    const results = await Promise.all(pending);
+    const records = results.flatMap((result) => (result instanceof LookupError ? [] : result));
     if (records.length > 0) return records;
     // Prefer the error for the original name, which is the most informative.
-    for (const answer of answers)
-      if (answer instanceof LookupError && (failure === undefined || fullName === `${name}.`)) failure = answer;
+    for (const result of results)
+      if (result instanceof LookupError && (failure === undefined || fullName === `${name}.`)) failure = result;
   }
   throw new LookupError(name, failure?.reason ?? noSuchHost, failure?.server);
 }
@@ -80,7 +80,7 @@ export async function search<Found>(
 let rotation = 0;
 
 /** Asks the servers in turn, until one has the records or says that there are none. */
-async function askServers<Found>(
+async function queryServers<Found>(
   name: string,
   query: Query<Found>,
   { servers, attempts, timeoutMs, rotates }: DnsConfig,
@@ -91,7 +91,7 @@ async function askServers<Found>(
   for (let i = 0; i < attempts * servers.length && !signal.aborted; i++) {
     const server = servers[(first + i) % servers.length] ?? '';
     try {
-      const records = await askServer(server, (resolver) => query(resolver, name), timeoutMs, signal);
+      const records = await queryServer(server, (resolver) => query(resolver, name), timeoutMs, signal);
       return records.length > 0 ? records : new LookupError(name, noSuchHost, server);
     } catch (cause) {
       failure = new LookupError(name, reasonOf(cause), server);
@@ -104,9 +104,9 @@ async function askServers<Found>(
 /** Node's resolver caps each try at this timeout. It still accepts a late response during the next try. */
 const tryMsMax = 5000;
 
-async function askServer<Found>(
+async function queryServer<Found>(
   server: string,
-  ask: (resolver: Resolver) => Promise<Found[]>,
+  send: (resolver: Resolver) => Promise<Found[]>,
   timeoutMs: number,
   signal: AbortSignal,
 ): Promise<Found[]> {
@@ -118,7 +118,7 @@ async function askServer<Found>(
   const timer = setTimeout(cancel, timeoutMs);
   signal.addEventListener('abort', cancel);
   try {
-    return await ask(resolver);
+    return await send(resolver);
   } finally {
     clearTimeout(timer);
     signal.removeEventListener('abort', cancel);

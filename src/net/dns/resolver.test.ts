@@ -2,7 +2,7 @@
 import { deepEqual, equal, match, rejects } from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
 import { type NameRecords, NameServer } from '../fixtures/name-server.js';
-import { originFault } from '../tls/certificate-hosts.js';
+import { checkRemoteAddress } from '../tls/certificate-hosts.js';
 import { type DnsConfig, Hosts, parseResolvConf } from './config.js';
 import { NameResolver } from './resolver.js';
 import { SharedLookups } from './shared-lookups.js';
@@ -28,8 +28,8 @@ async function setUp(
     hosts: () => new Hosts('10.9.9.9 listed.test'),
     dns: () => ({ ...config, servers: [...(dns.servers ?? []), server.address] }),
     order: () => ['files', 'dns'],
-    libraryTurn: () => 'never',
-    askLibrary: () => never,
+    libcOrder: () => 'never',
+    getAddrInfo: () => never,
     ...system,
   });
   return { server, resolver, signal: leaving.signal };
@@ -43,7 +43,7 @@ test('addresses, from the hosts file and from DNS', async (t) => {
   deepEqual(await resolver.addressesOf('Listed.test.'), ['10.9.9.9']);
   deepEqual(await resolver.addressesOf('LOCALHOST'), ['127.0.0.1', '::1']);
   deepEqual(await resolver.addressesOf('::FFFF:A00:1'), ['10.0.0.1']);
-  deepEqual(server.asked, []);
+  deepEqual(server.queried, []);
   deepEqual(await resolver.addressesOf('a'), ['10.0.0.1', 'fd00::1']);
   equal(await resolver.addressOf('bücher.test'), '::2');
   await rejects(resolver.addressesOf('a.'), {
@@ -95,30 +95,31 @@ test('names without an answer delay no other', async (t) => {
 test("a certificate's name counts although the reverse lookup and its other names get no answer", async (t) => {
   const records = { '1.0.0.10.in-addr.arpa': 'silent', 'dead.test': 'silent', 'a.test': ['10.0.0.1'] } as const;
   const { resolver } = await setUp(t, { ...records, '2.0.0.10.in-addr.arpa': ['b.all.test'] });
-  const faultOf = (subjectAltName: string, address: string) => originFault({ subjectAltName }, address, resolver);
-  equal(await faultOf('DNS:dead.test, DNS:a.test', '::ffff:10.0.0.1'), undefined);
-  equal(await faultOf('DNS:dead.test, DNS:*.all.test', '10.0.0.2'), undefined);
-  equal(await faultOf('IP Address:0:0:0:0:0:FFFF:A00:3', '10.0.0.3'), undefined);
-  equal(await faultOf('DNS:a.test', '10.0.0.2'), 'tls: "10.0.0.2" does not match any of DNSNames ["a.test"]');
-  match((await faultOf('DNS:a.test', '10.0.0.3')) ?? '', /\["a.test"\] \(lookup .* no such host\)$/);
-  equal(await faultOf('IP Address:10.0.0.1', 'fe80::1%lo'), 'x509: certificate is valid for 10.0.0.1, not fe80::1%lo');
+  const errorOf = (subjectAltName: string, address: string) =>
+    checkRemoteAddress({ subjectAltName }, address, resolver);
+  equal(await errorOf('DNS:dead.test, DNS:a.test', '::ffff:10.0.0.1'), undefined);
+  equal(await errorOf('DNS:dead.test, DNS:*.all.test', '10.0.0.2'), undefined);
+  equal(await errorOf('IP Address:0:0:0:0:0:FFFF:A00:3', '10.0.0.3'), undefined);
+  equal(await errorOf('DNS:a.test', '10.0.0.2'), 'tls: "10.0.0.2" does not match any of DNSNames ["a.test"]');
+  match((await errorOf('DNS:a.test', '10.0.0.3')) ?? '', /\["a.test"\] \(lookup .* no such host\)$/);
+  equal(await errorOf('IP Address:10.0.0.1', 'fe80::1%lo'), 'x509: certificate is valid for 10.0.0.1, not fe80::1%lo');
 });
 
 test('the C library is asked last for other sources', async (t) => {
-  const askLibrary = async (name: string) => (name === 'printer.local' ? ['10.0.0.7'] : Promise.reject(new Error()));
-  const { server, resolver } = await setUp(t, { 'a.local': ['10.0.0.1'] }, { libraryTurn: () => 'last', askLibrary });
+  const getAddrInfo = async (name: string) => (name === 'printer.local' ? ['10.0.0.7'] : Promise.reject(new Error()));
+  const { server, resolver } = await setUp(t, { 'a.local': ['10.0.0.1'] }, { libcOrder: () => 'last', getAddrInfo });
   deepEqual([await resolver.addressOf('a.local'), await resolver.addressOf('printer.local')], ['10.0.0.1', '10.0.0.7']);
   await rejects(resolver.addressOf('b.local'), { message: `lookup b.local on ${server.address}: no such host` });
 });
 
 test('where the C library comes first, DNS answers while it is stuck', async (t) => {
-  const asked: string[] = [];
-  const askLibrary = async (name: string) => (asked.push(name) > 1 ? never : ['10.0.0.7']);
-  const { resolver } = await setUp(t, { 'a.test': ['10.0.0.1'] }, { libraryTurn: () => 'first', askLibrary });
+  const queried: string[] = [];
+  const getAddrInfo = async (name: string) => (queried.push(name) > 1 ? never : ['10.0.0.7']);
+  const { resolver } = await setUp(t, { 'a.test': ['10.0.0.1'] }, { libcOrder: () => 'first', getAddrInfo });
   equal(await resolver.addressOf('vpn.test'), '10.0.0.7');
   equal(await resolver.addressOf('a.test'), '10.0.0.1');
   await rejects(resolver.addressOf('a.test', AbortSignal.timeout(1)));
-  deepEqual(asked, ['vpn.test', 'a.test']);
+  deepEqual(queried, ['vpn.test', 'a.test']);
 });
 
 test('callers share a lookup, which ends after the last has left', async (t) => {

@@ -15,7 +15,7 @@ import { SharedLookups } from './shared-lookups.js';
 import { type NameSystem, thisSystem } from './system.js';
 
 /** On systems that prefer the C library, how long to wait for it before also trying the hosts file and DNS. */
-const libraryHeadStartMs = 300;
+const libcHeadStartMs = 300;
 
 type Texts = readonly string[];
 
@@ -26,7 +26,7 @@ export class NameResolver {
   readonly #names = new SharedLookups((address, signal) => this.#findNames(address, signal));
   readonly #services = new SharedLookups((name, signal) => search(name, [srvQuery], this.#system.dns(), signal));
   /** Pending `getaddrinfo` calls. They cannot be canceled, so there is at most one per name. */
-  readonly #inLibrary = new Map<string, Promise<Texts>>();
+  readonly #libcLookups = new Map<string, Promise<Texts>>();
 
   constructor(system: NameSystem) {
     this.#system = system;
@@ -60,24 +60,24 @@ export class NameResolver {
       const listed = system.hosts().addressesOf(name);
       return listed.length > 0 ? [...new Set(listed)] : ['127.0.0.1', '::1'];
     }
-    const own = () =>
+    const builtIn = () =>
       this.#inOrder(name, {
         files: async () => system.hosts().addressesOf(name),
         dns: async () => (await search(name, addressQueries, system.dns(), signal)).map(canonicalHost),
       });
-    switch (system.libraryTurn(name)) {
+    switch (system.libcOrder(name)) {
       case 'never':
-        return own();
+        return builtIn();
       case 'last':
-        return own().catch((error: unknown) => {
+        return builtIn().catch((error: unknown) => {
           // Skip the C library, which would wait for the same unresponsive servers.
           if (error instanceof LookupError && error.reason === timedOut) throw error;
-          return this.#askLibrary(name).catch(() => Promise.reject(error));
+          return this.#lookupInLibc(name).catch(() => Promise.reject(error));
         });
       case 'first': {
-        const library = this.#askLibrary(name);
+        const library = this.#lookupInLibc(name);
         // An error from the C library is final. A DNS error is not, because the library has more sources.
-        const later = sleep(libraryHeadStartMs, undefined, { signal }).then(own);
+        const later = sleep(libcHeadStartMs, undefined, { signal }).then(builtIn);
         return Promise.race([library, later.catch(() => library)]);
       }
     }
@@ -105,17 +105,17 @@ export class NameResolver {
     throw failure ?? new LookupError(name, noSuchHost);
   }
 
-  #askLibrary(name: string): Promise<Texts> {
-    const asked =
-      this.#inLibrary.get(name) ??
+  #lookupInLibc(name: string): Promise<Texts> {
+    const pending =
+      this.#libcLookups.get(name) ??
       this.#system
-        .askLibrary(name)
+        .getAddrInfo(name)
         .catch(({ code }: NodeJS.ErrnoException) => {
           throw new LookupError(name, code === 'EAI_AGAIN' ? 'temporary failure in name resolution' : noSuchHost);
         })
-        .finally(() => this.#inLibrary.delete(name));
-    this.#inLibrary.set(name, asked);
-    return asked;
+        .finally(() => this.#libcLookups.delete(name));
+    this.#libcLookups.set(name, pending);
+    return pending;
   }
 }
 
@@ -127,10 +127,10 @@ function reverseName(ip: Ip): string {
   return `${[...ip.bits.toString(16).padStart(32, '0')].reverse().join('.')}.ip6.arpa.`;
 }
 
-let ofThisSystem: NameResolver | undefined;
+let sharedResolver: NameResolver | undefined;
 
 /** The resolver that the whole process shares. */
 export function resolver(): NameResolver {
-  ofThisSystem ??= new NameResolver(thisSystem());
-  return ofThisSystem;
+  sharedResolver ??= new NameResolver(thisSystem());
+  return sharedResolver;
 }

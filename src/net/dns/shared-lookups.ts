@@ -12,7 +12,7 @@
 const lingerMs = 250;
 
 interface Lookup<Found> {
-  readonly found: Promise<Found>;
+  readonly result: Promise<Found>;
   readonly cancel: AbortController;
   callers: number;
   linger: NodeJS.Timeout | undefined;
@@ -20,10 +20,10 @@ interface Lookup<Found> {
 
 export class SharedLookups<Found> {
   readonly #running = new Map<string, Lookup<Found>>();
-  readonly #look: (name: string, signal: AbortSignal) => Promise<Found>;
+  readonly #lookup: (name: string, signal: AbortSignal) => Promise<Found>;
 
-  constructor(look: (name: string, signal: AbortSignal) => Promise<Found>) {
-    this.#look = look;
+  constructor(lookup: (name: string, signal: AbortSignal) => Promise<Found>) {
+    this.#lookup = lookup;
   }
 
   /** Rejects with the reason of `signal` as soon as that is aborted. */
@@ -33,19 +33,19 @@ export class SharedLookups<Found> {
       const lookup = this.#running.get(name) ?? this.#start(name);
       lookup.callers++;
       clearTimeout(lookup.linger);
-      const leave = () => {
+      const onAbort = () => {
         reject(signal?.reason);
         if (--lookup.callers === 0) lookup.linger = setTimeout(() => this.#end(name, lookup), lingerMs).unref();
       };
-      signal?.addEventListener('abort', leave, { once: true });
-      void lookup.found.then(resolve, reject).then(() => signal?.removeEventListener('abort', leave));
+      signal?.addEventListener('abort', onAbort, { once: true });
+      void lookup.result.then(resolve, reject).then(() => signal?.removeEventListener('abort', onAbort));
     });
   }
 
   #start(name: string): Lookup<Found> {
     const cancel = new AbortController();
-    const found = this.#look(name, cancel.signal).finally(() => this.#end(name, lookup));
-    const lookup: Lookup<Found> = { found, cancel, callers: 0, linger: undefined };
+    const result = this.#lookup(name, cancel.signal).finally(() => this.#end(name, lookup));
+    const lookup: Lookup<Found> = { result, cancel, callers: 0, linger: undefined };
     this.#running.set(name, lookup);
     return lookup;
   }

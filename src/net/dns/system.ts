@@ -3,7 +3,7 @@ import { lookup, Resolver } from 'node:dns/promises';
 import { readFileSync, statSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { canonicalHost, joinHostPort, parseIp } from '../../base/ip.js';
-import { type DnsConfig, Hosts, othersMayKnow, parseNsswitch, parseResolvConf, type Sources } from './config.js';
+import { type DnsConfig, Hosts, needsLibc, parseNsswitch, parseResolvConf, type Sources } from './config.js';
 
 export interface NameSystem {
   hosts(): Hosts;
@@ -13,34 +13,34 @@ export interface NameSystem {
    * When the C library is asked for a name. On macOS and Windows it comes first, because only it knows the name servers
    * of a VPN. Elsewhere it comes last, and only for sources such as mDNS.
    */
-  libraryTurn(name: string): 'first' | 'last' | 'never';
+  libcOrder(name: string): 'first' | 'last' | 'never';
   /** Calls `getaddrinfo`, which occupies one of Node's few threads and cannot be cancelled. */
-  askLibrary(name: string): Promise<readonly string[]>;
+  getAddrInfo(name: string): Promise<readonly string[]>;
 }
 
 const recheckMs = 1000;
 
 /** Returns a getter for the current parsed content of a file. A missing file counts as empty. */
-export function followFile<Content>(
+export function reloadingFile<Content>(
   path: string,
   parse: (text: string) => Content,
   nowMs = () => performance.now(),
 ): () => Content {
-  let known: { readonly content: Content; readonly version: string } | undefined;
+  let cached: { readonly content: Content; readonly version: string } | undefined;
   let checkedMs = 0;
   return () => {
-    if (known !== undefined && nowMs() - checkedMs < recheckMs) return known.content;
+    if (cached !== undefined && nowMs() - checkedMs < recheckMs) return cached.content;
     checkedMs = nowMs();
     try {
       const { ino, size, mtimeMs, ctimeMs } = statSync(path);
       const version = [ino, size, mtimeMs, ctimeMs].join();
-      if (known?.version !== version) known = { content: parse(readFileSync(path, 'utf8')), version };
-      return known.content;
+      if (cached?.version !== version) cached = { content: parse(readFileSync(path, 'utf8')), version };
+      return cached.content;
     } catch (cause) {
       // Keep the previous content unless the file is gone, because errors such as EMFILE are temporary.
-      const isGone = cause instanceof Error && 'code' in cause && ['ENOENT', 'EACCES'].includes(String(cause.code));
-      if (known === undefined || isGone) known = { content: parse(''), version: '' };
-      return known.content;
+      const isMissing = cause instanceof Error && 'code' in cause && ['ENOENT', 'EACCES'].includes(String(cause.code));
+      if (cached === undefined || isMissing) cached = { content: parse(''), version: '' };
+      return cached.content;
     }
   };
 }
@@ -54,14 +54,14 @@ export function thisSystem(): NameSystem {
   const hasResolvConf = !isWindows && process.platform !== 'android';
   const prefersLibrary = !hasResolvConf || process.platform === 'darwin';
   const hostsPath = isWindows ? `${process.env.SystemRoot}\\System32\\drivers\\etc\\hosts` : '/etc/hosts';
-  const sources = followFile('/etc/nsswitch.conf', parseNsswitch);
+  const sources = reloadingFile('/etc/nsswitch.conf', parseNsswitch);
   return {
-    hosts: followFile(hostsPath, (text) => new Hosts(text)),
+    hosts: reloadingFile(hostsPath, (text) => new Hosts(text)),
     dns: hasResolvConf
-      ? followFile('/etc/resolv.conf', (text) => parseResolvConf(text, hostname()))
+      ? reloadingFile('/etc/resolv.conf', (text) => parseResolvConf(text, hostname()))
       : () => ({ ...parseResolvConf('', hostname()), servers: new Resolver().getServers().map(withDnsPort) }),
     order: () => sources().order,
-    libraryTurn: (name) => (prefersLibrary ? 'first' : othersMayKnow(sources(), name, hostname()) ? 'last' : 'never'),
-    askLibrary: async (name) => (await lookup(name, { all: true })).map(({ address }) => canonicalHost(address)),
+    libcOrder: (name) => (prefersLibrary ? 'first' : needsLibc(sources(), name, hostname()) ? 'last' : 'never'),
+    getAddrInfo: async (name) => (await lookup(name, { all: true })).map(({ address }) => canonicalHost(address)),
   };
 }

@@ -8,7 +8,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises';
 import type { Serve } from '../../http/exchange.js';
 import { Http1Server, http1Limits } from './server.js';
 
-for (const [what, waitedMs, hasBegun, wanted] of [
+for (const [what, waitedMs, hasStarted, expected] of [
   ['gives up waiting has canceled its request', 500, false, ['by the client']],
   ['ends its side at once still waits', 1, false, []],
   ['ends its side during the response may still read it', 500, true, []],
@@ -18,8 +18,8 @@ for (const [what, waitedMs, hasBegun, wanted] of [
     t.mock.method(performance, 'now', () => nowMs);
     const canceled: string[] = [];
     const serve: Serve = (exchange) => {
-      if (hasBegun) exchange.begin(200, {});
-      return { gone: (byServer) => void canceled.push(byServer ? 'by the server' : 'by the client') };
+      if (hasStarted) exchange.begin(200, {});
+      return { canceled: (byServer) => void canceled.push(byServer ? 'by the server' : 'by the client') };
     };
     const socket = new Duplex({ read() {}, write: (_chunk, _, done) => done() });
     const server = new Http1Server(serve, http1Limits(1000));
@@ -33,5 +33,5 @@ for (const [what, waitedMs, hasBegun, wanted] of [
     nowMs += waitedMs;
     socket.push(null);
     await once(socket, 'end');
-    deepEqual(canceled, wanted);
+    deepEqual(canceled, expected);
   });

@@ -11,23 +11,23 @@ import { performance } from 'node:perf_hooks';
 import type { Duplex } from 'node:stream';
 import { type Bytes, noBytes, plainBytes } from '../../base/bytes.js';
 import { errorResponse, type HttpHead, readTarget } from '../../http/message.js';
-import type { ConnectionFacts } from '../../wire/connection-facts.js';
-import { headTooLarge, parseRequestHead, type RequestHead, withOtherLine } from '../../wire/http1/request-head.js';
-import { usualLineEnd, usualMethod, usualTargetEnd } from '../../wire/http1/usual-line.js';
+import type { ConnectionInfo } from '../../wire/connection-facts.js';
+import { headTooLarge, parseRequestHead, type RequestHead, withRequestLine } from '../../wire/http1/request-head.js';
+import { findTargetEnd, matchMethod, requestLineEnd } from '../../wire/http1/usual-line.js';
 import type { Writer } from '../../wire/proto/writer.js';
 import { readChunks, writeChunks } from '../accepted-socket.js';
 import { hasPeerClosed } from '../sockets.js';
 import type { Flushable } from '../turn.js';
-import { type Carrier, Http1Exchange } from './exchange.js';
-import { KnownHead } from './known-head.js';
+import { type ExchangeConnection, Http1Exchange } from './exchange.js';
+import { CachedHead } from './known-head.js';
 import type { ResponseHeads } from './response-head.js';
-import type { Http1Parts } from './server.js';
+import type { Http1Deps } from './server.js';
 
 const headBytesMax = 64 * 1024;
 /** Request heads up to this size are cached, because most clients repeat them. */
-const repeatedBytesMax = 1024;
+const cachedHeadBytesMax = 1024;
 /** The limit on input that is buffered while a response is in progress. */
-const heldBytesMax = 64 * 1024;
+const bufferedBytesMax = 64 * 1024;
 /** Endpoints are paused while more output than this is queued. */
 const unsentBytesMax = 128 * 1024;
 /** Longer parts are sent without copying them. */
@@ -39,45 +39,45 @@ const copiedBytesMax = 8 * 1024;
 const lingerMs = 1000;
 
 /** When the server stops, a client that is sending a request has this long to complete it. */
-const restMs = 500;
+const closeGraceMs = 500;
 
 const lineFeed = 0x0a;
 const carriageReturn = 0x0d;
 
 const tooSlow = errorResponse(408, 'Request Timeout', { Connection: 'close' });
-const nothing: Buffer = Buffer.alloc(0);
+const emptyBuffer: Buffer = Buffer.alloc(0);
 
 /** What the connection is waiting for. Every state except `response` has a timeout. */
-type Awaited = 'request' | 'head' | 'body' | 'response' | 'end';
+type Phase = 'request' | 'head' | 'body' | 'response' | 'end';
 
-export class Http1Connection implements Flushable, Carrier {
-  isLeaving = false;
+export class Http1Connection implements Flushable, ExchangeConnection {
+  isClosing = false;
   readonly responseHeads: ResponseHeads;
-  readonly #parts: Http1Parts;
-  readonly #facts: ConnectionFacts;
+  readonly #deps: Http1Deps;
+  readonly #info: ConnectionInfo;
   #exchange: Http1Exchange | undefined;
-  #awaited: Awaited = 'request';
+  #phase: Phase = 'request';
   #sinceMs: number;
   /** When the latest input arrived. */
-  #heardMs = 0;
+  #lastReceivedMs = 0;
   /** Buffered input that cannot be processed yet. */
-  #held = nothing;
+  #input = emptyBuffer;
   #isReading = false;
   /** True if the next request is deferred to the end of this turn. */
   #hasNext = false;
-  #last: KnownHead | undefined;
+  #lastHead: CachedHead | undefined;
   #unsent: Uint8Array[] = [];
   #unsentBytes = 0;
 
   constructor(
-    parts: Http1Parts,
+    deps: Http1Deps,
     readonly socket: Duplex,
-    facts: ConnectionFacts,
+    info: ConnectionInfo,
   ) {
-    this.#parts = parts;
-    this.responseHeads = parts.responseHeads;
-    this.#facts = facts;
-    this.#sinceMs = parts.nowMs;
+    this.#deps = deps;
+    this.responseHeads = deps.responseHeads;
+    this.#info = info;
+    this.#sinceMs = deps.nowMs;
     // A client may end its side after its request and still read the response.
     socket.allowHalfOpen = true;
     readChunks(socket, (chunk) => this.#received(chunk));
@@ -88,9 +88,9 @@ export class Http1Connection implements Flushable, Carrier {
     socket.on('drain', () => this.#drained());
     socket.on('error', () => socket.destroy());
     socket.on('close', () => {
-      this.#exchange?.leave(!hasPeerClosed(socket));
-      parts.turn.begin();
-      parts.closed(this);
+      this.#exchange?.cancel(!hasPeerClosed(socket));
+      deps.turn.begin();
+      deps.closed(this);
     });
   }
 
@@ -100,51 +100,51 @@ export class Http1Connection implements Flushable, Carrier {
   }
 
   /** Ends the connection as soon as no request is being served. */
-  leave(): void {
-    this.isLeaving = true;
+  closeWhenIdle(): void {
+    this.isClosing = true;
     if (this.#exchange === undefined) return this.#finish();
     // Restart the timer, so that the client gets a grace period to finish sending the body.
-    if (this.#awaited === 'body') this.#await('body');
+    if (this.#phase === 'body') this.#setPhase('body');
     this.#exchange.receiver.stopping?.();
   }
 
   tick(nowMs: number): void {
     // A client may take its time to read the last response.
-    if (this.#awaited === 'end' && this.#unsentBytes + this.socket.writableLength > 0) this.#sinceMs = nowMs;
-    const { idleMs, headersTimeoutMs, requestTimeoutMs } = this.#parts.limits;
-    const bodyTimeoutMs = this.isLeaving ? restMs : requestTimeoutMs;
-    const isSending = this.#awaited === 'body' && this.#exchange?.isReceived === false;
+    if (this.#phase === 'end' && this.#unsentBytes + this.socket.writableLength > 0) this.#sinceMs = nowMs;
+    const { idleMs, headersTimeoutMs, requestTimeoutMs } = this.#deps.limits;
+    const bodyTimeoutMs = this.isClosing ? closeGraceMs : requestTimeoutMs;
+    const isSending = this.#phase === 'body' && this.#exchange?.isReceived === false;
     const waitedMs = nowMs - this.#sinceMs;
-    if (this.#awaited === 'request' && waitedMs >= idleMs) this.#finish();
-    else if (this.#awaited === 'head' && waitedMs >= headersTimeoutMs) this.#refuse('408 Request Timeout');
-    else if (isSending && waitedMs >= bodyTimeoutMs) this.#endSlow();
-    else if (this.#awaited === 'end' && waitedMs >= lingerMs) this.destroy();
+    if (this.#phase === 'request' && waitedMs >= idleMs) this.#finish();
+    else if (this.#phase === 'head' && waitedMs >= headersTimeoutMs) this.#reject('408 Request Timeout');
+    else if (isSending && waitedMs >= bodyTimeoutMs) this.#timeOutRequest();
+    else if (this.#phase === 'end' && waitedMs >= lingerMs) this.destroy();
   }
 
   /** Handles a request that arrives too slowly: responds with an error, or closes the connection if it cannot. */
-  #endSlow(): void {
+  #timeOutRequest(): void {
     const exchange = this.#exchange;
     if (exchange?.ended !== false) return this.#finish();
-    exchange.answer(tooSlow);
+    exchange.respond(tooSlow);
     // The endpoint has not answered, so it still holds what it has received, such as part of a snapshot.
-    exchange.receiver.gone?.(true);
+    exchange.receiver.canceled?.(true);
   }
 
-  #await(awaited: Awaited): void {
-    this.#awaited = awaited;
-    this.#sinceMs = this.#parts.nowMs;
+  #setPhase(phase: Phase): void {
+    this.#phase = phase;
+    this.#sinceMs = this.#deps.nowMs;
   }
 
   #received(chunk: Buffer): void {
     // After the last response, the rest of the input is discarded.
-    if (this.#awaited === 'end') return;
-    this.#heardMs = performance.now();
-    this.#held = this.#held.length === 0 ? chunk : Buffer.concat([this.#held, chunk]);
-    if (this.#awaited === 'body' && this.#parts.limits.renewsTimeout) this.#await('body');
+    if (this.#phase === 'end') return;
+    this.#lastReceivedMs = performance.now();
+    this.#input = this.#input.length === 0 ? chunk : Buffer.concat([this.#input, chunk]);
+    if (this.#phase === 'body' && this.#deps.limits.renewsTimeout) this.#setPhase('body');
     this.#read();
     // Copy the leftover bytes, because the chunk's buffer will be reused.
-    if (this.#held.length > 0 && this.#held.buffer === chunk.buffer) this.#held = Buffer.from(this.#held);
-    this.#parts.turn.begin();
+    if (this.#input.length > 0 && this.#input.buffer === chunk.buffer) this.#input = Buffer.from(this.#input);
+    this.#deps.turn.begin();
   }
 
   /** Processes buffered input until it runs out or has to wait for the current response. */
@@ -152,80 +152,80 @@ export class Http1Connection implements Flushable, Carrier {
     if (this.#isReading) return;
     this.#isReading = true;
     this.#hasNext = false;
-    const input = this.#held;
+    const input = this.#input;
     const bytes = plainBytes(input);
     let at = 0;
-    while (at < input.length && this.#awaited !== 'end' && this.#exchange?.isPaused !== true) {
-      const after = this.#exchange?.take(bytes, at, input.length) ?? this.#begin(input, at);
+    while (at < input.length && this.#phase !== 'end' && this.#exchange?.isPaused !== true) {
+      const after = this.#exchange?.take(bytes, at, input.length) ?? this.#startRequest(input, at);
       if (after === at) break;
       at = after;
     }
-    this.#held = at === input.length ? nothing : input.subarray(at);
+    this.#input = at === input.length ? emptyBuffer : input.subarray(at);
     this.#isReading = false;
-    this.#steer();
+    this.#updatePause();
   }
 
   /** Begins the request at `at`. Returns the offset after its head, or `at` if it cannot begin yet. */
-  #begin(input: Buffer, at: number): number {
-    if (!this.hasRoom) return at;
-    const known = this.#last;
-    const after = known?.match(input, at) ?? -1;
-    if (known !== undefined && after > 0) {
-      this.#serve(known);
+  #startRequest(input: Buffer, at: number): number {
+    if (!this.hasCapacity) return at;
+    const cached = this.#lastHead;
+    const after = cached?.match(input, at) ?? -1;
+    if (cached !== undefined && after > 0) {
+      this.#serve(cached);
       return after;
     }
-    const similar = known && this.#beginSimilar(known, input, at);
+    const similar = cached && this.#startSimilar(cached, input, at);
     if (similar !== undefined) return similar;
     // Some clients send an empty line after a body.
     if (input[at] === lineFeed || input[at] === carriageReturn) return at + 1;
     const end = headEnd(input, at);
     if (end === undefined || end - at > headBytesMax) {
-      if (this.#awaited === 'request') this.#await('head');
-      if (input.length - at > headBytesMax) this.#refuse(headTooLarge.refusal);
+      if (this.#phase === 'request') this.#setPhase('head');
+      if (input.length - at > headBytesMax) this.#reject(headTooLarge.statusLine);
       return at;
     }
     const request = parseRequestHead(input.toString('latin1', at, end).trimEnd());
-    if ('refusal' in request) this.#refuse(request.refusal);
+    if ('statusLine' in request) this.#reject(request.statusLine);
     else {
-      const found = KnownHead.of(input.subarray(at, end), request, this.#headOf(request));
-      if (end - at <= repeatedBytesMax) this.#last = found;
+      const found = CachedHead.of(input.subarray(at, end), request, this.#headOf(request));
+      if (end - at <= cachedHeadBytesMax) this.#lastHead = found;
       this.#serve(found);
     }
     return end;
   }
 
   /** Begins a request that differs from the last one in its first line. Returns undefined if more than that differs. */
-  #beginSimilar({ request, headers }: KnownHead, input: Buffer, at: number): number | undefined {
-    const method = usualMethod(input, at);
+  #startSimilar({ request, headers }: CachedHead, input: Buffer, at: number): number | undefined {
+    const method = matchMethod(input, at);
     if (method === undefined) return undefined;
     const targetAt = at + method.length + 1;
-    const targetEnd = usualTargetEnd(input, targetAt, at + repeatedBytesMax);
-    const after = targetEnd < 0 ? -1 : headers.match(input, targetEnd + usualLineEnd.length);
+    const targetEnd = findTargetEnd(input, targetAt, at + cachedHeadBytesMax);
+    const after = targetEnd < 0 ? -1 : headers.match(input, targetEnd + requestLineEnd.length);
     if (after < 0) return undefined;
-    const similar = withOtherLine(request, method, input.toString('latin1', targetAt, targetEnd), headers.body);
+    const similar = withRequestLine(request, method, input.toString('latin1', targetAt, targetEnd), headers.body);
     if (similar === undefined) return undefined;
-    this.#last = new KnownHead(usualLineEnd, headers, similar, this.#headOf(similar));
-    this.#serve(this.#last);
+    this.#lastHead = new CachedHead(requestLineEnd, headers, similar, this.#headOf(similar));
+    this.#serve(this.#lastHead);
     return after;
   }
 
   #headOf({ method, target, headers }: RequestHead): HttpHead | undefined {
-    const place = readTarget(target);
-    if (place === undefined) return undefined;
-    const { path, escapedPath, query } = place;
-    const { secure, peer, commonName } = this.#facts;
+    const parsedTarget = readTarget(target);
+    if (parsedTarget === undefined) return undefined;
+    const { path, escapedPath, query } = parsedTarget;
+    const { secure, peer, commonName } = this.#info;
     return { method, path, escapedPath, query, host: headers.host ?? '', headers, secure, peer, commonName };
   }
 
-  #serve(known: KnownHead): void {
-    const { request, head, body, kept } = known;
-    if (head === undefined) return this.#refuse('400 Bad Request');
-    const exchange = new Http1Exchange(this, known, head, this.#parts.limits.bodyBytesMax);
+  #serve(cached: CachedHead): void {
+    const { request, head, body, route } = cached;
+    if (head === undefined) return this.#reject('400 Bad Request');
+    const exchange = new Http1Exchange(this, cached, head, this.#deps.limits.bodyBytesMax);
     this.#exchange = exchange;
-    exchange.receiver = kept === undefined ? this.#parts.serve(exchange) : kept.serve(exchange);
+    exchange.receiver = route === undefined ? this.#deps.serve(exchange) : route.serve(exchange);
     if (request.expectsContinue && body !== 0 && !exchange.ended)
       this.send('HTTP/1.1 100 Continue\r\n\r\n', noBytes, '');
-    this.#await(body === 0 || exchange.receiver.lasts === true ? 'response' : 'body');
+    this.#setPhase(body === 0 || exchange.receiver.isLongLived === true ? 'response' : 'body');
     exchange.completeIfReceived();
   }
 
@@ -233,56 +233,56 @@ export class Http1Connection implements Flushable, Carrier {
     if (this.#exchange !== undefined) return this.#exchange.drained();
     this.#read();
     if (this.socket.readableEnded) this.#inputEnded();
-    this.#parts.turn.begin();
+    this.#deps.turn.begin();
   }
 
   #inputEnded(): void {
     const exchange = this.#exchange;
     // Stay open if buffered requests are waiting for the output to drain or for the turn to end.
-    if (exchange === undefined) return this.hasRoom && !this.#hasNext ? this.#finish() : undefined;
+    if (exchange === undefined) return this.hasCapacity && !this.#hasNext ? this.#finish() : undefined;
     exchange.inputEnded();
-    this.#parts.turn.begin();
+    this.#deps.turn.begin();
   }
 
   /** A write that still waits for a leader could otherwise undo what its client has written elsewhere since. */
   #cancelIfAbandoned(): void {
-    const { halfCloseMs = Number.POSITIVE_INFINITY } = this.#parts.limits;
-    if (this.#exchange?.hasBegun !== false || performance.now() - this.#heardMs < halfCloseMs) return;
-    this.#exchange.leave();
+    const { halfCloseMs = Number.POSITIVE_INFINITY } = this.#deps.limits;
+    if (this.#exchange?.hasResponseStarted !== false || performance.now() - this.#lastReceivedMs < halfCloseMs) return;
+    this.#exchange.cancel();
     this.#finish();
   }
 
   /** Rejects a malformed request with the same response as Go's server. */
-  #refuse(refusal: string): void {
-    const head = `HTTP/1.1 ${refusal}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n`;
-    this.send(head + refusal, noBytes, '');
+  #reject(statusLine: string): void {
+    const head = `HTTP/1.1 ${statusLine}\r\nContent-Type: text/plain; charset=utf-8\r\nConnection: close\r\n\r\n`;
+    this.send(head + statusLine, noBytes, '');
     this.#finish();
   }
 
   /** Sends what is left, and ends the connection. */
   #finish(): void {
-    if (this.#awaited === 'end') return;
-    this.#await('end');
+    if (this.#phase === 'end') return;
+    this.#setPhase('end');
     if (this.#unsentBytes === 0) this.socket.end();
-    this.#steer();
+    this.#updatePause();
   }
 
-  answered(): void {
+  responded(): void {
     const exchange = this.#exchange;
     if (exchange === undefined) return;
-    if (exchange.isLast || this.isLeaving) return this.#finish();
+    if (exchange.isLast || this.isClosing) return this.#finish();
     if (!exchange.isReceived) return;
     this.#exchange = undefined;
-    this.#await('request');
-    if (exchange.isPaused) this.#steer();
-    if (this.#held.length === 0 || this.#isReading) return;
+    this.#setPhase('request');
+    if (exchange.isPaused) this.#updatePause();
+    if (this.#input.length === 0 || this.#isReading) return;
     // Defer the next request, because the endpoint is still on the stack and may reuse its buffers.
     this.#hasNext = true;
-    if (this.#unsentBytes === 0) this.#parts.turn.markDirty(this);
+    if (this.#unsentBytes === 0) this.#deps.turn.markDirty(this);
   }
 
   pause(): void {
-    this.#steer();
+    this.#updatePause();
   }
 
   resume(): void {
@@ -290,9 +290,9 @@ export class Http1Connection implements Flushable, Carrier {
   }
 
   /** Pauses the socket while its input cannot be processed, and resumes it afterwards. */
-  #steer(): void {
+  #updatePause(): void {
     const isStopped =
-      this.#awaited !== 'end' && (this.#exchange?.isPaused === true || this.#held.length > heldBytesMax);
+      this.#phase !== 'end' && (this.#exchange?.isPaused === true || this.#input.length > bufferedBytesMax);
     if (isStopped === this.socket.isPaused()) return;
     if (isStopped) this.socket.pause();
     else this.socket.resume();
@@ -302,16 +302,16 @@ export class Http1Connection implements Flushable, Carrier {
     this.socket.destroy();
   }
 
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     return this.#unsentBytes + this.socket.writableLength < unsentBytesMax;
   }
 
   date(): string {
-    return this.#parts.date;
+    return this.#deps.date;
   }
 
   send(before: string, bytes: Bytes, after: string): void {
-    if (this.#unsentBytes === 0) this.#parts.turn.markDirty(this);
+    if (this.#unsentBytes === 0) this.#deps.turn.markDirty(this);
     this.#unsentBytes += before.length + bytes.length + after.length;
     if (bytes.length > copiedBytesMax) {
       this.#unsent.push(Buffer.from(before, 'latin1'), bytes, Buffer.from(after, 'latin1'));
@@ -324,26 +324,26 @@ export class Http1Connection implements Flushable, Carrier {
     this.#unsent.push(all);
   }
 
-  sendWhole(head: Uint8Array, { bytes: rest, at: restBytes }: Writer, body: Bytes): void {
-    const all = this.#parts.turn.memory.take(head.length + restBytes + body.length);
+  sendResponse(head: Uint8Array, { bytes: rest, at: restBytes }: Writer, body: Bytes): void {
+    const all = this.#deps.turn.memory.take(head.length + restBytes + body.length);
     all.set(head);
     for (let i = 0; i < restBytes; i++) all[head.length + i] = rest[i] as number;
     all.set(body, head.length + restBytes);
-    if (this.#unsentBytes === 0) this.#parts.turn.markDirty(this);
+    if (this.#unsentBytes === 0) this.#deps.turn.markDirty(this);
     this.#unsentBytes += all.length;
     this.#unsent.push(all);
   }
 
   flush(): void {
-    const wasFull = !this.hasRoom;
+    const wasFull = !this.hasCapacity;
     const unsent = this.#unsent;
     this.#unsent = [];
     this.#unsentBytes = 0;
     if (this.socket.destroyed) return;
-    writeChunks(this.socket, unsent, this.#parts.turn.memory);
-    if (this.#awaited === 'end') this.socket.end();
+    writeChunks(this.socket, unsent, this.#deps.turn.memory);
+    if (this.#phase === 'end') this.socket.end();
     // If the kernel takes everything at once, there is no `drain` event.
-    else if (this.#hasNext || (wasFull && this.hasRoom)) this.#drained();
+    else if (this.#hasNext || (wasFull && this.hasCapacity)) this.#drained();
   }
 }
 

@@ -3,63 +3,63 @@ import type { Duplex } from 'node:stream';
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import {
   Exchange,
+  pendingReceiver,
   type Receiver,
   type ReplyKind,
   type ResponseHeaders,
   type Serve,
-  unanswered,
 } from '../../http/exchange.js';
 import type { HttpHead } from '../../http/message.js';
 import { writeAscii, writeInteger } from '../../wire/ascii.js';
 import { ChunkedBody } from '../../wire/http1/chunked-body.js';
 import type { RequestHead } from '../../wire/http1/request-head.js';
 import { Writer } from '../../wire/proto/writer.js';
-import type { KnownHead } from './known-head.js';
+import type { CachedHead } from './known-head.js';
 import type { ResponseHeads } from './response-head.js';
 
 /** The part of the connection that an exchange uses. */
-export interface Carrier {
+export interface ExchangeConnection {
   readonly socket: Duplex;
-  readonly hasRoom: boolean;
+  readonly hasCapacity: boolean;
   /** No further request will be served on the connection. */
-  readonly isLeaving: boolean;
+  readonly isClosing: boolean;
   readonly responseHeads: ResponseHeads;
   /** The current time, formatted for the `Date` header. */
   date(): string;
   /** Takes ownership of the bytes: the caller must not change them afterwards. */
   send(before: string, bytes: Bytes, after: string): void;
   /** Sends a response in one piece, and copies its body. `rest` completes the head. */
-  sendWhole(head: Uint8Array, rest: Writer, body: Bytes): void;
+  sendResponse(head: Uint8Array, rest: Writer, body: Bytes): void;
   /** Called when the response is complete. */
-  answered(): void;
+  responded(): void;
   /** Stops reading the request. */
   pause(): void;
   resume(): void;
   flush(): void;
   /** Ends the connection as soon as no request is being served. */
-  leave(): void;
+  closeWhenIdle(): void;
   destroy(): void;
 }
 
 /** How the client finds the end of the response. */
 type Framing = 'length' | 'chunks' | 'close' | 'nothing';
 
-const switching = 101;
+const switchingProtocols = 101;
 /** Up to this much of a rejected request's body is read and discarded, so that the connection can be reused. */
-const restBytesMax = 256 * 1024;
+const discardBytesMax = 256 * 1024;
 
 export class Http1Exchange extends Exchange {
-  receiver: Receiver = unanswered;
+  receiver: Receiver = pendingReceiver;
   ended = false;
   isPaused = false;
   /** The whole request has arrived. */
   isReceived = false;
   /** The endpoint has switched to another protocol. It gets everything that the client sends from now on. */
-  isSwitched = false;
+  isUpgraded = false;
   /** Whether the connection can serve another request afterwards. */
-  keepsOpen: boolean;
-  readonly #carrier: Carrier;
-  readonly #known: KnownHead;
+  keepAlive: boolean;
+  readonly #connection: ExchangeConnection;
+  readonly #cachedHead: CachedHead;
   readonly #request: RequestHead;
   readonly #chunks: ChunkedBody | undefined;
   readonly #bodyBytes: number;
@@ -70,37 +70,37 @@ export class Http1Exchange extends Exchange {
   /** The unwritten bytes of the chunk started by `beginChunk`. */
   #chunkBytesLeft = 0;
 
-  constructor(carrier: Carrier, known: KnownHead, head: HttpHead, bodyBytesMax: number) {
-    super(known.kept?.head ?? head, bodyBytesMax);
-    const { request, body, kept } = known;
-    this.#carrier = carrier;
-    this.#known = known;
+  constructor(connection: ExchangeConnection, cached: CachedHead, head: HttpHead, bodyBytesMax: number) {
+    super(cached.route?.head ?? head, bodyBytesMax);
+    const { request, body, route } = cached;
+    this.#connection = connection;
+    this.#cachedHead = cached;
     this.#request = request;
-    if (kept !== undefined) this.common = kept.common;
-    this.keepsOpen = request.keepsOpen;
+    if (route !== undefined) this.common = route.common;
+    this.keepAlive = request.keepAlive;
     this.#chunks = body === 'chunked' ? new ChunkedBody() : undefined;
     this.#bytesLeft = this.#bodyBytes = body === 'chunked' ? 0 : body;
   }
 
-  override keep(serve: Serve): void {
-    this.#known.kept = { serve, head: this.head, common: this.common };
+  override cacheRoute(serve: Serve): void {
+    this.#cachedHead.route = { serve, head: this.head, common: this.common };
   }
 
-  override get announcedBytes(): number {
+  override get contentLength(): number {
     return this.#bodyBytes;
   }
 
   get writable(): boolean {
-    return !this.ended && this.#carrier.hasRoom;
+    return !this.ended && this.#connection.hasCapacity;
   }
 
   /** Whether the response has begun. */
-  get hasBegun(): boolean {
+  get hasResponseStarted(): boolean {
     return this.#framing !== undefined;
   }
 
   get socket(): Duplex {
-    return this.#carrier.socket;
+    return this.#connection.socket;
   }
 
   get trailers(): Readonly<Record<string, string>> {
@@ -109,29 +109,29 @@ export class Http1Exchange extends Exchange {
 
   /** Takes a part of the request from `bytes[start, end)`. Returns the offset after it. */
   take(bytes: Bytes, start: number, end: number): number {
-    if (this.isSwitched) {
+    if (this.isUpgraded) {
       this.receiver.data?.(bytes, start, end);
       return end;
     }
     if (this.isReceived) return start;
-    if (this.#isWhole(end - start)) return this.#takeWhole(bytes, start);
+    if (this.#hasFullBody(end - start)) return this.#takeFullBody(bytes, start);
     const after = this.#chunks === undefined ? this.#takePlain(bytes, start, end) : this.#takeChunks(bytes, start, end);
     this.completeIfReceived();
     return after;
   }
 
-  /** Whether the entire body is in this chunk and can be passed to the receiver's `whole` callback. */
-  #isWhole(length: number): boolean {
+  /** Whether the entire body is in this chunk and can be passed to the receiver's `fullBody` callback. */
+  #hasFullBody(length: number): boolean {
     const left = this.#bytesLeft;
-    return left > 0 && left <= length && left === this.#bodyBytes && this.receiver.whole !== undefined;
+    return left > 0 && left <= length && left === this.#bodyBytes && this.receiver.fullBody !== undefined;
   }
 
-  #takeWhole(bytes: Bytes, start: number): number {
+  #takeFullBody(bytes: Bytes, start: number): number {
     const after = start + this.#bytesLeft;
     this.#bytesLeft = 0;
     this.isReceived = true;
-    if (this.ended) this.#carrier.answered();
-    else this.receiver.whole?.(bytes, start, after);
+    if (this.ended) this.#connection.responded();
+    else this.receiver.fullBody?.(bytes, start, after);
     return after;
   }
 
@@ -145,38 +145,38 @@ export class Http1Exchange extends Exchange {
   #takeChunks(bytes: Bytes, start: number, end: number): number {
     const chunks = this.#chunks as ChunkedBody;
     const after = chunks.read(bytes, start, end, (from, to) => this.receiver.data?.(bytes, from, to));
-    if (chunks.fault !== '') this.breakOff(chunks.fault);
+    if (chunks.error !== '') this.failRequest(chunks.error);
     return after;
   }
 
   completeIfReceived(): void {
-    const isWhole = this.#chunks === undefined ? this.#bytesLeft === 0 : this.#chunks.isComplete;
-    if (!isWhole || this.isSwitched || this.isReceived) return;
+    const isComplete = this.#chunks === undefined ? this.#bytesLeft === 0 : this.#chunks.isComplete;
+    if (!isComplete || this.isUpgraded || this.isReceived) return;
     this.isReceived = true;
-    if (this.ended) this.#carrier.answered();
+    if (this.ended) this.#connection.responded();
     else this.receiver.received?.();
   }
 
   /** Whether the connection must close after this exchange. */
   get isLast(): boolean {
-    if (!this.keepsOpen || this.isSwitched) return true;
-    return !this.isReceived && (this.isPaused || this.#chunks !== undefined || this.#bytesLeft > restBytesMax);
+    if (!this.keepAlive || this.isUpgraded) return true;
+    return !this.isReceived && (this.isPaused || this.#chunks !== undefined || this.#bytesLeft > discardBytesMax);
   }
 
   /** Called when the request is truncated. The client may still read a response. */
-  breakOff(reason: string): void {
-    this.keepsOpen = false;
+  failRequest(reason: string): void {
+    this.keepAlive = false;
     if (this.ended) return;
-    if (this.receiver.brokenOff === undefined) this.#carrier.destroy();
-    else this.receiver.brokenOff(reason);
+    if (this.receiver.bodyFailed === undefined) this.#connection.destroy();
+    else this.receiver.bodyFailed(reason);
   }
 
   /** Called when the client half-closes the connection. */
   inputEnded(): void {
-    if (this.isSwitched) this.#carrier.destroy();
-    else if (!this.isReceived) this.breakOff('unexpected EOF');
+    if (this.isUpgraded) this.#connection.destroy();
+    else if (!this.isReceived) this.failRequest('unexpected EOF');
     else {
-      this.keepsOpen = false;
+      this.keepAlive = false;
       this.receiver.halfClosed?.();
     }
   }
@@ -187,22 +187,22 @@ export class Http1Exchange extends Exchange {
   }
 
   /** Called when the connection ends. `byServer`: the client has not closed it. */
-  leave(byServer = false): void {
+  cancel(byServer = false): void {
     if (this.ended) return;
     this.ended = true;
     this.reportStatus(0);
-    this.receiver.gone?.(byServer);
+    this.receiver.canceled?.(byServer);
   }
 
   protected writeHead(status: number, headers: ResponseHeaders, common: ResponseHeaders): void {
     if (this.ended || this.#framing !== undefined) return;
-    const head = this.#carrier.responseHeads.of(status, headers, common);
-    this.isSwitched = status === switching;
+    const head = this.#connection.responseHeads.of(status, headers, common);
+    this.isUpgraded = status === switchingProtocols;
     this.#head = head.text;
-    if (head.closes) this.keepsOpen = false;
-    this.#framing = this.#framingOf(status, head.hasLength || this.isSwitched);
+    if (head.closes) this.keepAlive = false;
+    this.#framing = this.#framingOf(status, head.hasLength || this.isUpgraded);
     // Send the head now, because after a protocol switch the client may speak first.
-    if (this.isSwitched) this.#send('', noBytes, '');
+    if (this.isUpgraded) this.#send('', noBytes, '');
   }
 
   #framingOf(status: number, isLengthKnown: boolean): Framing {
@@ -242,64 +242,64 @@ export class Http1Exchange extends Exchange {
     if (this.#framing === 'chunks') this.#send('0\r\n\r\n', noBytes, '');
     else if (this.#head !== undefined) this.#send('', noBytes, '');
     this.ended = true;
-    this.#carrier.answered();
+    this.#connection.responded();
   }
 
   override reply(kind: ReplyKind, body: Bytes, count = 0): void {
-    const carrier = this.#carrier;
+    const connection = this.#connection;
     const { isHttp10, method } = this.#request;
-    const head = carrier.responseHeads.of(kind.status, kind.headers, this.common);
-    const isPlain = this.#framing === undefined && this.keepsOpen && !isHttp10 && method !== 'HEAD';
-    if (!isPlain || head.closes || head.hasLength || carrier.isLeaving) return super.reply(kind, body, count);
+    const head = connection.responseHeads.of(kind.status, kind.headers, this.common);
+    const isPlain = this.#framing === undefined && this.keepAlive && !isHttp10 && method !== 'HEAD';
+    if (!isPlain || head.closes || head.hasLength || connection.isClosing) return super.reply(kind, body, count);
     if (this.ended) return;
     this.reportStatus(kind.status, count);
     this.#framing = 'length';
     this.ended = true;
-    carrier.sendWhole(head.untilLength(carrier.date()), restOfHead(body.length, kind.counter, count), body);
-    carrier.answered();
+    connection.sendResponse(head.untilLength(connection.date()), restOfHead(body.length, kind.counter, count), body);
+    connection.responded();
   }
 
   #send(before: string, bytes: Bytes, after: string): void {
-    if (this.#head === undefined) return this.#carrier.send(before, bytes, after);
-    if (this.#framing === 'close' || this.#carrier.isLeaving) this.keepsOpen = false;
-    let head = `${this.#head}Date: ${this.#carrier.date()}\r\n`;
+    if (this.#head === undefined) return this.#connection.send(before, bytes, after);
+    if (this.#framing === 'close' || this.#connection.isClosing) this.keepAlive = false;
+    let head = `${this.#head}Date: ${this.#connection.date()}\r\n`;
     if (this.#framing === 'chunks') head += 'Transfer-Encoding: chunked\r\n';
-    if (!this.keepsOpen && !this.isSwitched) head += 'Connection: close\r\n';
+    if (!this.keepAlive && !this.isUpgraded) head += 'Connection: close\r\n';
     else if (this.#request.isHttp10) head += 'Connection: keep-alive\r\n';
     this.#head = undefined;
-    this.#carrier.send(`${head}\r\n${before}`, bytes, after);
+    this.#connection.send(`${head}\r\n${before}`, bytes, after);
   }
 
   /**
    * Sends the headers of a chunked response, and returns the socket. The endpoint writes the chunks itself, and the
    * exchange lasts until the socket is closed.
    */
-  handOver(): Duplex {
+  hijack(): Duplex {
     this.begin(200, {});
     this.#send('', noBytes, '');
-    this.isSwitched = true;
-    this.#carrier.flush();
-    return this.#carrier.socket;
+    this.isUpgraded = true;
+    this.#connection.flush();
+    return this.#connection.socket;
   }
 
   /** Closes the connection once it is idle. This also works after the exchange has ended. */
   retireConnection(): void {
-    this.#carrier.leave();
+    this.#connection.closeWhenIdle();
   }
 
   abort(): void {
-    this.#carrier.destroy();
+    this.#connection.destroy();
   }
 
   pause(): void {
     if (this.ended) return;
     this.isPaused = true;
-    this.#carrier.pause();
+    this.#connection.pause();
   }
 
   resume(): void {
     this.isPaused = false;
-    this.#carrier.resume();
+    this.#connection.resume();
   }
 }
 

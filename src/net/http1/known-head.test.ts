@@ -4,22 +4,22 @@ import { deepEqual, equal, ok } from 'node:assert/strict';
 import { Duplex } from 'node:stream';
 import { test } from 'node:test';
 import { forSeeds } from '../../base/fixtures/seeds.js';
-import { type Serve, whole } from '../../http/exchange.js';
-import { parseRequestHead, type RequestHead, withOtherLine } from '../../wire/http1/request-head.js';
-import { usualMethod, usualTargetEnd } from '../../wire/http1/usual-line.js';
-import { KnownHead } from './known-head.js';
+import { buffered, type Serve } from '../../http/exchange.js';
+import { parseRequestHead, type RequestHead, withRequestLine } from '../../wire/http1/request-head.js';
+import { findTargetEnd, matchMethod } from '../../wire/http1/usual-line.js';
+import { CachedHead } from './known-head.js';
 import { Http1Server, http1Limits } from './server.js';
 
 const end = '\r\n\r\n';
 
-function known(text: string): KnownHead {
+function known(text: string): CachedHead {
   const request = parseRequestHead(text.trimEnd());
-  ok(!('refusal' in request));
-  return KnownHead.of(Buffer.from(text), request, undefined);
+  ok(!('statusLine' in request));
+  return CachedHead.of(Buffer.from(text), request, undefined);
 }
 
 /** The length of the body that follows the repeated head; undefined if it is not recognized. */
-function repeated(head: KnownHead, text: string): RequestHead['body'] | undefined {
+function repeated(head: CachedHead, text: string): RequestHead['body'] | undefined {
   const after = head.match(Buffer.from(`..${text}{}`), 2);
   if (after < 0) return undefined;
   equal(after, text.length + 2);
@@ -74,13 +74,13 @@ test('a recognized head means what the parser reads in it', () => {
       .slice(0, random.below(6))
       .join('\r\n')}${end}`;
     const request = parseRequestHead(text.trimEnd());
-    if ('refusal' in request) return;
+    if ('statusLine' in request) return;
     const other = text.replace(/\d+(?=\D*$)|3/, () => `${random.below(20)}`);
     const body = repeated(known(text), other);
     if (body === undefined) return;
     if (other !== text) recognized++;
     const meant = parseRequestHead(other.trimEnd());
-    deepEqual('refusal' in meant ? meant : meant.body, body, other);
+    deepEqual('statusLine' in meant ? meant : meant.body, body, other);
   });
   ok(recognized > 100, `${recognized}`);
 });
@@ -92,7 +92,7 @@ test('headers are recognized after any first line', () => {
       .slice(0, random.below(6))
       .join('\r\n')}${end}`;
     const request = parseRequestHead(`POST /a HTTP/1.1\r\n${headers}`.trimEnd());
-    if ('refusal' in request) return;
+    if ('statusLine' in request) return;
     const line = random.pick([
       'GET /b HTTP/1.1',
       'PUT /a?b HTTP/1.0',
@@ -107,10 +107,10 @@ test('headers are recognized after any first line', () => {
       'DELETE /\xe9?c HTTP/1.1',
     ]);
     const input = Buffer.from(`${line}\r\n`, 'latin1');
-    const method = usualMethod(input, 0) ?? '';
-    const targetEnd = method === '' ? -1 : usualTargetEnd(input, method.length + 1, input.length);
+    const method = matchMethod(input, 0) ?? '';
+    const targetEnd = method === '' ? -1 : findTargetEnd(input, method.length + 1, input.length);
     const target = line.slice(method.length + 1, targetEnd);
-    const similar = targetEnd < 0 ? undefined : withOtherLine(request, method, target, request.body);
+    const similar = targetEnd < 0 ? undefined : withRequestLine(request, method, target, request.body);
     const meant = parseRequestHead(`${line}\r\n${headers}`.trimEnd());
     if (similar !== undefined) deepEqual(similar, meant);
     else ok(!line.endsWith('/b HTTP/1.1'), line);
@@ -118,9 +118,9 @@ test('headers are recognized after any first line', () => {
 });
 
 test('a client that repeats its headers gets what it asks for', async () => {
-  const asked: string[] = [];
-  const serve = whole(({ method, path, query, body }, respond) => {
-    asked.push(`${method} ${path} ${query} ${Buffer.from(body)}`);
+  const requested: string[] = [];
+  const serve = buffered(({ method, path, query, body }, respond) => {
+    requested.push(`${method} ${path} ${query} ${Buffer.from(body)}`);
     respond({ status: 200, headers: {}, body: '' });
   });
   const socket = new Duplex({ read() {}, write: (_chunk, _, done) => done() });
@@ -141,7 +141,7 @@ test('a client that repeats its headers gets what it asks for', async () => {
   for (let at = 0; at < all.length; at += 7) socket.push(Buffer.from(all.slice(at, at + 7), 'latin1'));
   socket.push(null);
   await new Promise((resolve) => socket.on('finish', resolve));
-  deepEqual(asked, [
+  deepEqual(requested, [
     'PUT /\xf6 %c3%b6 ',
     'PUT /a  1',
     'PUT /b c 23',
@@ -153,17 +153,17 @@ test('a client that repeats its headers gets what it asks for', async () => {
 });
 
 test('an endpoint may serve a repeated head directly', async () => {
-  const asked: string[] = [];
-  const answer = whole(({ body, path }, respond) => {
-    asked.push(`${path} ${Buffer.from(body)}`);
+  const requested: string[] = [];
+  const handler = buffered(({ body, path }, respond) => {
+    requested.push(`${path} ${Buffer.from(body)}`);
     respond({ status: 200, headers: {}, body: '' });
   });
   const serve: Serve = (exchange) => {
-    asked.push('routed');
+    requested.push('routed');
     exchange.head = { ...exchange.head, path: '/rewritten' };
     exchange.addHeaders({ 'X-Common': 'y' });
-    exchange.keep(answer);
-    return answer(exchange);
+    exchange.cacheRoute(handler);
+    return handler(exchange);
   };
   const socket = new Duplex({ read() {}, write: (chunk, _, done) => done(void received.push(chunk)) });
   const received: Buffer[] = [];
@@ -172,7 +172,7 @@ test('an endpoint may serve a repeated head directly', async () => {
     socket.push(`POST /a HTTP/1.1\r\nHost: h\r\nContent-Length: ${body.length}${end}${body}`);
   socket.push(null);
   await new Promise((resolve) => socket.on('finish', resolve));
-  deepEqual(asked, ['routed', '/rewritten a', '/rewritten bcd']);
+  deepEqual(requested, ['routed', '/rewritten a', '/rewritten bcd']);
   equal(
     Buffer.concat(received)
       .toString()

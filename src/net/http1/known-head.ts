@@ -16,24 +16,24 @@ const digitZero = 0x30;
 const digitsMax = 15;
 
 /** The cached handler for requests with the same head. See `Exchange.keep`. */
-export interface Kept {
+export interface CachedRoute {
   readonly serve: Serve;
   readonly head: HttpHead;
   readonly common: ResponseHeaders;
 }
 
-export class KnownHead {
+export class CachedHead {
   readonly request: RequestHead;
   /** Undefined if the path cannot be decoded. */
   readonly head: HttpHead | undefined;
-  kept: Kept | undefined;
+  route: CachedRoute | undefined;
   /** The body length or encoding of the latest request with this head. */
   body: RequestHead['body'];
-  readonly headers: KnownHeaders;
+  readonly headers: CachedHeaders;
   readonly #lineEnd: string;
 
   /** `lineEnd` is what follows the target in the first line. */
-  constructor(lineEnd: string, headers: KnownHeaders, request: RequestHead, head: HttpHead | undefined) {
+  constructor(lineEnd: string, headers: CachedHeaders, request: RequestHead, head: HttpHead | undefined) {
     this.request = request;
     this.head = head;
     this.body = request.body;
@@ -42,11 +42,11 @@ export class KnownHead {
   }
 
   /** `bytes` is a whole head. */
-  static of(bytes: Buffer, request: RequestHead, head: HttpHead | undefined): KnownHead {
+  static of(bytes: Buffer, request: RequestHead, head: HttpHead | undefined): CachedHead {
     const headersAt = bytes.indexOf('\n') + 1;
-    const headers = new KnownHeaders(bytes.subarray(headersAt), request.body);
+    const headers = new CachedHeaders(bytes.subarray(headersAt), request.body);
     const targetEnd = request.method.length + 1 + request.target.length;
-    return new KnownHead(bytes.toString('latin1', targetEnd, headersAt), headers, request, head);
+    return new CachedHead(bytes.toString('latin1', targetEnd, headersAt), headers, request, head);
   }
 
   /** If the input at `at` repeats this head, returns the offset after it and sets `body`. Returns -1 otherwise. */
@@ -63,7 +63,7 @@ export class KnownHead {
 }
 
 /** Everything after the first line of a head. Many clients repeat this for all of their requests. */
-export class KnownHeaders {
+export class CachedHeaders {
   /** The body length or encoding of the latest request with these headers. */
   body: RequestHead['body'];
   /** The bytes before and after the `Content-Length` value. `#after` is empty if there is no such header. */

@@ -6,13 +6,13 @@ import { performance } from 'node:perf_hooks';
 import { Duplex } from 'node:stream';
 import { test } from 'node:test';
 import { text, utf8 } from '../../base/bytes.js';
-import { type Serve, whole } from '../../http/exchange.js';
+import { buffered, type Serve } from '../../http/exchange.js';
 import type { HttpRequest } from '../../http/message.js';
 import { type Http1Limits, Http1Server } from './server.js';
 
 const limits: Http1Limits = { bodyBytesMax: 100, headersTimeoutMs: 60_000, requestTimeoutMs: 60_000, idleMs: 60_000 };
 
-const silent = whole(() => {});
+const silent = buffered(() => {});
 
 /**
  * Sends `pieces` on one connection, each in a turn of its own; `undefined` ends the client's side. Resolves to everything
@@ -43,7 +43,7 @@ function exchange(server: Http1Server | Serve, ...pieces: readonly (string | und
 
 test('a last response is sent even if its turn ends seconds late', async (t) => {
   t.mock.timers.enable({ apis: ['setTimeout'] });
-  const serve = whole((_, respond) =>
+  const serve = buffered((_, respond) =>
     queueMicrotask(() => {
       respond({ status: 200, headers: {}, body: 'ok' });
       const lateMs = performance.now() + 5000;
@@ -56,15 +56,15 @@ test('a last response is sent even if its turn ends seconds late', async (t) => 
 
 test('a request and its response', async () => {
   const seen: HttpRequest[] = [];
-  const serve = whole((request, respond) => {
+  const serve = buffered((request, respond) => {
     seen.push(request);
     respond({ status: 200, headers: { 'Content-Type': 'x/y' }, body: 'hé' });
   });
-  const answer = await exchange(
+  const response = await exchange(
     serve,
     'POST /a%20b?c=d HTTP/1.1\r\nHost: h:1\r\nX-Y: z\r\nContent-Length: 3\r\nConnection: close\r\n\r\nabc',
   );
-  match(answer, /^HTTP\/1\.1 200 OK\r\nContent-Type: x\/y\r\nContent-Length: 3\r\n/);
+  match(response, /^HTTP\/1\.1 200 OK\r\nContent-Type: x\/y\r\nContent-Length: 3\r\n/);
   const [request] = seen;
   const { method, path, query, host, body } = request as HttpRequest;
   deepEqual([method, path, query, host, text(body)], ['POST', '/a b', 'c=d', 'h:1', 'abc']);
@@ -73,8 +73,8 @@ test('a request and its response', async () => {
 
 test('a body over the limit is refused, and the connection ends', async () => {
   const body = 'x'.repeat(200);
-  const answer = await exchange(silent, `POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 200\r\n\r\n${body}`);
-  match(answer, /^HTTP\/1\.1 413 /);
+  const response = await exchange(silent, `POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 200\r\n\r\n${body}`);
+  match(response, /^HTTP\/1\.1 413 /);
 });
 
 test('an invalid path and a missing Host header are refused', async () => {
@@ -83,10 +83,10 @@ test('an invalid path and a missing Host header are refused', async () => {
 });
 
 /** Answers with the path and the length of the body, in a later turn. */
-const later = whole(({ path, body }, respond) => {
+const later = buffered(({ path, body }, respond) => {
   setImmediate(() => respond({ status: 200, headers: {}, body: `${path} ${body.length};` }));
 });
-const bodies = (answer: string) => answer.match(/\/\w* \d+;/g);
+const bodies = (response: string) => response.match(/\/\w* \d+;/g);
 
 test('requests that arrive together are answered in order', async () => {
   const request = (path: string, body = '') =>
@@ -100,14 +100,14 @@ test('requests that arrive together are answered in order', async () => {
 
 test('the next request does not begin within the call that answers the last', async () => {
   const steps: string[] = [];
-  const serve = whole(({ path }, respond) => {
+  const serve = buffered(({ path }, respond) => {
     steps.push(`begin ${path}`);
-    const answer = () => {
+    const reply = () => {
       respond({ status: 200, headers: {}, body: path });
       steps.push(`end ${path}`);
     };
-    if (path === '/a') queueMicrotask(answer);
-    else answer();
+    if (path === '/a') queueMicrotask(reply);
+    else reply();
   });
   const get = (path: string) => `GET ${path} HTTP/1.1\r\nHost: h\r\n\r\n`;
   match(await exchange(serve, '', get('/a') + get('/b') + get('/c'), undefined), /\/a.*\/b.*\/c$/s);
@@ -116,24 +116,24 @@ test('the next request does not begin within the call that answers the last', as
 
 test('a request that waits for the end of the turn is served, although its client ends its side meanwhile', async () => {
   const paths: string[] = [];
-  let answerFirst = () => {};
-  const serve = whole(({ path }, respond) => {
-    const answer = () => respond({ status: 200, headers: {}, body: '' });
-    if (paths.push(path) === 1) answerFirst = answer;
-    else answer();
+  let respondToFirst = () => {};
+  const serve = buffered(({ path }, respond) => {
+    const reply = () => respond({ status: 200, headers: {}, body: '' });
+    if (paths.push(path) === 1) respondToFirst = reply;
+    else reply();
   });
   const socket = new Duplex({ read() {}, write: (_chunk, _, done) => done() });
   new Http1Server(serve, limits).connect(socket);
   socket.push('GET /a HTTP/1.1\r\nHost: h\r\n\r\nGET /b HTTP/1.1\r\nHost: h\r\n\r\n');
   while (paths.length === 0) await new Promise(setImmediate);
-  answerFirst();
+  respondToFirst();
   socket.push(null);
   await once(socket, 'finish');
   deepEqual(paths, ['/a', '/b']);
 });
 
 test('a control character in the target is refused, in the first request and in later ones', async () => {
-  const serve = whole((_, respond) => respond({ status: 200, headers: {}, body: '' }));
+  const serve = buffered((_, respond) => respond({ status: 200, headers: {}, body: '' }));
   const get = (path: string) => `GET ${path} HTTP/1.1\r\nHost: h\r\n\r\n`;
   for (const char of '\0\t\r\x1f\x7f')
     for (const before of ['', get('/a')])
@@ -142,7 +142,7 @@ test('a control character in the target is refused, in the first request and in 
 
 test('requests wait while their client reads no responses, also if it has ended its side', async () => {
   let served = 0;
-  const serve = whole((_, respond) => respond({ status: 200, headers: {}, body: String(++served).padEnd(200_000) }));
+  const serve = buffered((_, respond) => respond({ status: 200, headers: {}, body: String(++served).padEnd(200_000) }));
   let read = () => {};
   const reading = new Promise<void>((resolve) => {
     read = resolve;
@@ -159,21 +159,21 @@ test('requests wait while their client reads no responses, also if it has ended 
 });
 
 test('a client that ends its side after its request gets the response', async () => {
-  const answer = await exchange(later, 'POST /a HTTP/1.1\r\nHost: h\r\nContent-Length: 1\r\n\r\nx', undefined);
-  match(answer, /^HTTP\/1\.1 200 OK\r\n.*\/a 1;$/s);
+  const response = await exchange(later, 'POST /a HTTP/1.1\r\nHost: h\r\nContent-Length: 1\r\n\r\nx', undefined);
+  match(response, /^HTTP\/1\.1 200 OK\r\n.*\/a 1;$/s);
 });
 
 test('a body that is cut short reaches an endpoint that can answer it', async () => {
   const serve: Serve = (exchange) => ({
-    brokenOff: (reason) => exchange.answer({ status: 400, headers: {}, body: reason }),
+    bodyFailed: (reason) => exchange.respond({ status: 400, headers: {}, body: reason }),
   });
-  const answer = await exchange(serve, 'POST /a HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\n\r\nx', undefined);
-  match(answer, /^HTTP\/1\.1 400 .*Connection: close\r\n.*unexpected EOF$/s);
+  const response = await exchange(serve, 'POST /a HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\n\r\nx', undefined);
+  match(response, /^HTTP\/1\.1 400 .*Connection: close\r\n.*unexpected EOF$/s);
   // Other endpoints are told that the client has left.
   const seen: string[] = [];
   equal(
     await exchange(
-      () => ({ gone: () => void seen.push('gone') }),
+      () => ({ canceled: () => void seen.push('gone') }),
       'POST /a HTTP/1.1\r\nHost: h\r\nContent-Length: 5\r\n\r\nx',
       undefined,
     ),
@@ -184,13 +184,13 @@ test('a body that is cut short reaches an endpoint that can answer it', async ()
 
 test('the rest of a refused request is skipped', async () => {
   const serve: Serve = (exchange) => {
-    exchange.answer({ status: 403, headers: {}, body: exchange.head.path });
+    exchange.respond({ status: 403, headers: {}, body: exchange.head.path });
     return {};
   };
   const first = 'POST /a HTTP/1.1\r\nHost: h\r\nContent-Length: 6\r\n\r\n';
-  const answer = await exchange(serve, first, 'GET /x', 'GET /b HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n');
-  equal(answer.match(/ 403 /g)?.length, 2);
-  match(answer, /\/b$/);
+  const response = await exchange(serve, first, 'GET /x', 'GET /b HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n');
+  equal(response.match(/ 403 /g)?.length, 2);
+  match(response, /\/b$/);
 });
 
 test('a client that asks first is told to go on', async () => {
@@ -215,23 +215,23 @@ test('a response in parts has chunks, or ends with the connection', async () => 
 });
 
 test('a head that is too long is refused', async () => {
-  const answer = await exchange(silent, `GET / HTTP/1.1\r\nHost: h\r\nX: ${'x'.repeat(70_000)}`);
-  match(answer, /^HTTP\/1\.1 431 Request Header Fields Too Large\r\n/);
+  const response = await exchange(silent, `GET / HTTP/1.1\r\nHost: h\r\nX: ${'x'.repeat(70_000)}`);
+  match(response, /^HTTP\/1\.1 431 Request Header Fields Too Large\r\n/);
 });
 
 test('a request that has arrived has no time limit, also while the server stops', async (t) => {
   const now = performance.now.bind(performance);
   let passedMs = 0;
   t.mock.method(performance, 'now', () => now() + passedMs);
-  const slow: Serve = whole(({ body }, respond) => {
-    const begunMs = server.nowMs;
+  const slow: Serve = buffered(({ body }, respond) => {
+    const startedMs = server.nowMs;
     server.close();
     passedMs = 3_600_000;
-    const answer = () => {
-      if (server.nowMs < begunMs + passedMs) setImmediate(answer);
+    const reply = () => {
+      if (server.nowMs < startedMs + passedMs) setImmediate(reply);
       else respond({ status: 200, headers: {}, body });
     };
-    answer();
+    reply();
   });
   const server = new Http1Server(slow, limits);
   match(await exchange(server, 'POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 4\r\n\r\nbody'), / 200 OK\r\n.*body$/s);
@@ -242,21 +242,21 @@ test('a client may read the last response as slowly as it likes', async (t) => {
   let passedMs = 0;
   t.mock.method(performance, 'now', () => now() + passedMs);
   const server = new Http1Server(
-    whole((_, respond) => respond({ status: 200, headers: {}, body: '' })),
+    buffered((_, respond) => respond({ status: 200, headers: {}, body: '' })),
     { ...limits, requestTimeoutMs: 10 },
   );
   const socket = new Duplex({ read() {}, write() {} });
   server.connect(socket);
   socket.push('GET / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n');
   while (socket.writableLength === 0) await new Promise(setImmediate);
-  const begunMs = server.nowMs;
+  const startedMs = server.nowMs;
   passedMs = 3_600_000;
-  while (server.nowMs < begunMs + passedMs) await new Promise(setImmediate);
+  while (server.nowMs < startedMs + passedMs) await new Promise(setImmediate);
   equal(socket.destroyed, false);
 });
 
 test('a header value cannot add another header', async () => {
-  const serve = whole((_, respond) => respond({ status: 200, headers: { A: 'b\r\nC: d' }, body: '' }));
+  const serve = buffered((_, respond) => respond({ status: 200, headers: { A: 'b\r\nC: d' }, body: '' }));
   match(await exchange(serve, 'GET / HTTP/1.1\r\nHost: h\r\nConnection: close\r\n\r\n'), /\r\nA: b C: d\r\n/);
 });
 
@@ -270,7 +270,7 @@ test('a connection does not hang after a request that ended while it was paused'
       data() {
         if (pausesFirst) exchange.pause();
         queueMicrotask(() => {
-          exchange.answer({ status: 503, headers: {}, body: '' });
+          exchange.respond({ status: 503, headers: {}, body: '' });
           if (!pausesFirst) exchange.pause();
         });
       },

@@ -8,7 +8,7 @@
 import { performance } from 'node:perf_hooks';
 import type { Duplex } from 'node:stream';
 import type { Receiver } from '../../http/exchange.js';
-import { factsOf } from '../socket-facts.js';
+import { connectionInfoOf } from '../socket-facts.js';
 import { Turn } from '../turn.js';
 import { Ticker } from '../wake-ups.js';
 import { Http1Connection } from './connection.js';
@@ -47,7 +47,7 @@ export function http1Limits(requestBytesMax: number): Http1Limits {
 export type Http1Serve = (exchange: Http1Exchange) => Receiver;
 
 /** What the connections of a server share. */
-export interface Http1Parts {
+export interface Http1Deps {
   readonly serve: Http1Serve;
   readonly limits: Http1Limits;
   readonly turn: Turn;
@@ -59,7 +59,7 @@ export interface Http1Parts {
   closed(connection: Http1Connection): void;
 }
 
-export class Http1Server implements Http1Parts {
+export class Http1Server implements Http1Deps {
   nowMs = performance.now();
   date = new Date().toUTCString();
   readonly responseHeads = new ResponseHeads();
@@ -73,12 +73,12 @@ export class Http1Server implements Http1Parts {
     readonly turn = new Turn(),
   ) {}
 
-  connect(socket: Duplex): Pick<Http1Connection, 'leave' | 'isServing'> {
+  connect(socket: Duplex): Pick<Http1Connection, 'closeWhenIdle' | 'isServing'> {
     this.#timer ??= new Ticker(Math.min(tickMs, this.limits.requestTimeoutMs), () => this.#tick()).unref();
     if (this.#connections.size === 0) this.#tick();
-    const connection = new Http1Connection(this, socket, factsOf(socket));
+    const connection = new Http1Connection(this, socket, connectionInfoOf(socket));
     this.#connections.add(connection);
-    if (this.#isClosing) connection.leave();
+    if (this.#isClosing) connection.closeWhenIdle();
     return connection;
   }
 
@@ -89,7 +89,7 @@ export class Http1Server implements Http1Parts {
   /** Ends idle connections now, and the others after their current response. */
   close(): void {
     this.#isClosing = true;
-    for (const connection of this.#connections) connection.leave();
+    for (const connection of this.#connections) connection.closeWhenIdle();
   }
 
   #tick(): void {

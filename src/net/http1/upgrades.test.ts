@@ -4,7 +4,7 @@ import { equal, match } from 'node:assert/strict';
 import { Duplex } from 'node:stream';
 import { test } from 'node:test';
 import { text, utf8 } from '../../base/bytes.js';
-import { type Serve, whole } from '../../http/exchange.js';
+import { buffered, type Serve } from '../../http/exchange.js';
 import { Http1Server } from './server.js';
 
 const limits = { bodyBytesMax: 100, headersTimeoutMs: 60_000, requestTimeoutMs: 20, idleMs: 60_000 };
@@ -38,7 +38,7 @@ function connect(serve: Serve) {
 const echo: Serve = (exchange) => {
   exchange.begin(101, { Upgrade: 'websocket', Connection: 'Upgrade' });
   return {
-    lasts: true,
+    isLongLived: true,
     data: (bytes, start, end) => exchange.write(utf8(`<${text(bytes.slice(start, end))}>`)),
   };
 };
@@ -53,7 +53,7 @@ test('everything after the switch belongs to the endpoint', async () => {
 });
 
 test('offers of HTTP/2 are ignored, as Java makes them', async () => {
-  const serve = whole(({ method, body }, respond) =>
+  const serve = buffered(({ method, body }, respond) =>
     respond({ status: 200, headers: {}, body: `${method} ${text(body)}` }),
   );
   const { socket, until } = connect(serve);
@@ -66,7 +66,7 @@ test('offers of HTTP/2 are ignored, as Java makes them', async () => {
 });
 
 test('a slow request is ended', async () => {
-  const { socket, until } = connect(whole(() => {}));
+  const { socket, until } = connect(buffered(() => {}));
   socket.push('POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 3\r\n\r\na');
   match(await until(/Request Timeout/), /^HTTP\/1\.1 408 /);
   socket.destroy();
@@ -74,7 +74,7 @@ test('a slow request is ended', async () => {
 
 test('the endpoint of a slow request is told once, so that it frees what it has received', async () => {
   let calls = 0;
-  const { socket, until } = connect(() => ({ gone: () => void calls++ }));
+  const { socket, until } = connect(() => ({ canceled: () => void calls++ }));
   socket.push('POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 3\r\n\r\na');
   await until(/Request Timeout/);
   equal(calls, 1);
@@ -83,11 +83,11 @@ test('the endpoint of a slow request is told once, so that it frees what it has 
 });
 
 test('a request that may last is not', async () => {
-  const serve: Serve = (exchange) => ({ lasts: true, received: () => exchange.end(utf8('done')) });
+  const serve: Serve = (exchange) => ({ isLongLived: true, received: () => exchange.end(utf8('done')) });
   const lasting = connect(serve);
   lasting.socket.push('POST / HTTP/1.1\r\nHost: h\r\nTransfer-Encoding: chunked\r\n\r\n');
   // By the time this one is ended, the lasting one is older than the limit.
-  const slow = connect(whole(() => {}));
+  const slow = connect(buffered(() => {}));
   slow.socket.push('POST / HTTP/1.1\r\nHost: h\r\nContent-Length: 3\r\n\r\na');
   await slow.until(/Request Timeout/);
   lasting.socket.push('0\r\n\r\n');

@@ -12,20 +12,21 @@ const streamOpened = 'HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n';
 
 test('garbage ends a stream, and another URL is tried', async () => {
   const garbage = ['SSH-2.0-OpenSSH\r\n\r\n', `${streamOpened}nonsense\r\n`, `${streamOpened}9\r\n\x09garbage!\r\n`];
-  for (const said of garbage) {
+  for (const payload of garbage) {
     const [left, right] = [new Place(a), new Place(b)];
     const [one, other] = [await left.start(), await right.start()];
     let dialled = 0;
     const bad = await badPeer((socket) => {
       dialled++;
-      socket.once('data', () => socket.write(said, 'latin1'));
+      socket.once('data', () => socket.write(payload, 'latin1'));
     });
     one.add(b, [bad.url]);
     await until(() => dialled >= 4, 'dials');
     equal(left.received.length, 0);
     one.update(b, [bad.url, right.url]);
     other.add(a, [left.url]);
-    if (!said.startsWith(streamOpened)) await until(() => left.transport?.activeSinceMs(b) !== undefined, 'other URL');
+    if (!payload.startsWith(streamOpened))
+      await until(() => left.transport?.activeSinceMs(b) !== undefined, 'other URL');
     left.stop();
     right.stop();
     bad.close();
@@ -64,10 +65,10 @@ test('both streams to a peer end once one of them has taken no bytes for the wri
   const one = await left.start();
   one.add(b, ['http://127.0.0.1:1']);
   for (const kind of ['msgapp', 'message']) {
-    const asked = httpRequest(`${left.url}/raft/stream/${kind}/${idToHex(b)}`, { headers: peerHeaders });
-    asked.on('response', (response) => response.pause()).on('error', () => {});
-    asked.end();
-    opened.push(() => asked.destroy());
+    const sent = httpRequest(`${left.url}/raft/stream/${kind}/${idToHex(b)}`, { headers: peerHeaders });
+    sent.on('response', (response) => response.pause()).on('error', () => {});
+    sent.end();
+    opened.push(() => sent.destroy());
   }
   const streams = (state: string) => left.log.lines.filter(({ msg }) => msg.startsWith(`${state} TCP`)).length;
   await until(() => streams('established') === 2, 'the streams');
@@ -85,9 +86,9 @@ test('a stream lasts while one long write makes progress', async (context) => {
   left.timeouts = { readMs: 5000, writeMs: 5000 };
   const one = await left.start();
   one.add(b, ['http://127.0.0.1:1']);
-  const asked = httpRequest(`${left.url}/raft/stream/msgapp/${idToHex(b)}`, { headers: peerHeaders }).end();
-  opened.push(() => asked.destroy());
-  const response = await new Promise<AsyncIterable<Buffer>>((resolve) => asked.on('response', resolve));
+  const sent = httpRequest(`${left.url}/raft/stream/msgapp/${idToHex(b)}`, { headers: peerHeaders }).end();
+  opened.push(() => sent.destroy());
+  const response = await new Promise<AsyncIterable<Buffer>>((resolve) => sent.on('response', resolve));
   let [nowMs, readBytes, steps] = [performance.now(), 0, 0];
   context.mock.method(performance, 'now', () => nowMs);
   one.send(b, append(a, b, 0, new Uint8Array(100_000_000)));

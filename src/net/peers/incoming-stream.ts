@@ -12,60 +12,60 @@ import { type ResponseHead, ResponseReader } from '../../wire/peer/response-read
 import { messageType } from '../../wire/raftpb/types.js';
 import { HttpRoute } from '../http-route.js';
 import { dialErrorText } from '../tls/tls-errors.js';
-import { featuresHeader, ownFeatures, type PeerSetup, requestHeaders } from './peer-setup.js';
-import type { Carrier, PeerStatus } from './peer-status.js';
+import { featuresHeader, ownFeatures, type PeerDeps, requestHeaders } from './peer-setup.js';
+import type { Channel, PeerStatus } from './peer-status.js';
 import type { PeerAddress, UrlPicker } from './peer-url.js';
-import { streamRefusal } from './refusals.js';
+import { streamErrorText } from './refusals.js';
 
 const redialMs = 100;
 /**
  * Appends may arrive out of order. One that leaves a gap waits for the missing ones until the stream has been silent
- * for `silenceMs`, but no longer than `gapMsMax`.
+ * for `gapIdleMs`, but no longer than `gapMsMax`.
  */
-const silenceMs = 20;
+const gapIdleMs = 20;
 const gapMsMax = 200;
 /** The size limit for the body of an error response. */
-const refusalBytesMax = 4096;
+const errorBodyBytesMax = 4096;
 /** The shared read buffer of connections without TLS or a proxy. It avoids a stream and an allocation per chunk. */
 const input = new Uint8Array(256 * 1024);
 
 export interface IncomingOptions {
-  readonly carrier: Carrier;
+  readonly channel: Channel;
   readonly path: string;
   readonly makeDecoder: () => StreamDecoder;
 }
 
 export class IncomingStream {
-  readonly #setup: PeerSetup;
+  readonly #deps: PeerDeps;
   readonly #status: PeerStatus;
   readonly #picker: UrlPicker;
   readonly #options: IncomingOptions;
-  #attempt: Attempt | undefined;
+  #connection: StreamConnection | undefined;
   #redial: NodeJS.Timeout | undefined;
   #stopped = false;
 
-  constructor(setup: PeerSetup, status: PeerStatus, picker: UrlPicker, options: IncomingOptions) {
-    this.#setup = setup;
+  constructor(deps: PeerDeps, status: PeerStatus, picker: UrlPicker, options: IncomingOptions) {
+    this.#deps = deps;
     this.#status = status;
     this.#picker = picker;
     this.#options = options;
   }
 
   get isOpen(): boolean {
-    return this.#attempt?.established === true;
+    return this.#connection?.established === true;
   }
 
   start(): void {
-    this.#setup.log.info('started stream reader with remote peer', this.#fields());
+    this.#deps.log.info('started stream reader with remote peer', this.#fields());
     this.#dial();
   }
 
   stop(): void {
     this.#stopped = true;
     clearTimeout(this.#redial);
-    this.#attempt?.close();
-    this.#attempt = undefined;
-    this.#setup.log.info('stopped stream reader with remote peer', this.#fields());
+    this.#connection?.close();
+    this.#connection = undefined;
+    this.#deps.log.info('stopped stream reader with remote peer', this.#fields());
   }
 
   #dial(): void {
@@ -76,115 +76,115 @@ export class IncomingStream {
       this.#redial = setTimeout(() => this.#dial(), redialMs);
       return;
     }
-    const attempt = new Attempt(this.#setup, address, this.#options, this.#status);
-    this.#attempt = attempt;
-    attempt.onEstablished = () => {
+    const connection = new StreamConnection(this.#deps, address, this.#options, this.#status);
+    this.#connection = connection;
+    connection.onEstablished = () => {
       this.#status.activate();
-      this.#status.count.rejectedCertificate = undefined;
-      this.#setup.log.info('established TCP streaming connection with remote peer', this.#fields());
+      this.#status.counters.rejectedCertificate = undefined;
+      this.#deps.log.info('established TCP streaming connection with remote peer', this.#fields());
     };
-    attempt.onOver = (reason, ended) => this.#over(attempt, reason, ended);
-    attempt.onMessage = (bytes) => {
-      this.#status.count.receivedBytes += bytes;
-      this.#setup.turn.begin();
+    connection.onClose = (reason, isClean) => this.#onClose(connection, reason, isClean);
+    connection.onMessage = (bytes) => {
+      this.#status.counters.receivedBytes += bytes;
+      this.#deps.turn.begin();
     };
   }
 
-  #over(attempt: Attempt, reason: string, ended: boolean): void {
-    this.#attempt = undefined;
+  #onClose(connection: StreamConnection, reason: string, isClean: boolean): void {
+    this.#connection = undefined;
     if (this.#stopped) return;
-    if (attempt.established) {
-      this.#setup.log.warn('lost TCP streaming connection with remote peer', { ...this.#fields(), error: reason });
+    if (connection.established) {
+      this.#deps.log.warn('lost TCP streaming connection with remote peer', { ...this.#fields(), error: reason });
       // A peer that closes its stream properly may only be restarting.
-      if (!ended) this.#status.deactivate(this.#options.carrier, 'read', reason);
+      if (!isClean) this.#status.deactivate(this.#options.channel, 'read', reason);
     } else {
-      this.#picker.unreachable(attempt.address);
-      this.#status.deactivate(this.#options.carrier, 'dial', reason);
+      this.#picker.unreachable(connection.address);
+      this.#status.deactivate(this.#options.channel, 'dial', reason);
     }
     this.#redial = setTimeout(() => this.#dial(), redialMs);
   }
 
   #fields() {
     return {
-      'stream-reader-type': this.#options.carrier,
-      'local-member-id': idToHex(this.#setup.memberId),
+      'stream-reader-type': this.#options.channel,
+      'local-member-id': idToHex(this.#deps.memberId),
       'remote-peer-id': idToHex(this.#status.id),
     };
   }
 }
 
 /** One connection, from dialling until it ends. */
-class Attempt {
+class StreamConnection {
   established = false;
   onEstablished: () => void = () => {};
-  onOver: (reason: string, ended: boolean) => void = () => {};
+  onClose: (reason: string, isClean: boolean) => void = () => {};
   onMessage: (bytes: number) => void = () => {};
   readonly #reader = new ResponseReader();
   readonly #decoder: StreamDecoder;
   readonly #timer: NodeJS.Timeout;
   readonly #order: AppendOrder;
-  readonly #dialing = new AbortController();
+  readonly #dialAbort = new AbortController();
   readonly #chunks = new Slab(16 * 1024);
   #socket: Socket | undefined;
   #gapTimer: NodeJS.Timeout | undefined;
   #gapSinceMs = 0;
-  #refusal = '';
-  #over = false;
+  #errorBody = '';
+  #isClosed = false;
 
   constructor(
-    readonly setup: PeerSetup,
+    readonly deps: PeerDeps,
     readonly address: PeerAddress,
     options: IncomingOptions,
     readonly status: PeerStatus,
   ) {
     this.#decoder = options.makeDecoder();
-    this.#order = new AppendOrder((message) => setup.events.received(message));
-    this.#timer = setTimeout(() => this.#end(`dial tcp ${address.authority}: i/o timeout`), setup.dialTimeoutMs);
-    const route = new HttpRoute(address, { dialing: setup.dialing });
+    this.#order = new AppendOrder((message) => deps.events.received(message));
+    this.#timer = setTimeout(() => this.#end(`dial tcp ${address.authority}: i/o timeout`), deps.dialTimeoutMs);
+    const route = new HttpRoute(address, { dialing: deps.dialing });
     const callback = (length: number) => {
       // Copy out of the shared buffer, because decoded entries keep references to their chunk.
       if (this.#socket !== undefined) this.#receive(this.#chunks.copy(input, 0, length));
       return true;
     };
-    route.dial(this.#dialing.signal, { buffer: input, callback }).then(
+    route.dial(this.#dialAbort.signal, { buffer: input, callback }).then(
       (socket) => this.#connected(socket, route, options.path),
       (error: Error) => this.#end(dialErrorText(error)),
     );
   }
 
   close(): void {
-    this.#dialing.abort();
+    this.#dialAbort.abort();
     this.#socket?.destroy();
   }
 
   #connected(socket: Socket, route: HttpRoute, path: string): void {
-    const { setup, status } = this;
+    const { deps, status } = this;
     this.#socket = socket;
     clearTimeout(this.#timer);
-    socket.setTimeout(timerDelayMs(setup.timeouts.readMs), () => this.#unlessHeard(() => this.#end('i/o timeout')));
+    socket.setTimeout(timerDelayMs(deps.timeouts.readMs), () => this.#ifStillIdle(() => this.#end('i/o timeout')));
     socket.write(
-      requestText(route, path, { ...requestHeaders(setup), ...ownFeatures(setup), 'X-Raft-To': idToHex(status.id) }),
+      requestText(route, path, { ...requestHeaders(deps), ...ownFeatures(deps), 'X-Raft-To': idToHex(status.id) }),
     );
     socket.on('data', (chunk: Buffer) => this.#receive(plainBytes(chunk)));
-    socket.on('end', () => this.#end(this.#refused() ?? 'EOF', true));
+    socket.on('end', () => this.#end(this.#rejectionReason() ?? 'EOF', true));
     socket.on('error', (error) => this.#end(dialErrorText(error)));
     socket.on('close', () => this.#end('connection closed', true));
-    if (this.#dialing.signal.aborted) socket.destroy();
+    if (this.#dialAbort.signal.aborted) socket.destroy();
   }
 
   #receive(chunk: Bytes): void {
     const reader = this.#reader;
     const { head } = reader;
     reader.add(chunk);
-    if (head === undefined && reader.head !== undefined) this.#answered(reader.head);
+    if (head === undefined && reader.head !== undefined) this.#onResponseHead(reader.head);
     if (this.established) this.#read(chunk.length);
-    else while (reader.nextPiece()) this.#takeRefusal(reader);
-    if (this.#over) return;
+    else while (reader.nextPiece()) this.#readErrorBody(reader);
+    if (this.#isClosed) return;
     if (reader.malformed) this.#end('malformed HTTP response');
-    else if (reader.ended) this.#end(this.#refused() ?? 'EOF', true);
+    else if (reader.ended) this.#end(this.#rejectionReason() ?? 'EOF', true);
   }
 
-  #answered(head: ResponseHead): void {
+  #onResponseHead(head: ResponseHead): void {
     if (head.status !== 200) return;
     this.established = true;
     this.status.features = head.headers.get(featuresHeader)?.split(',') ?? [];
@@ -194,7 +194,7 @@ class Attempt {
   #read(bytes: number): void {
     const reader = this.#reader;
     const decoder = this.#decoder;
-    const { events } = this.setup;
+    const { events } = this.deps;
     while (reader.nextPiece()) {
       decoder.add(reader.bytes, reader.start, reader.end);
       for (let message = decoder.next(); message !== undefined; message = decoder.next()) {
@@ -203,8 +203,8 @@ class Attempt {
         if (message.type === messageType.app) this.#order.add(message);
         else events.received(message);
       }
-      if (decoder.fault === undefined) continue;
-      return this.#end(decoder.fault === 'tooLarge' ? 'rafthttp: error limit exceeded' : 'malformed message');
+      if (decoder.error === undefined) continue;
+      return this.#end(decoder.error === 'tooLarge' ? 'rafthttp: error limit exceeded' : 'malformed message');
     }
     this.onMessage(bytes);
     this.#watchGap();
@@ -218,16 +218,16 @@ class Attempt {
     }
     const nowMs = performance.now();
     this.#gapSinceMs ||= nowMs;
-    this.#gapTimer = setTimeout(() => this.#endGap(), Math.min(silenceMs, this.#gapSinceMs + gapMsMax - nowMs));
+    this.#gapTimer = setTimeout(() => this.#endGap(), Math.min(gapIdleMs, this.#gapSinceMs + gapMsMax - nowMs));
   }
 
   #endGap(): void {
-    this.#unlessHeard(() => {
+    this.#ifStillIdle(() => {
       if (this.#order.waiting === 0) return;
       // The missing appends have not arrived.
       this.#gapSinceMs = 0;
-      this.#order.release();
-      this.setup.turn.begin();
+      this.#order.flush();
+      this.deps.turn.begin();
     });
   }
 
@@ -235,16 +235,16 @@ class Attempt {
    * Runs a timeout action unless data is waiting on the socket. Node runs timers before it reads sockets, so the
    * decision is deferred until after the next read.
    */
-  #unlessHeard(act: () => void): void {
+  #ifStillIdle(act: () => void): void {
     const bytesRead = this.#socket?.bytesRead;
     setImmediate(() => {
-      if (!this.#over && this.#socket?.bytesRead === bytesRead) act();
+      if (!this.#isClosed && this.#socket?.bytesRead === bytesRead) act();
     });
   }
 
-  #takeRefusal(reader: ResponseReader): void {
-    if (this.#refusal.length < refusalBytesMax) {
-      this.#refusal += Buffer.from(
+  #readErrorBody(reader: ResponseReader): void {
+    if (this.#errorBody.length < errorBodyBytesMax) {
+      this.#errorBody += Buffer.from(
         reader.bytes.buffer,
         reader.bytes.byteOffset + reader.start,
         reader.end - reader.start,
@@ -253,20 +253,20 @@ class Attempt {
   }
 
   /** Returns why the peer rejected the stream, or undefined if it did not. */
-  #refused(): string | undefined {
+  #rejectionReason(): string | undefined {
     const { head } = this.#reader;
     if (this.established || head === undefined) return undefined;
-    return streamRefusal(this.setup, this.status.id, head, this.#refusal);
+    return streamErrorText(this.deps, this.status.id, head, this.#errorBody);
   }
 
-  #end(reason: string, ended = false): void {
-    if (this.#over) return;
-    this.#over = true;
+  #end(reason: string, isClean = false): void {
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     clearTimeout(this.#timer);
     clearTimeout(this.#gapTimer);
-    this.#order.release();
+    this.#order.flush();
     this.close();
-    this.onOver(reason, ended);
+    this.onClose(reason, isClean);
   }
 }
 

@@ -4,7 +4,7 @@ import { afterEach, test } from 'node:test';
 import { getRequest } from '../../member/ports/peers.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import { a, b, closeAll, message, Place, pair, snapMessage, TestDump, until } from '../fixtures/peers.js';
-import { type PeerSetup, requestHeaders } from './peer-setup.js';
+import { type PeerDeps, requestHeaders } from './peer-setup.js';
 
 afterEach(closeAll);
 
@@ -15,7 +15,7 @@ test('a peer whose host cannot be put in a header is unreachable', async () => {
   transport.add(b, ['unix://node\u200e4:1']);
   transport.send(b, message(messageType.heartbeat, a, b));
   await until(() => place.unreachable.includes(b), 'the failure of the post');
-  equal(await new Promise((resolve) => transport.ask(b, getRequest('/version', 0), resolve)), undefined);
+  equal(await new Promise((resolve) => transport.request(b, getRequest('/version', 0), resolve)), undefined);
   const dump = new TestDump(new Uint8Array(10));
   equal(await new Promise((resolve) => transport.sendSnapshot(b, snapMessage(a, b, dump), dump, resolve)), false);
 });
@@ -25,13 +25,13 @@ test('a request with a control character in its token gets no answer', async () 
   const statusWith = (Authorization: string) =>
     new Promise((resolve) => {
       const request = { ...getRequest('/raft/probing', 0), headers: { Authorization } };
-      left.transport?.ask(b, request, (answer) => resolve(answer?.status));
+      left.transport?.request(b, request, (response) => resolve(response?.status));
     });
   deepEqual([await statusWith('ab'), await statusWith('a\u0001b'), await statusWith('ab')], [200, undefined, 200]);
 });
 
 test('a member announces its URLs in ASCII', () => {
-  const setup = { memberId: a, clusterId: 1n, peerUrls: ['http://节点:1', 'http://[fe80::1%25eth0]:1'] };
-  const headers = requestHeaders(setup as unknown as PeerSetup);
+  const deps = { memberId: a, clusterId: 1n, peerUrls: ['http://节点:1', 'http://[fe80::1%25eth0]:1'] };
+  const headers = requestHeaders(deps as unknown as PeerDeps);
   equal(headers['X-PeerURLs'], 'http://%E8%8A%82%E7%82%B9:1,http://[fe80::1%25eth0]:1');
 });

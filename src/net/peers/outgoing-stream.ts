@@ -15,8 +15,8 @@ import { type Message, messageType } from '../../wire/raftpb/types.js';
 import { writeChunk } from '../accepted-socket.js';
 import { isEncrypted } from '../socket-facts.js';
 import type { Flushable } from '../turn.js';
-import type { PeerSetup } from './peer-setup.js';
-import type { Carrier, PeerStatus } from './peer-status.js';
+import type { PeerDeps } from './peer-setup.js';
+import type { Channel, PeerStatus } from './peer-status.js';
 
 /** Source: etcd `streamBufSize`. */
 const messagesMax = 4096;
@@ -30,7 +30,7 @@ const lingerMs = 1000;
 const sizeLineBytes = 10;
 
 export class OutgoingStream implements Flushable {
-  readonly #setup: PeerSetup;
+  readonly #deps: PeerDeps;
   readonly #status: PeerStatus;
   readonly #makeEncoder: () => StreamEncoder;
   #encoder: StreamEncoder;
@@ -40,22 +40,22 @@ export class OutgoingStream implements Flushable {
   #heartbeatDue = false;
   #dirty = false;
   /** At the last check: the bytes of finished writes, and what was left of the present one. Then when either last changed. */
-  #takenBytes = 0;
-  #restBytes = 0;
-  #movedMs = 0;
+  #writtenBytes = 0;
+  #pendingBytes = 0;
+  #progressMs = 0;
 
   constructor(
-    setup: PeerSetup,
+    deps: PeerDeps,
     status: PeerStatus,
-    readonly carrier: Carrier,
+    readonly channel: Channel,
     makeEncoder: () => StreamEncoder,
   ) {
-    this.#setup = setup;
+    this.#deps = deps;
     this.#status = status;
     this.#makeEncoder = makeEncoder;
     this.#encoder = makeEncoder();
-    setup.log.info('started stream writer with remote peer', {
-      'local-member-id': idToHex(setup.memberId),
+    deps.log.info('started stream writer with remote peer', {
+      'local-member-id': idToHex(deps.memberId),
       'remote-peer-id': idToHex(status.id),
     });
   }
@@ -66,19 +66,19 @@ export class OutgoingStream implements Flushable {
 
   /** Continues on `socket`, to which the head of the HTTP response has been written. Closes the previous connection. */
   attach(socket: Socket): void {
-    const { log } = this.#setup;
+    const { log } = this.#deps;
     if (this.#end()) log.warn('closed TCP streaming connection with remote peer', this.#fields());
     this.#socket = socket;
     this.#encoder = this.#makeEncoder();
-    this.#movedMs = performance.now();
+    this.#progressMs = performance.now();
     socket.setNoDelay(true);
     socket.on('drain', () => this.#socket === socket && this.flush());
     socket.on('error', (error) => this.#lost(socket, 'write', error.message));
     socket.on('close', () => this.#lost(socket, 'write', 'connection closed'));
     log.info('set message encoder', {
-      from: idToHex(this.#setup.memberId),
+      from: idToHex(this.#deps.memberId),
       to: idToHex(this.#status.id),
-      'stream-type': this.carrier,
+      'stream-type': this.channel,
     });
     this.#status.activate();
     log.info('established TCP streaming connection with remote peer', this.#fields());
@@ -88,7 +88,7 @@ export class OutgoingStream implements Flushable {
   send(message: Message): boolean {
     const queue = this.#queue;
     const last = queue.at(-1);
-    if (last !== undefined && repeats(message, last)) queue[queue.length - 1] = message;
+    if (last !== undefined && supersedes(message, last)) queue[queue.length - 1] = message;
     else if (queue.length >= messagesMax) return false;
     else queue.push(message);
     this.#markDirty();
@@ -102,10 +102,10 @@ export class OutgoingStream implements Flushable {
   }
 
   /** Whether queued bytes have not moved for the whole timeout. */
-  isStuck(): boolean {
+  isStalled(): boolean {
     if (this.#socket === undefined) return false;
     this.#noteProgress(this.#socket);
-    return performance.now() - this.#movedMs >= this.#setup.timeouts.writeMs;
+    return performance.now() - this.#progressMs >= this.#deps.timeouts.writeMs;
   }
 
   timeOut(): void {
@@ -113,18 +113,18 @@ export class OutgoingStream implements Flushable {
   }
 
   #noteProgress(socket: Socket): void {
-    const takenBytes = socket.bytesWritten - socket.writableLength;
-    const restBytes = restOfWrite(socket);
-    const hasMoved = takenBytes !== this.#takenBytes || restBytes !== this.#restBytes;
-    if (socket.writableLength === 0 || hasMoved) this.#movedMs = performance.now();
-    this.#takenBytes = takenBytes;
-    this.#restBytes = restBytes;
+    const writtenBytes = socket.bytesWritten - socket.writableLength;
+    const pendingBytes = pendingWriteBytes(socket);
+    const hasMoved = writtenBytes !== this.#writtenBytes || pendingBytes !== this.#pendingBytes;
+    if (socket.writableLength === 0 || hasMoved) this.#progressMs = performance.now();
+    this.#writtenBytes = writtenBytes;
+    this.#pendingBytes = pendingBytes;
   }
 
   #markDirty(): void {
     if (this.#dirty) return;
     this.#dirty = true;
-    this.#setup.turn.markDirty(this);
+    this.#deps.turn.markDirty(this);
   }
 
   flush(): void {
@@ -152,22 +152,22 @@ export class OutgoingStream implements Flushable {
     const start = writeSizeLine(writer, length);
     // TLS copies the bytes while encrypting them, so the buffer can be reused.
     const isCopied = socket.writableLength === 0 && isEncrypted(socket);
-    if (socket.writableLength === 0) this.#movedMs = performance.now();
+    if (socket.writableLength === 0) this.#progressMs = performance.now();
     writeChunk(socket, writer.bytes.subarray(start, writer.at));
-    this.#status.count.sentBytes += length;
+    this.#status.counters.sentBytes += length;
     // The socket still references the buffer until the kernel has accepted all of it.
-    const isRead = socket.writableLength > 0 && !isCopied;
-    if (isRead) this.#noteProgress(socket);
-    if (isRead || writer.bytes.length > bufferBytesMax) this.#writer = new Writer(16 * 1024);
+    const isInUse = socket.writableLength > 0 && !isCopied;
+    if (isInUse) this.#noteProgress(socket);
+    if (isInUse || writer.bytes.length > bufferBytesMax) this.#writer = new Writer(16 * 1024);
   }
 
   #lost(socket: Socket, action: 'write' | 'heartbeat', reason: string): void {
     if (this.#socket !== socket) return;
     this.#end();
-    this.#status.deactivate(this.carrier, action, reason);
-    this.#setup.log.warn('lost TCP streaming connection with remote peer', this.#fields());
-    this.#status.count.sendFailures++;
-    this.#setup.events.unreachable(this.#status.id);
+    this.#status.deactivate(this.channel, action, reason);
+    this.#deps.log.warn('lost TCP streaming connection with remote peer', this.#fields());
+    this.#status.counters.sendFailures++;
+    this.#deps.events.unreachable(this.#status.id);
   }
 
   /** Closes the connection. Returns false if there was none. */
@@ -176,17 +176,17 @@ export class OutgoingStream implements Flushable {
     if (socket === undefined) return false;
     this.#socket = undefined;
     if (!socket.writableEnded) socket.destroy();
-    const waited = this.#queue.length > 0;
+    const hadQueued = this.#queue.length > 0;
     this.#queue = [];
     this.#heartbeatDue = false;
     this.#writer = new Writer(16 * 1024);
-    if (waited) this.#setup.events.unreachable(this.#status.id);
+    if (hadQueued) this.#deps.events.unreachable(this.#status.id);
     return true;
   }
 
   /** Flushes the queue first, so that a member that is being removed is told of it. */
   stop(): void {
-    const { log } = this.#setup;
+    const { log } = this.#deps;
     const socket = this.#socket;
     this.flush();
     if (socket !== undefined && !socket.destroyed) {
@@ -199,8 +199,8 @@ export class OutgoingStream implements Flushable {
 
   #fields() {
     return {
-      'stream-writer-type': this.carrier,
-      'local-member-id': idToHex(this.#setup.memberId),
+      'stream-writer-type': this.channel,
+      'local-member-id': idToHex(this.#deps.memberId),
       'remote-peer-id': idToHex(this.#status.id),
     };
   }
@@ -213,7 +213,7 @@ interface Handle {
 }
 
 /** On a thin link, one write can outlast the timeout. Node has no public API for its progress. */
-function restOfWrite(socket: Socket): number {
+function pendingWriteBytes(socket: Socket): number {
   const handle = Reflect.get(socket, '_handle') as Handle | null;
   return (handle?._parent ?? handle)?.writeQueueSize ?? 0;
 }
@@ -224,7 +224,7 @@ function restOfWrite(socket: Socket): number {
  * A leader that does not know yet where a follower's log ends sends as much as it may with each heartbeat response.
  * Reads cause hundreds of those a second.
  */
-function repeats(message: Message, before: Message): boolean {
+function supersedes(message: Message, before: Message): boolean {
   return (
     message.type === messageType.app &&
     before.type === messageType.app &&

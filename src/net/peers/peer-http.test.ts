@@ -6,7 +6,7 @@ import { type TestContext, test } from 'node:test';
 import { utf8 } from '../../base/bytes.js';
 import { silentLogger } from '../../base/logger.js';
 import { SecureDialing } from '../tls/secure-dialing.js';
-import { type HttpAnswer, PeerHttp } from './peer-http.js';
+import { type HttpResult, PeerHttp } from './peer-http.js';
 import { peerAddress } from './peer-url.js';
 
 /**
@@ -31,30 +31,30 @@ async function forgetful(t: TestContext) {
   const { port } = server.address() as AddressInfo;
   const http = new PeerHttp(new SecureDialing({}, silentLogger));
   const address = peerAddress(`http://127.0.0.1:${port}`);
-  const ask = (method: 'GET' | 'POST', body?: string) =>
-    new Promise<HttpAnswer>((resolve) => {
-      const asked = { method, path: '/', headers: {}, body: body === undefined ? undefined : utf8(body) };
-      http.ask(address, { ...asked, timeoutMs: 60_000 }, resolve);
+  const send = (method: 'GET' | 'POST', body?: string) =>
+    new Promise<HttpResult>((resolve) => {
+      const options = { method, path: '/', headers: {}, body: body === undefined ? undefined : utf8(body) };
+      http.options(address, { ...options, timeoutMs: 60_000 }, resolve);
     });
   t.after(() => {
     http.close();
     server.close();
     server.closeAllConnections();
   });
-  return { taken, ask };
+  return { taken, send };
 }
 
 test('a post whose connection ends without an answer is not sent again', async (t) => {
-  const { taken, ask } = await forgetful(t);
-  equal((await ask('POST', 'one')).ok, true);
-  equal((await ask('POST', 'two')).ok, false);
+  const { taken, send } = await forgetful(t);
+  equal((await send('POST', 'one')).ok, true);
+  equal((await send('POST', 'two')).ok, false);
   deepEqual(taken, ['POST one', 'POST two']);
 });
 
 test('a GET is retried, because the kept connection may have been closing', async (t) => {
-  const { taken, ask } = await forgetful(t);
-  equal((await ask('GET')).ok, true);
-  equal((await ask('GET')).ok, true);
+  const { taken, send } = await forgetful(t);
+  equal((await send('GET')).ok, true);
+  equal((await send('GET')).ok, true);
   deepEqual(taken, ['GET ', 'GET ', 'GET ']);
 });
 
@@ -68,7 +68,7 @@ test('an answer may be as long as the keys of a large lease', async (t) => {
     server.close();
   });
   const address = peerAddress(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);
-  const asked = { method: 'POST', path: '/', headers: {}, body: undefined, timeoutMs: 0 } as const;
-  const answer = await new Promise<HttpAnswer>((resolve) => http.ask(address, asked, resolve));
-  equal(answer.ok && answer.body.length, keys.length);
+  const options = { method: 'POST', path: '/', headers: {}, body: undefined, timeoutMs: 0 } as const;
+  const result = await new Promise<HttpResult>((resolve) => http.options(address, options, resolve));
+  equal(result.ok && result.body.length, keys.length);
 });

@@ -2,14 +2,14 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { Socket } from 'node:net';
 import { type Bytes, concatBytes, plainBytes } from '../../base/bytes.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { HttpRoute } from '../http-route.js';
 import { RouteAgent } from '../route-agent.js';
 import type { SecureDialing } from '../tls/secure-dialing.js';
 import { dialErrorText } from '../tls/tls-errors.js';
 import type { PeerAddress } from './peer-url.js';
 
-export interface HttpAsk {
+export interface PeerHttpRequest {
   readonly method: 'GET' | 'POST';
   readonly path: string;
   readonly headers: Readonly<Record<string, string>>;
@@ -20,11 +20,11 @@ export interface HttpAsk {
   readonly onSocket?: (socket: Socket) => void;
 }
 
-export interface HttpHeadAsk extends Pick<HttpAsk, 'path' | 'headers' | 'onSocket'> {
+export interface PeerHttpHead extends Pick<PeerHttpRequest, 'path' | 'headers' | 'onSocket'> {
   readonly method: string;
 }
 
-export type HttpAnswer =
+export type HttpResult =
   | {
       readonly ok: true;
       readonly status: number;
@@ -32,10 +32,10 @@ export type HttpAnswer =
       readonly headers: Readonly<Record<string, string | string[] | undefined>>;
       readonly body: Bytes;
     }
-  | { readonly ok: false; readonly why: string };
+  | { readonly ok: false; readonly reason: string };
 
 /** Longer answers count as failures. One may list all keys of a lease. Source: etcd `maxLeaseHTTPResponseSize`. */
-const answerBytesMax = 100 * 1024 * 1024;
+const responseBytesMax = 100 * 1024 * 1024;
 export const bodyTooLarge = 'request body too large';
 
 export class PeerHttp {
@@ -47,44 +47,45 @@ export class PeerHttp {
     this.#dialing = dialing;
   }
 
-  /** Calls `answered` once. The returned function cancels the request, and `answered` is then not called. */
-  ask(address: PeerAddress, ask: HttpAsk, answered: (answer: HttpAnswer) => void): () => void {
+  /** Calls `onResponse` once. The returned function cancels the request, and `onResponse` is then not called. */
+  options(address: PeerAddress, options: PeerHttpRequest, onResponse: (result: HttpResult) => void): () => void {
     let request: ClientRequest | undefined;
-    let over = false;
-    const done = (answer: HttpAnswer) => {
-      if (over) return;
-      over = true;
+    let isDone = false;
+    const done = (result: HttpResult) => {
+      if (isDone) return;
+      isDone = true;
       clearTimeout(timer);
-      answered(answer);
+      onResponse(result);
     };
-    const failed = (why: string) => {
-      done({ ok: false, why });
+    const failed = (reason: string) => {
+      done({ ok: false, reason });
       request?.destroy();
     };
-    const timer = ask.timeoutMs > 0 ? setTimeout(() => failed('context deadline exceeded'), ask.timeoutMs) : undefined;
-    const begin = (again: boolean) => {
-      const sent = this.open(address, ask, (message) => gather(message, answerBytesMax, done));
+    const timer =
+      options.timeoutMs > 0 ? setTimeout(() => failed('context deadline exceeded'), options.timeoutMs) : undefined;
+    const send = (mayRetry: boolean) => {
+      const sent = this.open(address, options, (message) => readResponse(message, responseBytesMax, done));
       request = sent;
       sent.on('error', (error) => {
         // The peer may have closed a keep-alive connection just as we reused it. Retry only if that is safe.
-        if (sent.reusedSocket && again && !over && isUnseen(ask, error)) return begin(false);
+        if (sent.reusedSocket && mayRetry && !isDone && isReplayable(options, error)) return send(false);
         failed(dialErrorText(error));
       });
-      sent.end(ask.body);
+      sent.end(options.body);
     };
-    begin(true);
+    send(true);
     return () => {
-      over = true;
+      isDone = true;
       clearTimeout(timer);
       request?.destroy();
     };
   }
 
   /** Opens a request whose body the caller writes. */
-  open(address: PeerAddress, ask: HttpHeadAsk, answered: (message: IncomingMessage) => void): ClientRequest {
-    const { method, path, headers, onSocket } = ask;
+  open(address: PeerAddress, head: PeerHttpHead, onResponse: (message: IncomingMessage) => void): ClientRequest {
+    const { method, path, headers, onSocket } = head;
     const route = new HttpRoute(address, { dialing: this.#dialing });
-    const request = this.#agent.open(route, { method, path, headers }, answered);
+    const request = this.#agent.open(route, { method, path, headers }, onResponse);
     return onSocket === undefined ? request : request.once('socket', onSocket);
   }
 
@@ -100,26 +101,26 @@ export class PeerHttp {
  * only if the kernel refused to take all of it. A GET may always be repeated. Source: `isReplayable` in Go's net/http,
  * which etcd uses.
  */
-function isUnseen({ method }: HttpAsk, error: NodeJS.ErrnoException): boolean {
+function isReplayable({ method }: PeerHttpRequest, error: NodeJS.ErrnoException): boolean {
   return method === 'GET' || error.code === 'EPIPE';
 }
 
-/** Reads the whole body, up to `bytesMax`. Calls `gathered` once. */
-export function gather(message: IncomingMessage, bytesMax: number, gathered: (answer: HttpAnswer) => void): void {
+/** Reads the whole body, up to `bytesMax`. Calls `onResult` once. */
+export function readResponse(message: IncomingMessage, bytesMax: number, onResult: (result: HttpResult) => void): void {
   const pieces: Bytes[] = [];
   let bytes = 0;
-  let over = false;
-  const done = (answer: HttpAnswer) => {
-    if (!over) gathered(answer);
-    over = true;
+  let isDone = false;
+  const done = (result: HttpResult) => {
+    if (!isDone) onResult(result);
+    isDone = true;
   };
   message.on('data', (piece: Buffer) => {
     bytes += piece.length;
     if (bytes <= bytesMax) pieces.push(plainBytes(piece));
-    else done({ ok: false, why: bodyTooLarge });
+    else done({ ok: false, reason: bodyTooLarge });
   });
-  message.on('error', (error) => done({ ok: false, why: faultText(error) }));
-  message.on('close', () => done({ ok: false, why: 'unexpected EOF' }));
+  message.on('error', (error) => done({ ok: false, reason: errorText(error) }));
+  message.on('close', () => done({ ok: false, reason: 'unexpected EOF' }));
   message.on('end', () => {
     const body = concatBytes(pieces);
     const { statusCode = 0, statusMessage = '', headers } = message;

@@ -6,9 +6,9 @@ import { idToHex } from '../../base/ids.js';
 import type { Logger } from '../../base/logger.js';
 import { apiVersion, minClusterVersion } from '../../base/version.js';
 import type { SnapshotSpace } from '../../disk/space/snapshot-space.js';
-import type { DatabaseIntake } from '../../disk/storage.js';
+import type { DatabaseReceiver } from '../../disk/storage.js';
 import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
-import type { FileIntake } from '../../disk/transfer/incoming-files.js';
+import type { FileReceiver } from '../../disk/transfer/incoming-files.js';
 import { peerFeatures } from '../../member/ports/peers.js';
 import type { RaftPosition } from '../../member/snapshot/incoming-snapshots.js';
 import type { Message } from '../../wire/raftpb/types.js';
@@ -18,9 +18,9 @@ import type { Turn } from '../turn.js';
 /** Where incoming snapshots go. */
 export interface SnapshotStore {
   /** Stores the database of the snapshot at `index`. */
-  receiveDatabase(index: number, transfer?: string): DatabaseIntake;
+  receiveDatabase(index: number, transfer?: string): DatabaseReceiver;
   /** Returns undefined if this member cannot accept snapshot files now. */
-  receiveFiles?(): FileIntake | undefined;
+  receiveFiles?(): FileReceiver | undefined;
   removeFiles?(): void;
   /** Undefined for a member that is halted or in memory. */
   readonly space?: SnapshotSpace | undefined;
@@ -40,7 +40,7 @@ export interface PeerEvents extends SnapshotStore {
   isRemoved(id: MemberId): boolean;
 }
 
-export interface PeerSetup {
+export interface PeerDeps {
   readonly memberId: MemberId;
   readonly clusterId: ClusterId;
   /** The URLs at which peers reach us. */
@@ -82,7 +82,7 @@ export const checksumTrailer = 'X-Quorate-Crc32c';
 
 /** Lists the sender's `peerFeatures`, in the request that opens a stream and in the response to it. */
 export const featuresHeader = 'x-quorate-features';
-export function ownFeatures({ readReplica, leaderPriority = 0 }: PeerSetup): Record<string, string> {
+export function ownFeatures({ readReplica, leaderPriority = 0 }: PeerDeps): Record<string, string> {
   const features: string[] = [...peerFeatures];
   if (readReplica === true) features.push('replica');
   if (leaderPriority !== 0) features.push(priorityPrefix + leaderPriority);
@@ -91,17 +91,17 @@ export function ownFeatures({ readReplica, leaderPriority = 0 }: PeerSetup): Rec
 
 /** A `--leader-priority` other than 0 is announced among the features. */
 const priorityPrefix = 'priority=';
-export const priorityIn = (features: readonly string[]): number =>
+export const parsePriority = (features: readonly string[]): number =>
   Number(features.find((each) => each.startsWith(priorityPrefix))?.slice(priorityPrefix.length)) || 0;
 
 /** Headers that identify us in every request to a peer. */
-export function requestHeaders(setup: PeerSetup): Record<string, string> {
+export function requestHeaders(deps: PeerDeps): Record<string, string> {
   return {
-    'X-Server-From': idToHex(setup.memberId),
+    'X-Server-From': idToHex(deps.memberId),
     'X-Server-Version': apiVersion,
     'X-Min-Cluster-Version': minClusterVersion,
-    'X-Etcd-Cluster-ID': idToHex(setup.clusterId),
+    'X-Etcd-Cluster-ID': idToHex(deps.clusterId),
     // Go also escapes the characters beyond ASCII when it prints a URL.
-    'X-PeerURLs': setup.peerUrls.join(',').replace(/[^ -~\p{Surrogate}]/gu, encodeURIComponent),
+    'X-PeerURLs': deps.peerUrls.join(',').replace(/[^ -~\p{Surrogate}]/gu, encodeURIComponent),
   };
 }

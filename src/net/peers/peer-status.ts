@@ -7,7 +7,7 @@ import type { Logger } from '../../base/logger.js';
 import { SendAttempts } from '../../member/snapshot/transfer-progress.js';
 
 /** etcd's names for the message transports, as used in its log lines. */
-export type Carrier = 'stream MsgApp v2' | 'stream Message' | 'pipeline' | 'sendMsgSnap';
+export type Channel = 'stream MsgApp v2' | 'stream Message' | 'pipeline' | 'sendMsgSnap';
 
 export class PeerStatus {
   /** When the peer became active, by the clock of `World.nowMs`. */
@@ -19,38 +19,38 @@ export class PeerStatus {
   constructor(
     readonly id: MemberId,
     readonly log: Logger,
-    readonly count: PeerCount,
+    readonly counters: PeerCount,
   ) {}
 
   activate(): void {
     if (this.activeSinceMs !== undefined) return;
     this.activeSinceMs = performance.now();
-    this.count.active = 1;
-    this.count.seen = true;
+    this.counters.active = 1;
+    this.counters.seen = true;
     this.log.info('peer became active', { 'peer-id': idToHex(this.id) });
   }
 
-  deactivate(carrier: Carrier, action: 'dial' | 'read' | 'write' | 'heartbeat' | 'post', reason: string): void {
+  deactivate(channel: Channel, action: 'dial' | 'read' | 'write' | 'heartbeat' | 'post', reason: string): void {
     const { log, id } = this;
-    if (action === 'dial') this.count.rejectedCertificate = rejectedIn(reason);
+    if (action === 'dial') this.counters.rejectedCertificate = rejectedCertificateOf(reason);
     const active = this.activeSinceMs !== undefined;
     if (!active && !log.debugEnabled) return;
     const peer = idToHex(id);
-    const fields = { 'peer-id': peer, error: `failed to ${action} ${peer} on ${carrier} (${reason})` };
+    const fields = { 'peer-id': peer, error: `failed to ${action} ${peer} on ${channel} (${reason})` };
     if (!active) return log.debug('peer deactivated again', fields);
-    this.forget();
-    this.count.disconnected++;
+    this.reset();
+    this.counters.disconnected++;
     log.warn('peer became inactive (message send to peer failed)', fields);
   }
 
   /** Marks the peer inactive without a log line, because we closed the connection ourselves. */
-  forget(): void {
+  reset(): void {
     this.activeSinceMs = undefined;
-    this.count.active = 0;
+    this.counters.active = 0;
   }
 }
 
-function rejectedIn(dialError: string): PeerCount['rejectedCertificate'] {
+function rejectedCertificateOf(dialError: string): PeerCount['rejectedCertificate'] {
   if (dialError.includes('x509: ')) return 'peer';
   return /remote error: tls: .*certificate/.test(dialError) ? 'own' : undefined;
 }

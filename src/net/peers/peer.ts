@@ -13,7 +13,7 @@ import { type Message, messageType } from '../../wire/raftpb/types.js';
 import { IncomingStream } from './incoming-stream.js';
 import { OutgoingStream } from './outgoing-stream.js';
 import type { PeerHttp } from './peer-http.js';
-import { linkHeartbeatMs, type PeerSetup } from './peer-setup.js';
+import { linkHeartbeatMs, type PeerDeps } from './peer-setup.js';
 import { PeerStatus } from './peer-status.js';
 import { UrlPicker } from './peer-url.js';
 import { Pipeline } from './pipeline.js';
@@ -25,7 +25,7 @@ export type StreamKind = 'msgapp' | 'message';
 export class Peer {
   readonly status: PeerStatus;
   readonly picker: UrlPicker;
-  readonly #setup: PeerSetup;
+  readonly #deps: PeerDeps;
   readonly #pipeline: Pipeline;
   readonly #appends: OutgoingStream;
   readonly #messages: OutgoingStream;
@@ -35,42 +35,42 @@ export class Peer {
   readonly #heartbeats: NodeJS.Timeout;
 
   constructor(
-    setup: PeerSetup,
+    deps: PeerDeps,
     http: PeerHttp,
     readonly id: MemberId,
     urls: readonly string[],
-    readonly count: PeerCount,
+    readonly counters: PeerCount,
   ) {
-    const { log, memberId } = setup;
-    const named = { 'remote-peer-id': idToHex(id) };
-    log.info('starting remote peer', named);
-    this.#setup = setup;
-    this.status = new PeerStatus(id, log, count);
+    const { log, memberId } = deps;
+    const fields = { 'remote-peer-id': idToHex(id) };
+    log.info('starting remote peer', fields);
+    this.#deps = deps;
+    this.status = new PeerStatus(id, log, counters);
     this.picker = new UrlPicker(urls);
     const { status, picker } = this;
-    this.#pipeline = new Pipeline(setup, status, picker, http);
-    this.#snapshots = new SnapshotSender(setup, status, picker, http);
-    this.#appends = new OutgoingStream(setup, status, 'stream MsgApp v2', () => new AppendEncoder());
-    this.#messages = new OutgoingStream(setup, status, 'stream Message', () => new MessageEncoder());
+    this.#pipeline = new Pipeline(deps, status, picker, http);
+    this.#snapshots = new SnapshotSender(deps, status, picker, http);
+    this.#appends = new OutgoingStream(deps, status, 'stream MsgApp v2', () => new AppendEncoder());
+    this.#messages = new OutgoingStream(deps, status, 'stream Message', () => new MessageEncoder());
     const own = idToHex(memberId);
     this.#incoming = [
-      new IncomingStream(setup, status, picker, {
-        carrier: 'stream MsgApp v2',
+      new IncomingStream(deps, status, picker, {
+        channel: 'stream MsgApp v2',
         path: `/raft/stream/msgapp/${own}`,
         makeDecoder: () => new AppendDecoder(memberId, id),
       }),
-      new IncomingStream(setup, status, picker, {
-        carrier: 'stream Message',
+      new IncomingStream(deps, status, picker, {
+        channel: 'stream Message',
         path: `/raft/stream/message/${own}`,
         makeDecoder: () => new MessageDecoder(),
       }),
     ];
     for (const stream of this.#incoming) stream.start();
     this.#probers = (['ROUND_TRIPPER_SNAPSHOT', 'ROUND_TRIPPER_RAFT_MESSAGE'] as const).map(
-      (name) => new Prober(setup, http, picker, this, name),
+      (name) => new Prober(deps, http, picker, this, name),
     );
     this.#heartbeats = setInterval(() => this.#checkStreams(), linkHeartbeatMs);
-    log.info('started remote peer', named);
+    log.info('started remote peer', fields);
   }
 
   /**
@@ -79,9 +79,9 @@ export class Peer {
    */
   #checkStreams(): void {
     const streams = [this.#appends, this.#messages];
-    const isStuck = streams.some((stream) => stream.isStuck());
+    const isStalled = streams.some((stream) => stream.isStalled());
     for (const stream of streams) {
-      if (isStuck) stream.timeOut();
+      if (isStalled) stream.timeOut();
       else stream.sendHeartbeat();
     }
     // Reactivate the peer, because a POST to its old address may have failed after its streams reconnected.
@@ -92,20 +92,20 @@ export class Peer {
   /** Sends a message, or drops it and tells raft if the queue is full. */
   send(message: Message): void {
     const isAppend = message.type === messageType.app;
-    const carrier = isAppend && this.#appends.attached ? this.#appends : this.#messages;
-    const taken = carrier.attached ? carrier.send(message) : this.#pipeline.send(message);
-    if (!taken) this.#dropped(message, carrier.attached ? carrier.carrier : 'pipeline');
+    const stream = isAppend && this.#appends.attached ? this.#appends : this.#messages;
+    const isQueued = stream.attached ? stream.send(message) : this.#pipeline.send(message);
+    if (!isQueued) this.#dropped(message, stream.attached ? stream.channel : 'pipeline');
   }
 
-  #dropped(message: Message, carrier: string): void {
-    const { log, memberId, events } = this.#setup;
-    this.count.sendFailures++;
+  #dropped(message: Message, channel: string): void {
+    const { log, memberId, events } = this.#deps;
+    this.counters.sendFailures++;
     log.warn('dropped internal Raft message since sending buffer is full', {
       'message-type': describeMessageType(message.type),
       'local-member-id': idToHex(memberId),
       from: idToHex(message.from),
       'remote-peer-id': idToHex(this.id),
-      'remote-peer-name': carrier,
+      'remote-peer-name': channel,
       'remote-peer-active': this.status.activeSinceMs !== undefined,
     });
     events.unreachable(this.id);
@@ -128,21 +128,21 @@ export class Peer {
   }
 
   /** The network's round-trip time to this peer, or 0 if it is not known yet. */
-  get distanceMs(): number {
-    return Math.min(...this.#probers.map(({ distanceMs }) => distanceMs));
+  get minRoundTripMs(): number {
+    return Math.min(...this.#probers.map(({ minRoundTripMs }) => minRoundTripMs));
   }
 
   stop(): void {
-    const named = { 'remote-peer-id': idToHex(this.id) };
-    this.#setup.log.info('stopping remote peer', named);
+    const fields = { 'remote-peer-id': idToHex(this.id) };
+    this.#deps.log.info('stopping remote peer', fields);
     clearInterval(this.#heartbeats);
-    this.status.forget();
+    this.status.reset();
     this.#appends.stop();
     this.#messages.stop();
     this.#pipeline.stop();
     this.#snapshots.stop();
     for (const prober of this.#probers) prober.stop();
     for (const stream of this.#incoming) stream.stop();
-    this.#setup.log.info('stopped remote peer', named);
+    this.#deps.log.info('stopped remote peer', fields);
   }
 }

@@ -7,11 +7,11 @@ import { idToHex } from '../../base/ids.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { messageSize, writeMessage } from '../../wire/raftpb/codec.js';
 import type { Message } from '../../wire/raftpb/types.js';
-import { type HttpAnswer, headerOf, type PeerHttp } from './peer-http.js';
-import { type PeerSetup, requestHeaders } from './peer-setup.js';
+import { type HttpResult, headerOf, type PeerHttp } from './peer-http.js';
+import { type PeerDeps, requestHeaders } from './peer-setup.js';
 import type { PeerStatus } from './peer-status.js';
 import type { PeerAddress, UrlPicker } from './peer-url.js';
-import { postRefusal } from './refusals.js';
+import { checkPostResponse } from './refusals.js';
 
 const postsMax = 4;
 const postTimeoutMs = 5000;
@@ -19,19 +19,19 @@ const postTimeoutMs = 5000;
 const waitingMax = 64;
 
 export class Pipeline {
-  readonly #setup: PeerSetup;
+  readonly #deps: PeerDeps;
   readonly #status: PeerStatus;
   readonly #picker: UrlPicker;
   readonly #http: PeerHttp;
   readonly #waiting: Message[] = [];
   readonly #inFlight = new Set<() => void>();
 
-  constructor(setup: PeerSetup, status: PeerStatus, picker: UrlPicker, http: PeerHttp) {
-    this.#setup = setup;
+  constructor(deps: PeerDeps, status: PeerStatus, picker: UrlPicker, http: PeerHttp) {
+    this.#deps = deps;
     this.#status = status;
     this.#picker = picker;
     this.#http = http;
-    setup.log.info('started HTTP pipelining with remote peer', this.#ids());
+    deps.log.info('started HTTP pipelining with remote peer', this.#logFields());
   }
 
   /** Returns false if the queue is full. */
@@ -44,13 +44,13 @@ export class Pipeline {
 
   stop(): void {
     this.#waiting.length = 0;
-    for (const giveUp of this.#inFlight) giveUp();
+    for (const cancel of this.#inFlight) cancel();
     this.#inFlight.clear();
-    this.#setup.log.info('stopped HTTP pipelining with remote peer', this.#ids());
+    this.#deps.log.info('stopped HTTP pipelining with remote peer', this.#logFields());
   }
 
-  #ids() {
-    return { 'local-member-id': idToHex(this.#setup.memberId), 'remote-peer-id': idToHex(this.#status.id) };
+  #logFields() {
+    return { 'local-member-id': idToHex(this.#deps.memberId), 'remote-peer-id': idToHex(this.#status.id) };
   }
 
   #post(message: Message): void {
@@ -58,42 +58,42 @@ export class Pipeline {
     if (address === undefined) return;
     const body = new Writer(messageSize(message));
     writeMessage(body, message);
-    const ask = {
+    const request = {
       method: 'POST',
       path: '/raft',
-      headers: { 'Content-Type': 'application/protobuf', ...requestHeaders(this.#setup) },
+      headers: { 'Content-Type': 'application/protobuf', ...requestHeaders(this.#deps) },
       body: body.bytes,
       timeoutMs: postTimeoutMs,
     } as const;
-    const giveUp = this.#http.ask(address, ask, (answer) => {
-      this.#inFlight.delete(giveUp);
-      this.#answered(address, answer, body.bytes.length);
+    const cancel = this.#http.options(address, request, (result) => {
+      this.#inFlight.delete(cancel);
+      this.#onResult(address, result, body.bytes.length);
       const next = this.#waiting.shift();
       if (next !== undefined) this.#post(next);
     });
-    this.#inFlight.add(giveUp);
+    this.#inFlight.add(cancel);
   }
 
-  #answered(address: PeerAddress, answer: HttpAnswer, bytes: number): void {
-    const { id, count } = this.#status;
-    const why = this.#refusal(address, answer);
-    if (why === undefined) {
+  #onResult(address: PeerAddress, result: HttpResult, bytes: number): void {
+    const { id, counters } = this.#status;
+    const error = this.#checkResult(address, result);
+    if (error === undefined) {
       this.#status.activate();
-      count.sentBytes += bytes;
+      counters.sentBytes += bytes;
       return;
     }
     this.#picker.unreachable(address);
-    this.#status.deactivate('pipeline', 'write', why);
-    count.sendFailures++;
-    this.#setup.events.unreachable(id);
-    this.#setup.turn.begin();
+    this.#status.deactivate('pipeline', 'write', error);
+    counters.sendFailures++;
+    this.#deps.events.unreachable(id);
+    this.#deps.turn.begin();
   }
 
-  #refusal(address: PeerAddress, answer: HttpAnswer): string | undefined {
-    if (!answer.ok) return answer.why;
-    const { status, statusText, headers, body } = answer;
+  #checkResult(address: PeerAddress, result: HttpResult): string | undefined {
+    if (!result.ok) return result.reason;
+    const { status, statusText, headers, body } = result;
     const clusterId = headerOf(headers, 'x-etcd-cluster-id');
-    const said = { url: `${address.url}/raft`, status, statusText, clusterId, body: text(body) };
-    return postRefusal(this.#setup, this.#status.id, said);
+    const response = { url: `${address.url}/raft`, status, statusText, clusterId, body: text(body) };
+    return checkPostResponse(this.#deps, this.#status.id, response);
   }
 }

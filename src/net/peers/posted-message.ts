@@ -7,33 +7,33 @@ import { bodyTooLarge } from './peer-http.js';
 const messageBytesMax = 64 * 1024 * 1024;
 
 /** Exactly one of these callbacks is called, once. */
-export interface Outcomes {
+export interface BodyCallbacks {
   read(body: Bytes): void;
   failed(error: string, isTooLarge: boolean): void;
 }
 
 export class PostedMessage implements Receiver {
-  readonly #outcomes: Outcomes;
+  readonly #callbacks: BodyCallbacks;
   /** The body is `#room[0, #inRoom)`, followed by the pieces. */
-  readonly #room: Bytes;
-  #inRoom = 0;
+  readonly #buffer: Bytes;
+  #bufferedBytes = 0;
   readonly #pieces: Bytes[] = [];
   #length = 0;
 
-  /** A body that fits into `room` is collected there, and needs no other memory. */
-  constructor(outcomes: Outcomes, room = noBytes) {
-    this.#outcomes = outcomes;
-    this.#room = room;
+  /** A body that fits into `buffer` is collected there, and needs no other memory. */
+  constructor(callbacks: BodyCallbacks, buffer = noBytes) {
+    this.#callbacks = callbacks;
+    this.#buffer = buffer;
   }
 
   data(bytes: Bytes, start: number, end: number): void {
     const wasTooLarge = this.#isTooLarge;
     this.#length += end - start;
-    if (this.#length <= this.#room.length) {
-      this.#room.set(bytes.subarray(start, end), this.#inRoom);
-      this.#inRoom = this.#length;
+    if (this.#length <= this.#buffer.length) {
+      this.#buffer.set(bytes.subarray(start, end), this.#bufferedBytes);
+      this.#bufferedBytes = this.#length;
     } else if (!this.#isTooLarge) this.#pieces.push(bytes.slice(start, end));
-    else if (!wasTooLarge) this.#outcomes.failed(bodyTooLarge, true);
+    else if (!wasTooLarge) this.#callbacks.failed(bodyTooLarge, true);
   }
 
   get #isTooLarge(): boolean {
@@ -41,15 +41,15 @@ export class PostedMessage implements Receiver {
   }
 
   received(): void {
-    const first = this.#room.subarray(0, this.#inRoom);
-    this.#outcomes.read(this.#pieces.length === 0 ? first : concatBytes([first, ...this.#pieces]));
+    const first = this.#buffer.subarray(0, this.#bufferedBytes);
+    this.#callbacks.read(this.#pieces.length === 0 ? first : concatBytes([first, ...this.#pieces]));
   }
 
-  brokenOff(reason: string): void {
-    this.#outcomes.failed(reason, false);
+  bodyFailed(reason: string): void {
+    this.#callbacks.failed(reason, false);
   }
 
-  gone(): void {
-    this.#outcomes.failed('unexpected EOF', false);
+  canceled(): void {
+    this.#callbacks.failed('unexpected EOF', false);
   }
 }

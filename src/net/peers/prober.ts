@@ -6,8 +6,8 @@ import { printDuration } from '../../base/go-text.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import { parseJson } from '../../base/json.js';
 import { Ticker } from '../wake-ups.js';
-import type { HttpAnswer, PeerHttp } from './peer-http.js';
-import { type PeerSetup, streamTimeoutMsMin } from './peer-setup.js';
+import type { HttpResult, PeerHttp } from './peer-http.js';
+import { type PeerDeps, streamTimeoutMsMin } from './peer-setup.js';
 import type { UrlPicker } from './peer-url.js';
 
 /**
@@ -20,17 +20,17 @@ const reportEveryMs = 30_000;
 const reportSoonMs = 5000;
 const driftMsMax = 1000;
 /** Weight of the newest sample in the smoothed round-trip time. */
-const newestShare = 0.125;
+const smoothingFactor = 0.125;
 
 export type RoundTripper = 'ROUND_TRIPPER_RAFT_MESSAGE' | 'ROUND_TRIPPER_SNAPSHOT';
 
 export class Prober {
-  readonly #setup: PeerSetup;
+  readonly #deps: PeerDeps;
   readonly #http: PeerHttp;
   readonly #picker: UrlPicker;
   readonly #name: RoundTripper;
   readonly #id: MemberId;
-  readonly #count: PeerCount;
+  readonly #counters: PeerCount;
   readonly #probes: Ticker;
   #reportTimer: NodeJS.Timeout;
   #healthy = false;
@@ -38,80 +38,80 @@ export class Prober {
   #roundTripMs = 0;
   #recentMs: readonly number[] = [];
   #driftMs = 0;
-  #giveUp: () => void = () => {};
+  #cancel: () => void = () => {};
 
   constructor(
-    setup: PeerSetup,
+    deps: PeerDeps,
     http: PeerHttp,
     picker: UrlPicker,
-    peer: { readonly id: MemberId; readonly count: PeerCount },
+    peer: { readonly id: MemberId; readonly counters: PeerCount },
     name: RoundTripper,
   ) {
-    this.#setup = setup;
+    this.#deps = deps;
     this.#http = http;
     this.#picker = picker;
     this.#name = name;
     this.#id = peer.id;
-    this.#count = peer.count;
+    this.#counters = peer.counters;
     this.#probes = new Ticker(probeEveryMs, () => this.#probe());
     this.#reportTimer = setTimeout(() => this.#report(), reportSoonMs);
   }
 
   /** The shortest recent round trip, which a pause of either member does not inflate. It is 0 until the second probe. */
-  get distanceMs(): number {
+  get minRoundTripMs(): number {
     return this.#recentMs.length < 2 ? 0 : Math.min(...this.#recentMs);
   }
 
   stop(): void {
     this.#probes.stop();
     clearTimeout(this.#reportTimer);
-    this.#giveUp();
-    this.#count.clockOffsetMs = undefined;
+    this.#cancel();
+    this.#counters.clockOffsetMs = undefined;
   }
 
   #probe(): void {
     const address = this.#picker.pick();
     if (address === undefined) return;
-    this.#giveUp();
+    this.#cancel();
     const sentMs = performance.now();
-    const ask = {
+    const request = {
       method: 'GET',
       path: '/raft/probing',
       headers: {},
       body: undefined,
       timeoutMs: probeEveryMs,
     } as const;
-    this.#giveUp = this.#http.ask(address, ask, (answer) => this.#answered(answer, performance.now() - sentMs));
+    this.#cancel = this.#http.options(address, request, (result) => this.#onResult(result, performance.now() - sentMs));
   }
 
-  #answered(answer: HttpAnswer, tookMs: number): void {
-    const serverMs = answer.ok ? timeOf(text(answer.body)) : undefined;
+  #onResult(result: HttpResult, tookMs: number): void {
+    const serverMs = result.ok ? timeOf(text(result.body)) : undefined;
     this.#healthy = serverMs !== undefined;
     if (serverMs === undefined) {
-      this.#count.probes.failures++;
-      this.#count.clockOffsetMs = undefined;
-      this.#error = answer.ok ? `unexpected probe response: ${answer.status}` : answer.why;
+      this.#counters.probes.failures++;
+      this.#counters.clockOffsetMs = undefined;
+      this.#error = result.ok ? `unexpected probe response: ${result.status}` : result.reason;
       return;
     }
     this.#error = '';
-    this.#count.probes.observe(tookMs);
+    this.#counters.probes.observe(tookMs);
     this.#recentMs = [...this.#recentMs.slice(-3), tookMs];
-    this.#roundTripMs = this.#roundTripMs * (1 - newestShare) + tookMs * newestShare;
+    this.#roundTripMs = this.#roundTripMs * (1 - smoothingFactor) + tookMs * smoothingFactor;
     this.#driftMs = Date.now() - serverMs - tookMs / 2;
     // The peer read its clock at some time during the round trip, so a slow answer must not look like a wrong clock.
-    this.#count.clockOffsetMs = Math.max(0, -this.#driftMs - tookMs / 2) - Math.max(0, this.#driftMs - tookMs / 2);
+    this.#counters.clockOffsetMs = Math.max(0, -this.#driftMs - tookMs / 2) - Math.max(0, this.#driftMs - tookMs / 2);
   }
 
   #report(): void {
-    const { log } = this.#setup;
-    const named = { 'round-tripper-name': this.#name, 'remote-peer-id': idToHex(this.#id) };
+    const { log } = this.#deps;
+    const fields = { 'round-tripper-name': this.#name, 'remote-peer-id': idToHex(this.#id) };
     const measured = { rtt: printDuration(this.#roundTripMs), error: this.#error || undefined };
-    if (!this.#healthy) log.warn('prober detected unhealthy status', { ...named, ...measured });
+    if (!this.#healthy) log.warn('prober detected unhealthy status', { ...fields, ...measured });
     if (Math.abs(this.#driftMs) > driftMsMax) {
       const drift = printDuration(this.#driftMs);
-      log.warn('prober found high clock drift', { ...named, 'clock-drift': drift, ...measured });
+      log.warn('prober found high clock drift', { ...fields, 'clock-drift': drift, ...measured });
     }
-    this.#count.roundTripSeconds.observe(this.#roundTripMs / 1000);
+    this.#counters.roundTripSeconds.observe(this.#roundTripMs / 1000);
     this.#reportTimer = setTimeout(() => this.#report(), this.#healthy ? reportEveryMs : reportSoonMs);
   }
 }

@@ -9,7 +9,7 @@ import type { Bytes } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 import { idToHex, type MemberId, noMember } from '../../base/ids.js';
 import { apiVersion } from '../../base/version.js';
-import { incompatibility } from '../../cluster/peer-check.js';
+import { checkPeer } from '../../cluster/peer-check.js';
 import { bodiless, type Exchange, type Receiver } from '../../http/exchange.js';
 import { errorResponse, textType } from '../../http/message.js';
 import { transferTickMs } from '../../member/snapshot/transfer-progress.js';
@@ -20,7 +20,7 @@ import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { Http1Exchange } from '../http1/exchange.js';
 import { Ticker } from '../wake-ups.js';
 import type { Peer, StreamKind } from './peer.js';
-import { featuresHeader, ownFeatures, type PeerSetup } from './peer-setup.js';
+import { featuresHeader, ownFeatures, type PeerDeps } from './peer-setup.js';
 import { PostedMessage } from './posted-message.js';
 import { logUnlessRepeated } from './repeats.js';
 import { filePaths } from './snapshot-files.js';
@@ -35,18 +35,18 @@ export interface KnownPeers {
 }
 
 export class RaftEndpoints {
-  readonly #setup: PeerSetup;
-  readonly #known: KnownPeers;
+  readonly #deps: PeerDeps;
+  readonly #peers: KnownPeers;
   readonly #snapshots: SnapshotInbox;
   readonly #ticker: Ticker;
 
-  constructor(setup: PeerSetup, known: KnownPeers) {
-    this.#setup = setup;
-    this.#known = known;
-    this.#snapshots = new SnapshotInbox({ ...setup, store: setup.events, process: (message) => this.process(message) });
+  constructor(deps: PeerDeps, peers: KnownPeers) {
+    this.#deps = deps;
+    this.#peers = peers;
+    this.#snapshots = new SnapshotInbox({ ...deps, store: deps.events, process: (message) => this.process(message) });
     this.#ticker = new Ticker(transferTickMs, () => {
-      if (this.#snapshots.connections > 0) setup.turn.begin();
-      this.#snapshots.tick(setup.timeouts.readMs);
+      if (this.#snapshots.connections > 0) deps.turn.begin();
+      this.#snapshots.tick(deps.timeouts.readMs);
     }).unref();
   }
 
@@ -66,93 +66,96 @@ export class RaftEndpoints {
 
   #serveStream(exchange: Http1Exchange): Receiver {
     const { method, path } = exchange.head;
-    if (method !== 'GET') return refuseMethod(exchange, 'GET');
-    const { log, memberId, clusterId, events } = this.#setup;
+    if (method !== 'GET') return rejectMethod(exchange, 'GET');
+    const { log, memberId, clusterId, events } = this.#deps;
     exchange.addHeaders({ 'X-Server-Version': apiVersion });
-    if (!this.#isOfCluster(exchange)) return refused;
+    if (!this.#checkCluster(exchange)) return noReceiver;
     const own = idToHex(memberId);
     const ids = { 'local-member-id': own, 'remote-peer-id-stream-handler': own };
     const [, stream, name = ''] = /^(.*)\/([^/]*)$/.exec(path) ?? [];
     const kind = kindOf(stream);
     if (kind === undefined) {
       log.debug('ignored unexpected streaming request path', { ...ids, path });
-      return refuse(exchange, 404, 'invalid path');
+      return reject(exchange, 404, 'invalid path');
     }
     const from = parseId(name);
     if (from === undefined) {
       log.warn('failed to parse path into ID', { ...ids, path: name, error: 'invalid syntax' });
-      return refuse(exchange, 404, 'invalid from');
+      return reject(exchange, 404, 'invalid from');
     }
-    const named = { ...ids, 'remote-peer-id-from': idToHex(from) };
+    const fields = { ...ids, 'remote-peer-id-from': idToHex(from) };
     if (events.isRemoved(from)) {
-      log.warn('rejected stream from remote peer because it was removed', named);
-      return refuse(exchange, 410, 'removed member');
+      log.warn('rejected stream from remote peer because it was removed', fields);
+      return reject(exchange, 410, 'removed member');
     }
-    const peer = this.#known.peer(from);
+    const peer = this.#peers.peer(from);
     const cluster = { 'cluster-id': idToHex(clusterId) };
     if (peer === undefined) {
       this.#addRemote(from, exchange);
-      log.warn('failed to find remote peer in cluster', { ...named, ...cluster });
-      return refuse(exchange, 404, 'error sender not found');
+      log.warn('failed to find remote peer in cluster', { ...fields, ...cluster });
+      return reject(exchange, 404, 'error sender not found');
     }
     const to = headerOf(exchange, 'x-raft-to');
     if (to !== own) {
-      log.warn('ignored streaming request; ID mismatch', { ...named, 'remote-peer-id-header': to, ...cluster });
-      return refuse(exchange, 412, 'to field mismatch');
+      log.warn('ignored streaming request; ID mismatch', { ...fields, 'remote-peer-id-header': to, ...cluster });
+      return reject(exchange, 412, 'to field mismatch');
     }
     peer.status.features = exchange.head.headers[featuresHeader]?.split(',') ?? [];
-    if (peer.status.features.length > 0) exchange.addHeaders(ownFeatures(this.#setup));
+    if (peer.status.features.length > 0) exchange.addHeaders(ownFeatures(this.#deps));
     // From here on, the stream writes the chunks of the body directly to the socket, one per turn.
-    const socket = exchange.handOver();
+    const socket = exchange.hijack();
     check(socket instanceof Socket, 'a peer connection is a socket');
     peer.attach(kind, socket);
     return {};
   }
 
   #serveMessage(exchange: Exchange): Receiver {
-    if (exchange.head.method !== 'POST') return refuseMethod(exchange, 'POST');
-    if (!this.#isOfCluster(exchange)) return refused;
+    if (exchange.head.method !== 'POST') return rejectMethod(exchange, 'POST');
+    if (!this.#checkCluster(exchange)) return noReceiver;
     const sender = parseId(headerOf(exchange, 'x-server-from'));
     if (sender !== undefined) this.#addRemote(sender, exchange);
-    const { log, counters } = this.#setup;
+    const { log, counters } = this.#deps;
     const { peer: address = '' } = exchange.head;
     return new PostedMessage({
       read: (body) => this.#takeMessage(body, address, exchange),
       failed: (error, isTooLarge) => {
-        log.warn('failed to read Raft message', { ...this.#own, error });
+        log.warn('failed to read Raft message', { ...this.#localField, error });
         counters.failedReceive(address);
-        exchange.addHeaders(closing);
-        if (isTooLarge) refuse(exchange, 413, error);
-        else refuse(exchange, 400, 'error reading raft message');
+        exchange.addHeaders(closeHeader);
+        if (isTooLarge) reject(exchange, 413, error);
+        else reject(exchange, 400, 'error reading raft message');
       },
     });
   }
 
   #takeMessage(body: Bytes, address: string, exchange: Exchange): void {
-    const { log, counters } = this.#setup;
+    const { log, counters } = this.#deps;
     const malformed = () => {
-      log.warn('failed to unmarshal Raft message', { ...this.#own, error: 'malformed message' });
+      log.warn('failed to unmarshal Raft message', { ...this.#localField, error: 'malformed message' });
       counters.failedReceive(address);
-      refuse(exchange, 400, 'error unmarshalling raft message');
+      reject(exchange, 400, 'error unmarshalling raft message');
     };
     const message = decodeMessage(body, 0, body.length);
     if (typeof message === 'number') return malformed();
     counters.of(idToHex(message.from)).receivedBytes += body.length;
     // As in etcd, the sender and the addressee are checked before the content.
-    const reason = this.#refusalOf(message);
+    const reason = this.#checkMessage(message);
     if (reason !== undefined) {
-      log.warn('failed to process Raft message', { ...this.#own, error: reason });
+      log.warn('failed to process Raft message', { ...this.#localField, error: reason });
       // Do not respond with 403, which shuts the sender down permanently. A member that reuses another's URL would then
       // stop every peer that still sends to the old member.
-      exchange.addHeaders(closing);
-      refuse(exchange, 500, 'error processing raft message');
+      exchange.addHeaders(closeHeader);
+      reject(exchange, 500, 'error processing raft message');
       return;
     }
     if (!isValidMessage(message)) return malformed();
     if (message.type === messageType.snap) {
       // Snapshots must be posted with their database. Without it, raft would rely on values that do not exist.
-      log.warn('unexpected Raft message type', { ...this.#own, 'message-type': describeMessageType(message.type) });
-      refuse(exchange, 400, 'wrong raft message type');
+      log.warn('unexpected Raft message type', {
+        ...this.#localField,
+        'message-type': describeMessageType(message.type),
+      });
+      reject(exchange, 400, 'wrong raft message type');
       return;
     }
     this.#deliver(message);
@@ -161,14 +164,14 @@ export class RaftEndpoints {
   }
 
   #serveSnapshot(exchange: Http1Exchange): Receiver {
-    const { counters } = this.#setup;
+    const { counters } = this.#deps;
     if (exchange.head.method !== 'POST') {
-      counters.of(unknownSender).snapshotsUnreceived++;
-      return refuseMethod(exchange, 'POST');
+      counters.of(unknownSender).snapshotRecvErrors++;
+      return rejectMethod(exchange, 'POST');
     }
-    if (!this.#isOfCluster(exchange)) {
-      counters.of(unknownSender).snapshotsUnreceived++;
-      return refused;
+    if (!this.#checkCluster(exchange)) {
+      counters.of(unknownSender).snapshotRecvErrors++;
+      return noReceiver;
     }
     const sender = parseId(headerOf(exchange, 'x-server-from'));
     if (sender !== undefined) this.#addRemote(sender, exchange);
@@ -177,44 +180,47 @@ export class RaftEndpoints {
 
   /** Passes a message to the member, or returns the reason why not. */
   process(message: Message): string | undefined {
-    const refused = this.#refusalOf(message);
-    if (refused === undefined) this.#deliver(message);
-    return refused;
+    const error = this.#checkMessage(message);
+    if (error === undefined) this.#deliver(message);
+    return error;
   }
 
-  #refusalOf({ from, to }: Message): string | undefined {
-    const { log, memberId, events } = this.#setup;
+  #checkMessage({ from, to }: Message): string | undefined {
+    const { log, memberId, events } = this.#deps;
     if (events.isRemoved(from)) {
-      log.warn('rejected Raft message from removed member', { ...this.#own, 'removed-member-id': idToHex(from) });
+      log.warn('rejected Raft message from removed member', {
+        ...this.#localField,
+        'removed-member-id': idToHex(from),
+      });
       return 'cannot process message from removed member';
     }
     if (to !== memberId) {
-      log.warn('rejected Raft message to mismatch member', { ...this.#own, 'mismatch-member-id': idToHex(to) });
+      log.warn('rejected Raft message to mismatch member', { ...this.#localField, 'mismatch-member-id': idToHex(to) });
       return 'cannot process message to mismatch member';
     }
     return undefined;
   }
 
   #deliver(message: Message): void {
-    this.#setup.events.received(message);
-    this.#setup.turn.begin();
+    this.#deps.events.received(message);
+    this.#deps.turn.begin();
   }
 
   /** The log field that identifies this member. */
-  get #own() {
-    return { 'local-member-id': idToHex(this.#setup.memberId) };
+  get #localField() {
+    return { 'local-member-id': idToHex(this.#deps.memberId) };
   }
 
   #addRemote(id: MemberId, exchange: Exchange): void {
     const urls = headerOf(exchange, 'x-peerurls');
-    if (urls !== '') this.#known.addRemote(id, urls.split(','));
+    if (urls !== '') this.#peers.addRemote(id, urls.split(','));
   }
 
   /** Returns false if the request was refused. */
-  #isOfCluster(exchange: Exchange): boolean {
-    const { memberId, clusterId } = this.#setup;
+  #checkCluster(exchange: Exchange): boolean {
+    const { memberId, clusterId } = this.#deps;
     exchange.addHeaders({ 'X-Etcd-Cluster-ID': idToHex(clusterId) });
-    const found = incompatibility({
+    const found = checkPeer({
       serverVersion: headerOf(exchange, 'x-server-version'),
       minClusterVersion: headerOf(exchange, 'x-min-cluster-version'),
       clusterId: headerOf(exchange, 'x-etcd-cluster-id'),
@@ -222,8 +228,8 @@ export class RaftEndpoints {
       ownClusterId: idToHex(clusterId),
     });
     if (found === undefined) return true;
-    logUnlessRepeated(this.#setup, 'warn', found.msg, { 'local-member-id': idToHex(memberId), ...found.fields });
-    refuse(exchange, 412, found.text);
+    logUnlessRepeated(this.#deps, 'warn', found.msg, { 'local-member-id': idToHex(memberId), ...found.fields });
+    reject(exchange, 412, found.text);
     return false;
   }
 }
@@ -242,18 +248,18 @@ function parseId(text: string): MemberId | undefined {
 
 const headerOf = ({ head }: Exchange, name: string) => head.headers[name] ?? '';
 
-const closing = { Connection: 'close' };
+const closeHeader = { Connection: 'close' };
 /** The receiver of an exchange that has been refused. */
-const refused: Receiver = {};
+const noReceiver: Receiver = {};
 
-function refuse(exchange: Exchange, status: number, text: string): Receiver {
-  exchange.answer(errorResponse(status, text));
-  return refused;
+function reject(exchange: Exchange, status: number, text: string): Receiver {
+  exchange.respond(errorResponse(status, text));
+  return noReceiver;
 }
 
-function refuseMethod(exchange: Exchange, allowed: string): Receiver {
-  exchange.answer(errorResponse(405, 'Method Not Allowed', { Allow: allowed }));
-  return refused;
+function rejectMethod(exchange: Exchange, allowed: string): Receiver {
+  exchange.respond(errorResponse(405, 'Method Not Allowed', { Allow: allowed }));
+  return noReceiver;
 }
 
 const probe = bodiless((_, respond) => {

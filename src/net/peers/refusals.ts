@@ -2,7 +2,7 @@
 import { quote } from '../../base/go-text.js';
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { ResponseHead } from '../../wire/peer/response-reader.js';
-import type { PeerSetup } from './peer-setup.js';
+import type { PeerDeps } from './peer-setup.js';
 import { logUnlessRepeated } from './repeats.js';
 
 export const removedText = 'the member has been permanently removed from the cluster';
@@ -10,39 +10,39 @@ const incompatible = 'incompatible version';
 const otherCluster = 'cluster ID mismatch';
 
 /** The reason why a peer refused a stream. */
-export function streamRefusal(
-  setup: PeerSetup,
+export function streamErrorText(
+  deps: PeerDeps,
   peer: MemberId,
   { status, headers }: ResponseHead,
   body: string,
 ): string {
-  const ids = { 'local-member-id': idToHex(setup.memberId), 'remote-peer-id': idToHex(peer) };
+  const ids = { 'local-member-id': idToHex(deps.memberId), 'remote-peer-id': idToHex(peer) };
   if (status === 410) {
-    setup.events.removedByPeer(peer);
+    deps.events.removedByPeer(peer);
     return removedText;
   }
-  if (status === 404) return `peer ${idToHex(peer)} failed to find local node ${idToHex(setup.memberId)}`;
+  if (status === 404) return `peer ${idToHex(peer)} failed to find local node ${idToHex(deps.memberId)}`;
   if (status !== 412) return `unhandled http status ${status}`;
   const text = body.replace(/\n$/, '');
   if (text === incompatible) {
     const error = incompatible;
-    logUnlessRepeated(setup, 'warn', 'request sent was ignored by remote peer due to server version incompatibility', {
+    logUnlessRepeated(deps, 'warn', 'request sent was ignored by remote peer due to server version incompatibility', {
       ...ids,
       error,
     });
   } else if (text === otherCluster) {
-    logUnlessRepeated(setup, 'warn', 'request sent was ignored by remote peer due to cluster ID mismatch', {
+    logUnlessRepeated(deps, 'warn', 'request sent was ignored by remote peer due to cluster ID mismatch', {
       'remote-peer-id': idToHex(peer),
       'remote-peer-cluster-id': headers.get('x-etcd-cluster-id') ?? '',
-      'local-member-id': idToHex(setup.memberId),
-      'local-member-cluster-id': idToHex(setup.clusterId),
+      'local-member-id': idToHex(deps.memberId),
+      'local-member-cluster-id': idToHex(deps.clusterId),
       error: otherCluster,
     });
   } else return `unhandled error ${quote(body)} when precondition failed`;
   return text;
 }
 
-export interface PostAnswer {
+export interface PostResponse {
   readonly url: string;
   readonly status: number;
   readonly statusText: string;
@@ -51,22 +51,22 @@ export interface PostAnswer {
 }
 
 /** The reason why a peer refused a post, or undefined if it accepted it. */
-export function postRefusal(setup: PeerSetup, peer: MemberId, answer: PostAnswer): string | undefined {
-  const { status, body } = answer;
+export function checkPostResponse(deps: PeerDeps, peer: MemberId, response: PostResponse): string | undefined {
+  const { status, body } = response;
   if (status === 204) return undefined;
   if (status === 403) {
-    setup.events.removedByPeer(peer);
+    deps.events.removedByPeer(peer);
     return removedText;
   }
-  if (status !== 412) return `unexpected http status ${answer.statusText} while posting to ${quote(answer.url)}`;
+  if (status !== 412) return `unexpected http status ${response.statusText} while posting to ${quote(response.url)}`;
   const text = body.replace(/\n$/, '');
   if (text === incompatible) {
-    logUnlessRepeated(setup, 'error', 'request sent was ignored by peer', { 'remote-peer-id': idToHex(peer) });
+    logUnlessRepeated(deps, 'error', 'request sent was ignored by peer', { 'remote-peer-id': idToHex(peer) });
   } else if (text === otherCluster) {
-    logUnlessRepeated(setup, 'error', 'request sent was ignored due to cluster ID mismatch', {
+    logUnlessRepeated(deps, 'error', 'request sent was ignored due to cluster ID mismatch', {
       'remote-peer-id': idToHex(peer),
-      'remote-peer-cluster-id': answer.clusterId,
-      'local-member-cluster-id': idToHex(setup.clusterId),
+      'remote-peer-cluster-id': response.clusterId,
+      'local-member-cluster-id': idToHex(deps.clusterId),
     });
   } else return `unhandled error ${quote(body)} when precondition failed`;
   return text;

@@ -10,7 +10,7 @@ import { checksum } from '../../disk/checksum.js';
 import { ExportedFiles } from '../../disk/transfer/exported-files.js';
 import { IncomingFiles } from '../../disk/transfer/incoming-files.js';
 import { committed, openStoredValues } from '../../disk/values/stored-values.js';
-import { answerPeer } from '../../sim/machine/peer-process.js';
+import { servePeer } from '../../sim/machine/peer-process.js';
 import { type FileLink, receiveFiles, sendFiles } from './snapshot-files.js';
 
 /** Checks that the first file arrives intact, and returns the number of buffers in which chunks were sent. */
@@ -25,10 +25,10 @@ async function transfer(t: TestContext, count: number, valueBytes: number): Prom
   const buffers = new Set<ArrayBufferLike>();
   const post: FileLink['post'] = (path, headers, body = noBytes) =>
     new Promise((resolve, reject) =>
-      answerPeer(
+      servePeer(
         (exchange) => receiveFiles(exchange, intake),
         { method: 'POST', path, headers, body, timeoutMs: 0 },
-        (answer) => (answer.status === 200 ? resolve(answer.body) : reject(new Error(text(answer.body)))),
+        (response) => (response.status === 200 ? resolve(response.body) : reject(new Error(text(response.body)))),
       ),
     );
   await sendFiles(ExportedFiles.of(values, join(folder, 'index'), onFatal) as ExportedFiles, {

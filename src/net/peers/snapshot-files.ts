@@ -6,11 +6,11 @@
  *     records    like `/raft/snapshot`, with a database that lacks the revisions
  */
 import { type Bytes, text, utf8 } from '../../base/bytes.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { checksum } from '../../disk/checksum.js';
 import { chunkBytes, releaseChunkBuffer, takeChunkBuffer } from '../../disk/transfer/chunk-buffers.js';
 import type { Chunk, ExportedFiles } from '../../disk/transfer/exported-files.js';
-import { type FileIntake, type FileLengths, hashOfChunk } from '../../disk/transfer/incoming-files.js';
+import { type FileLengths, type FileReceiver, hashOfChunk } from '../../disk/transfer/incoming-files.js';
 import type { Exchange, Receiver } from '../../http/exchange.js';
 import { errorResponse, jsonResponse } from '../../http/message.js';
 import { PostedMessage } from './posted-message.js';
@@ -24,33 +24,33 @@ export const tokenHeader = 'x-quorate-transfer';
 const chunkHeader = 'x-quorate-chunk';
 const inFlightMax = 4;
 
-/** Calls `handled` just before the response. */
-export function receiveFiles(exchange: Exchange, intake: FileIntake, handled?: (error?: string) => void): Receiver {
+/** Calls `onHandled` just before the response. */
+export function receiveFiles(exchange: Exchange, intake: FileReceiver, onHandled?: (error?: string) => void): Receiver {
   const { path, headers } = exchange.head;
   const handle = async (body: Bytes) => {
     if (path === filePaths.list) return intake.begin(JSON.parse(text(body)));
     const [name = '', offset, length, sum = ''] = (headers[chunkHeader] ?? '').split(' ');
-    const place = { token: headers[tokenHeader] ?? '', name, offset: Number(offset) };
-    if (body.length === 0) return intake.has(place, Number(length), sum);
-    if (sum !== sumOf(body)) throw new Error('a chunk does not match its checksum');
-    await intake.write(place, body);
+    const position = { token: headers[tokenHeader] ?? '', name, offset: Number(offset) };
+    if (body.length === 0) return intake.has(position, Number(length), sum);
+    if (sum !== checksumOf(body)) throw new Error('a chunk does not match its checksum');
+    await intake.write(position, body);
     return true;
   };
-  const refuse = (why: string) => {
-    handled?.(why);
-    exchange.answer(errorResponse(500, why, { Connection: 'close' }));
+  const reject = (reason: string) => {
+    onHandled?.(reason);
+    exchange.respond(errorResponse(500, reason, { Connection: 'close' }));
   };
-  const room = takeChunkBuffer(chunkBytes);
-  const answer = (result: unknown) => {
-    releaseChunkBuffer(room);
-    handled?.();
-    exchange.answer(jsonResponse(JSON.stringify(result)));
+  const buffer = takeChunkBuffer(chunkBytes);
+  const respond = (result: unknown) => {
+    releaseChunkBuffer(buffer);
+    onHandled?.();
+    exchange.respond(jsonResponse(JSON.stringify(result)));
   };
-  const read = (body: Bytes) => handle(body).then(answer, (cause) => refuse(faultText(cause)));
-  return new PostedMessage({ read, failed: refuse }, room);
+  const read = (body: Bytes) => handle(body).then(respond, (cause) => reject(errorText(cause)));
+  return new PostedMessage({ read, failed: reject }, buffer);
 }
 
-const sumOf = (bytes: Bytes): string => checksum(bytes, 0, bytes.length, 0).toString(16);
+const checksumOf = (bytes: Bytes): string => checksum(bytes, 0, bytes.length, 0).toString(16);
 
 export interface FileLink {
   /** Resolves to the body of a successful response. */
@@ -61,8 +61,8 @@ export interface FileLink {
 
 /** Resolves to the transfer's token when the receiver has all files on its disk. */
 export async function sendFiles(files: ExportedFiles, { post, pace }: FileLink): Promise<string> {
-  const begun = await post(filePaths.list, {}, utf8(JSON.stringify(files.lengths)));
-  const { token, present }: { token: string; present: FileLengths } = JSON.parse(text(begun));
+  const response = await post(filePaths.list, {}, utf8(JSON.stringify(files.lengths)));
+  const { token, present }: { token: string; present: FileLengths } = JSON.parse(text(response));
   const send = async ({ name, offset, bytes }: Chunk) => {
     const offer = async (sum: string, body?: Bytes) => {
       const headers = { [tokenHeader]: token, [chunkHeader]: [name, offset, bytes.length, sum].join(' ') };
@@ -70,16 +70,16 @@ export async function sendFiles(files: ExportedFiles, { post, pace }: FileLink):
     };
     if (offset + bytes.length <= (present[name] ?? 0) && (await offer(hashOfChunk(bytes)))) return;
     await pace(bytes.length);
-    if (!(await offer(sumOf(bytes), bytes))) throw new Error('the peer did not confirm a chunk');
+    if (!(await offer(checksumOf(bytes), bytes))) throw new Error('the peer did not confirm a chunk');
   };
   // The parallel senders share one generator, so a failure in one stops them all.
   const chunks = files.chunks();
-  const lane = async () => {
+  const worker = async () => {
     for await (const chunk of chunks) {
       await send(chunk);
       releaseChunkBuffer(chunk.bytes);
     }
   };
-  await Promise.all(Array.from({ length: inFlightMax }, lane));
+  await Promise.all(Array.from({ length: inFlightMax }, worker));
   return token;
 }

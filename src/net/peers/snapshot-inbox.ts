@@ -4,11 +4,11 @@
  */
 
 import type { MemberId } from '../../base/ids.js';
-import { saysDiskFull } from '../../disk/space/room.js';
+import { isDiskFullText } from '../../disk/space/room.js';
 import type { Receiver } from '../../http/exchange.js';
 import { errorResponse } from '../../http/message.js';
 import {
-  type BreakReason,
+  type AbortReason,
   IncomingSnapshots,
   keepsEtcdWaiting,
   type RaftPosition,
@@ -19,17 +19,17 @@ import {
 import { newMessage } from '../../raft/message.js';
 import { messageType } from '../../wire/raftpb/types.js';
 import { filePaths, receiveFiles } from './snapshot-files.js';
-import { type ReceiverSetup, type SnapshotExchange, SnapshotReceiver } from './snapshot-receiver.js';
+import { type ReceiverDeps, type SnapshotExchange, SnapshotReceiver } from './snapshot-receiver.js';
 
-const breakTexts: Readonly<Record<BreakReason, string>> = {
+const abortTexts: Readonly<Record<AbortReason, string>> = {
   stalled: 'i/o timeout',
-  noRoom: 'no space left on device',
+  noSpace: 'no space left on device',
   stopped: 'stopped',
 };
 
 export class SnapshotInbox {
   readonly decisions = new IncomingSnapshots();
-  readonly #setup: ReceiverSetup;
+  readonly #deps: ReceiverDeps;
   /** The latest snapshot request on each connection. */
   readonly #posts = new Map<
     SnapshotExchange['socket'],
@@ -38,32 +38,32 @@ export class SnapshotInbox {
   readonly #receivers = new Map<TransferId, SnapshotReceiver>();
   /** Value files come over several connections. They count as one transfer, because one may starve on a congested link. */
   readonly #fileTransfers = new Map<MemberId, TransferId>();
-  #unanswered: { readonly databaseBytes: number; readonly answer: () => void }[] = [];
+  #delayedResponses: { readonly databaseBytes: number; readonly respond: () => void }[] = [];
   #lastId = 0;
 
-  constructor(setup: ReceiverSetup) {
-    this.#setup = setup;
+  constructor(deps: ReceiverDeps) {
+    this.#deps = deps;
   }
 
   get connections(): number {
-    return this.#posts.size + this.#unanswered.length;
+    return this.#posts.size + this.#delayedResponses.length;
   }
 
   serve(exchange: SnapshotExchange, from: MemberId): Receiver {
-    const isOfFiles = [filePaths.list, filePaths.chunk].includes(exchange.head.path);
-    const id = (isOfFiles ? this.#fileTransfers.get(from) : undefined) ?? this.#open(from);
-    if (isOfFiles) this.#fileTransfers.set(from, id);
+    const isFileRequest = [filePaths.list, filePaths.chunk].includes(exchange.head.path);
+    const id = (isFileRequest ? this.#fileTransfers.get(from) : undefined) ?? this.#open(from);
+    if (isFileRequest) this.#fileTransfers.set(from, id);
     this.#posts.set(exchange.socket, { id, exchange });
     this.#report({ kind: 'progressed', id });
-    const receiver = isOfFiles ? this.#receiveFiles(id, exchange) : this.#receiveDatabase(id, exchange);
+    const receiver = isFileRequest ? this.#receiveFiles(id, exchange) : this.#receiveDatabase(id, exchange);
     return {
       data: (bytes, start, end) => {
         this.#report({ kind: 'progressed', id });
         receiver.data?.(bytes, start, end);
       },
       received: () => receiver.received?.(),
-      brokenOff: (reason) => receiver.brokenOff?.(reason),
-      gone: () => receiver.gone?.(),
+      bodyFailed: (reason) => receiver.bodyFailed?.(reason),
+      canceled: () => receiver.canceled?.(),
     };
   }
 
@@ -80,22 +80,22 @@ export class SnapshotInbox {
       this.#report({ kind: 'ended', id });
     }
     this.#report({ kind: 'tick', timeoutMs });
-    if (this.#unanswered.length > 0) this.#answerEtcd(this.#setup.store.position?.());
-    const { space } = this.#setup.store;
+    if (this.#delayedResponses.length > 0) this.#respondToEtcd(this.#deps.store.position?.());
+    const { space } = this.#deps.store;
     if (space?.areWritesBlocked === true) this.#report({ kind: 'writesBlocked', stored: space.databases() });
   }
 
   stop(): void {
     this.#report({ kind: 'stopped' });
-    this.#answerEtcd(undefined);
+    this.#respondToEtcd(undefined);
   }
 
-  #answerEtcd(raft: RaftPosition | undefined): void {
-    const posts = this.#unanswered;
-    this.#unanswered = [];
+  #respondToEtcd(raft: RaftPosition | undefined): void {
+    const posts = this.#delayedResponses;
+    this.#delayedResponses = [];
     for (const post of posts) {
-      if (keepsEtcdWaiting(post.databaseBytes, raft)) this.#unanswered.push(post);
-      else post.answer();
+      if (keepsEtcdWaiting(post.databaseBytes, raft)) this.#delayedResponses.push(post);
+      else post.respond();
     }
   }
 
@@ -106,9 +106,9 @@ export class SnapshotInbox {
   }
 
   #receiveFiles(id: TransferId, exchange: SnapshotExchange): Receiver {
-    const intake = this.#setup.store.receiveFiles?.();
+    const intake = this.#deps.store.receiveFiles?.();
     if (intake === undefined) {
-      exchange.answer(errorResponse(503, 'this member cannot accept snapshot files now'));
+      exchange.respond(errorResponse(503, 'this member cannot accept snapshot files now'));
       return {};
     }
     return receiveFiles(exchange, intake, (error) =>
@@ -117,8 +117,8 @@ export class SnapshotInbox {
   }
 
   #receiveDatabase(id: TransferId, exchange: SnapshotExchange): Receiver {
-    const receiver = new SnapshotReceiver(this.#setup, exchange, {
-      began: (database) => this.#report({ kind: 'databaseBegan', id, database }),
+    const receiver = new SnapshotReceiver(this.#deps, exchange, {
+      started: (database) => this.#report({ kind: 'databaseStarted', id, database }),
       received: () => this.#report({ kind: 'received', id }),
       stored: () => this.#report({ kind: 'stored', id }),
       ended: (error) => {
@@ -127,9 +127,9 @@ export class SnapshotInbox {
         this.#posts.delete(exchange.socket);
         this.#report({ kind: 'ended', id });
       },
-      cameFromEtcd: (databaseBytes, answer) => {
-        this.#unanswered.push({ databaseBytes, answer });
-        this.#answerEtcd(this.#setup.store.position?.());
+      cameFromEtcd: (databaseBytes, respond) => {
+        this.#delayedResponses.push({ databaseBytes, respond });
+        this.#respondToEtcd(this.#deps.store.position?.());
       },
     });
     this.#receivers.set(id, receiver);
@@ -137,24 +137,24 @@ export class SnapshotInbox {
   }
 
   #failed(id: TransferId, error: string): void {
-    if (saysDiskFull(error))
-      this.#report({ kind: 'lackedRoom', id, stored: this.#setup.store.space?.databases() ?? [] });
+    if (isDiskFullText(error))
+      this.#report({ kind: 'outOfSpace', id, stored: this.#deps.store.space?.databases() ?? [] });
   }
 
   #report(event: TransferEvent): void {
-    for (const effect of this.decisions.step(event, this.#setup.store.position?.())) this.#carryOut(effect);
+    for (const effect of this.decisions.step(event, this.#deps.store.position?.())) this.#applyEffect(effect);
   }
 
-  #carryOut(effect: TransferEffect): void {
-    const { store, memberId } = this.#setup;
+  #applyEffect(effect: TransferEffect): void {
+    const { store, memberId } = this.#deps;
     switch (effect.do) {
       case 'ignore':
         return this.#receivers.get(effect.id)?.discard();
-      case 'breakOff':
-        return this.#breakOff(effect.id, effect.why);
+      case 'abort':
+        return this.#abortTransfer(effect.id, effect.reason);
       case 'reportPosition':
         // Raft answers an outdated append with its commit index.
-        return void this.#setup.process({
+        return void this.#deps.process({
           ...newMessage(messageType.app, memberId),
           from: effect.to,
           term: effect.term,
@@ -170,14 +170,14 @@ export class SnapshotInbox {
   }
 
   /** Idle connections are closed too, because the sender's next request may be stuck on one of them. */
-  #breakOff(id: TransferId, why: BreakReason): void {
+  #abortTransfer(id: TransferId, reason: AbortReason): void {
     const exchanges = this.#exchangesOf(id);
-    if (why === 'stalled' && exchanges.some(({ ended }) => !ended))
-      this.#setup.log.warn('ended a stalled snapshot transfer', { error: breakTexts.stalled });
+    if (reason === 'stalled' && exchanges.some(({ ended }) => !ended))
+      this.#deps.log.warn('ended a stalled snapshot transfer', { error: abortTexts.stalled });
     for (const [from, each] of this.#fileTransfers) if (each === id) this.#fileTransfers.delete(from);
     for (const exchange of exchanges) {
       this.#posts.delete(exchange.socket);
-      exchange.breakOff(breakTexts[why]);
+      exchange.failRequest(abortTexts[reason]);
       exchange.retireConnection();
     }
   }

@@ -9,65 +9,65 @@ import type { PeerCount } from '../../base/counters.js';
 import { printBytes, printDuration } from '../../base/go-text.js';
 import { idToHex, noMember } from '../../base/ids.js';
 import { checksum } from '../../disk/checksum.js';
-import type { DatabaseIntake } from '../../disk/storage.js';
+import type { DatabaseReceiver } from '../../disk/storage.js';
 import type { Exchange, Receiver } from '../../http/exchange.js';
 import { errorResponse } from '../../http/message.js';
 import type { PostedDatabase } from '../../member/snapshot/incoming-snapshots.js';
 import { describeMessageType } from '../../raft/describe.js';
-import type { StreamFault } from '../../wire/peer/message-stream.js';
+import type { StreamError } from '../../wire/peer/message-stream.js';
 import { SnapshotPostReader } from '../../wire/peer/snapshot-post.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
 import type { Http1Exchange } from '../http1/exchange.js';
-import { checksumTrailer, type PeerSetup, type SnapshotStore } from './peer-setup.js';
+import { checksumTrailer, type PeerDeps, type SnapshotStore } from './peer-setup.js';
 import { filePaths, tokenHeader } from './snapshot-files.js';
 
-const cutShort = 'unexpected EOF';
-const faults: Readonly<Record<StreamFault, string>> = {
+const unexpectedEof = 'unexpected EOF';
+const errorTexts: Readonly<Record<StreamError, string>> = {
   tooLarge: 'rafthttp: error limit exceeded',
   malformed: 'proto: cannot parse invalid wire-format data',
 };
 
 export interface SnapshotExchange
   extends Exchange,
-    Pick<Http1Exchange, 'trailers' | 'isPaused' | 'isReceived' | 'breakOff' | 'retireConnection'> {
+    Pick<Http1Exchange, 'trailers' | 'isPaused' | 'isReceived' | 'failRequest' | 'retireConnection'> {
   readonly socket: { readonly destroyed: boolean };
 }
 
-export interface ReceiverSetup extends Pick<PeerSetup, 'memberId' | 'log' | 'counters'> {
+export interface ReceiverDeps extends Pick<PeerDeps, 'memberId' | 'log' | 'counters'> {
   readonly store: SnapshotStore;
   /** Passes the message to the member, or returns the reason why not. */
   process(message: Message): string | undefined;
 }
 
 export interface ReceiverListener {
-  began(database: PostedDatabase): void;
+  started(database: PostedDatabase): void;
   received(): void;
   stored(): void;
   /** Called before the response. */
   ended(error?: string): void;
-  /** Raft has the snapshot, and it is from etcd. `answer` sends the response. */
-  cameFromEtcd(databaseBytes: number, answer: () => void): void;
+  /** Raft has the snapshot, and it is from etcd. `respond` sends the response. */
+  cameFromEtcd(databaseBytes: number, respond: () => void): void;
 }
 
 export class SnapshotReceiver implements Receiver {
-  readonly #setup: ReceiverSetup;
+  readonly #deps: ReceiverDeps;
   readonly #exchange: SnapshotExchange;
   readonly #listener: ReceiverListener;
   readonly #reader = new SnapshotPostReader();
-  readonly #beganMs = performance.now();
-  #intake: DatabaseIntake | undefined;
+  readonly #startedMs = performance.now();
+  #intake: DatabaseReceiver | undefined;
   #checksum = 0;
   #databaseBytes = 0;
   #writing = false;
   /** The whole body has arrived. */
-  #whole = false;
+  #isComplete = false;
   /** Why the body ended early. */
-  #cut: string | undefined;
+  #truncationReason: string | undefined;
   #isDiscarded = false;
-  #over = false;
+  #isDone = false;
 
-  constructor(setup: ReceiverSetup, exchange: SnapshotExchange, listener: ReceiverListener) {
-    this.#setup = setup;
+  constructor(deps: ReceiverDeps, exchange: SnapshotExchange, listener: ReceiverListener) {
+    this.#deps = deps;
     this.#exchange = exchange;
     this.#listener = listener;
   }
@@ -78,7 +78,7 @@ export class SnapshotReceiver implements Receiver {
    */
   discard(): void {
     this.#isDiscarded = true;
-    this.#setup.log.info('discarding a snapshot, because its sender no longer leads', this.#ids());
+    this.#deps.log.info('discarding a snapshot, because its sender no longer leads', this.#logFields());
     if (!this.#writing) this.#removeFile();
   }
 
@@ -88,28 +88,28 @@ export class SnapshotReceiver implements Receiver {
   }
 
   data(bytes: Bytes, start: number, end: number): void {
-    if (this.#over) return;
+    if (this.#isDone) return;
     this.#checksum = checksum(bytes, start, end, this.#checksum);
     const before = this.#reader.message;
     // Copy the bytes, because they are written to disk asynchronously.
     const piece = this.#reader.add(bytes.slice(start, end));
-    const { fault, message } = this.#reader;
-    if (fault !== undefined) return this.#undecoded(faults[fault]);
+    const { error, message } = this.#reader;
+    if (error !== undefined) return this.#failDecode(errorTexts[error]);
     if (message === undefined) return;
-    if (before === undefined && !this.#began(message)) return;
+    if (before === undefined && !this.#start(message)) return;
     if (piece.length > 0 && !this.#isDiscarded) this.#write(piece);
   }
 
   /** Handles the message before the database. Returns false if it was refused. */
-  #began(message: Message): boolean {
-    const { log, store } = this.#setup;
-    const ids = this.#ids();
-    this.#count.receivedBytes += this.#reader.messageBytes;
+  #start(message: Message): boolean {
+    const { log, store } = this.#deps;
+    const ids = this.#logFields();
+    this.#counters.receivedBytes += this.#reader.messageBytes;
     const { snapshot } = message;
     if (message.type !== messageType.snap || snapshot === undefined) {
-      const named = { ...ids, 'message-type': describeMessageType(message.type) };
-      log.warn('unexpected Raft message type', named);
-      this.#refuse(400, 'wrong raft message type');
+      const fields = { ...ids, 'message-type': describeMessageType(message.type) };
+      log.warn('unexpected Raft message type', fields);
+      this.#reject(400, 'wrong raft message type');
       return false;
     }
     log.info('receiving database snapshot', {
@@ -118,11 +118,11 @@ export class SnapshotReceiver implements Receiver {
       'incoming-snapshot-message-size-bytes': this.#reader.messageBytes,
       'incoming-snapshot-message-size': printBytes(this.#reader.messageBytes),
     });
-    this.#count.snapshotsReceiving++;
+    this.#counters.snapshotsReceiving++;
     const { path, headers } = this.#exchange.head;
     const transfer = path === filePaths.records ? (headers[tokenHeader] ?? '') : undefined;
     this.#intake = store.receiveDatabase(snapshot.metadata.index, transfer);
-    this.#listener.began({ term: message.term, index: snapshot.metadata.index, usesFiles: transfer !== undefined });
+    this.#listener.started({ term: message.term, index: snapshot.metadata.index, usesFiles: transfer !== undefined });
     return true;
   }
 
@@ -130,13 +130,13 @@ export class SnapshotReceiver implements Receiver {
     this.#databaseBytes += piece.length;
     this.#writing = true;
     this.#exchange.pause();
-    this.#intake?.write(piece, (failed) => {
+    this.#intake?.write(piece, (error) => {
       this.#writing = false;
-      if (this.#isDiscarded && failed === undefined) this.#removeFile();
-      if (failed !== undefined) this.#unsaved(failed);
-      else if (this.#whole) this.#finish();
-      else if (this.#cut !== undefined) this.#abort(this.#cut);
-      else if (!this.#over) this.#exchange.resume();
+      if (this.#isDiscarded && error === undefined) this.#removeFile();
+      if (error !== undefined) this.#failSave(error);
+      else if (this.#isComplete) this.#finish();
+      else if (this.#truncationReason !== undefined) this.#abort(this.#truncationReason);
+      else if (!this.#isDone) this.#exchange.resume();
     });
   }
 
@@ -145,9 +145,10 @@ export class SnapshotReceiver implements Receiver {
    * already received.
    */
   received(): void {
-    if (this.#over) return;
-    if (this.#reader.message === undefined) return this.#undecoded(this.#reader.midway ? cutShort : 'EOF');
-    this.#whole = true;
+    if (this.#isDone) return;
+    if (this.#reader.message === undefined)
+      return this.#failDecode(this.#reader.hasPartialInput ? unexpectedEof : 'EOF');
+    this.#isComplete = true;
     this.#listener.received();
     if (!this.#writing) this.#finish();
   }
@@ -155,49 +156,49 @@ export class SnapshotReceiver implements Receiver {
   #finish(): void {
     const { message } = this.#reader;
     if (message === undefined) return;
-    const given = this.#exchange.trailers[checksumTrailer.toLowerCase()];
-    if (given !== undefined && given !== this.#checksum.toString(16)) {
+    const expected = this.#exchange.trailers[checksumTrailer.toLowerCase()];
+    if (expected !== undefined && expected !== this.#checksum.toString(16)) {
       return this.#abort('the snapshot does not match the checksum sent with it');
     }
-    this.#over = true;
+    this.#isDone = true;
     if (this.#isDiscarded) {
-      this.#count.snapshotsReceiving--;
+      this.#counters.snapshotsReceiving--;
       this.#listener.ended();
       return this.#confirm();
     }
-    this.#intake?.finish((failed) => {
-      if (failed !== undefined) this.#unsaved(failed);
+    this.#intake?.finish((error) => {
+      if (error !== undefined) this.#failSave(error);
       else this.#saved(message);
     });
   }
 
   #saved(message: Message): void {
-    const tookMs = performance.now() - this.#beganMs;
+    const tookMs = performance.now() - this.#startedMs;
     const bytes = this.#databaseBytes;
-    const count = this.#count;
-    count.receivedBytes += bytes;
-    count.snapshotsReceiving--;
-    this.#setup.log.info('received and saved database snapshot', {
-      ...this.#ids(),
+    const counters = this.#counters;
+    counters.receivedBytes += bytes;
+    counters.snapshotsReceiving--;
+    this.#deps.log.info('received and saved database snapshot', {
+      ...this.#logFields(),
       'incoming-snapshot-index': message.snapshot?.metadata.index,
       'incoming-snapshot-size-bytes': bytes,
       'incoming-snapshot-size': printBytes(bytes),
       'download-took': printDuration(tookMs),
     });
     this.#listener.stored();
-    const refused = this.#setup.process(message);
-    if (refused !== undefined) {
-      this.#setup.log.warn('failed to process Raft message', { ...this.#ids(), error: refused });
-      count.snapshotsUnreceived++;
-      this.#listener.ended(refused);
-      return this.#exchange.answer(errorResponse(500, `failed to process raft message (${refused})`));
+    const error = this.#deps.process(message);
+    if (error !== undefined) {
+      this.#deps.log.warn('failed to process Raft message', { ...this.#logFields(), error });
+      counters.snapshotRecvErrors++;
+      this.#listener.ended(error);
+      return this.#exchange.respond(errorResponse(500, `failed to process raft message (${error})`));
     }
     this.#listener.ended();
     // Every version of Quorate announces a checksum.
     if (this.#exchange.head.headers.trailer === undefined) this.#listener.cameFromEtcd(bytes, () => this.#confirm());
     else this.#confirm();
-    count.snapshotsReceived++;
-    count.snapshotReceiveSeconds.observe(tookMs / 1000);
+    counters.snapshotsReceived++;
+    counters.snapshotReceiveSeconds.observe(tookMs / 1000);
   }
 
   #confirm(): void {
@@ -206,54 +207,54 @@ export class SnapshotReceiver implements Receiver {
   }
 
   /** The connection was lost before the whole body arrived. */
-  gone(): void {
-    this.brokenOff(cutShort);
+  canceled(): void {
+    this.bodyFailed(unexpectedEof);
   }
 
-  brokenOff(reason: string): void {
-    if (this.#over || this.#whole) return;
-    if (this.#reader.message === undefined) return this.#undecoded(reason);
-    this.#cut = reason;
+  bodyFailed(reason: string): void {
+    if (this.#isDone || this.#isComplete) return;
+    if (this.#reader.message === undefined) return this.#failDecode(reason);
+    this.#truncationReason = reason;
     if (!this.#writing) this.#abort(reason);
   }
 
   #abort(reason: string): void {
     this.#removeFile();
-    this.#unsaved(reason);
+    this.#failSave(reason);
   }
 
-  #undecoded(error: string): void {
-    const { log, memberId, counters } = this.#setup;
+  #failDecode(error: string): void {
+    const { log, memberId, counters } = this.#deps;
     const from = { 'local-member-id': idToHex(memberId), 'remote-snapshot-sender-id': idToHex(noMember) };
     log.warn('failed to decode Raft message', { ...from, error });
     counters.failedReceive(this.#exchange.head.peer ?? '');
-    counters.of(idToHex(noMember)).snapshotsUnreceived++;
-    this.#refuse(400, `failed to decode raft message (${error})`);
+    counters.of(idToHex(noMember)).snapshotRecvErrors++;
+    this.#reject(400, `failed to decode raft message (${error})`);
   }
 
-  #unsaved(error: string): void {
+  #failSave(error: string): void {
     const index = this.#reader.message?.snapshot?.metadata.index;
-    const fields = { ...this.#ids(), 'incoming-snapshot-index': index, error };
-    this.#setup.log.warn('failed to save incoming database snapshot', fields);
-    this.#count.snapshotsReceiving--;
-    this.#count.snapshotsUnreceived++;
-    this.#refuse(500, `failed to save KV snapshot (${error})`);
+    const fields = { ...this.#logFields(), 'incoming-snapshot-index': index, error };
+    this.#deps.log.warn('failed to save incoming database snapshot', fields);
+    this.#counters.snapshotsReceiving--;
+    this.#counters.snapshotRecvErrors++;
+    this.#reject(500, `failed to save KV snapshot (${error})`);
   }
 
   /** Refuses the post and then closes the connection, because the rest of the body may be gigabytes. */
-  #refuse(status: number, why: string): void {
-    this.#over = true;
-    this.#listener.ended(why);
-    this.#exchange.answer(errorResponse(status, why, { Connection: 'close' }));
+  #reject(status: number, reason: string): void {
+    this.#isDone = true;
+    this.#listener.ended(reason);
+    this.#exchange.respond(errorResponse(status, reason, { Connection: 'close' }));
   }
 
-  get #count(): PeerCount {
-    return this.#setup.counters.of(idToHex(this.#reader.message?.from ?? noMember));
+  get #counters(): PeerCount {
+    return this.#deps.counters.of(idToHex(this.#reader.message?.from ?? noMember));
   }
 
-  #ids() {
+  #logFields() {
     return {
-      'local-member-id': idToHex(this.#setup.memberId),
+      'local-member-id': idToHex(this.#deps.memberId),
       'remote-snapshot-sender-id': idToHex(this.#reader.message?.from ?? noMember),
     };
   }

@@ -9,11 +9,11 @@ import type { ClientRequest } from 'node:http';
 import { performance } from 'node:perf_hooks';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { text } from '../../base/bytes.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { printBytes } from '../../base/go-text.js';
 import { idToHex } from '../../base/ids.js';
 import { checksum } from '../../disk/checksum.js';
-import { saysDiskFull } from '../../disk/space/room.js';
+import { isDiskFullText } from '../../disk/space/room.js';
 import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
 import { type SendOutcome, StallDetector, transferTickMs } from '../../member/snapshot/transfer-progress.js';
@@ -23,27 +23,27 @@ import type { Message } from '../../wire/raftpb/types.js';
 import { setEtcdKeepalive } from '../tcp-keepalive.js';
 import { dialErrorText } from '../tls/tls-errors.js';
 import { Ticker } from '../wake-ups.js';
-import { gather, type HttpAnswer, headerOf, type PeerHttp } from './peer-http.js';
-import { checksumTrailer, type PeerSetup, requestHeaders } from './peer-setup.js';
+import { type HttpResult, headerOf, type PeerHttp, readResponse } from './peer-http.js';
+import { checksumTrailer, type PeerDeps, requestHeaders } from './peer-setup.js';
 import type { PeerStatus } from './peer-status.js';
 import type { PeerAddress, UrlPicker } from './peer-url.js';
-import { postRefusal } from './refusals.js';
+import { checkPostResponse } from './refusals.js';
 import { type FileLink, filePaths, sendFiles, tokenHeader } from './snapshot-files.js';
 
 /** The number of bytes to produce and write at a time. */
 const pieceBytes = 256 * 1024;
-const answerBytesMax = 64 * 1024;
+const responseBytesMax = 64 * 1024;
 export const canceled = 'this member no longer leads';
 
 export class SnapshotSender {
-  readonly #setup: PeerSetup;
+  readonly #deps: PeerDeps;
   readonly #status: PeerStatus;
   readonly #picker: UrlPicker;
   readonly #http: PeerHttp;
-  readonly #sending = new Set<Sending>();
+  readonly #transfers = new Set<Transfer>();
 
-  constructor(setup: PeerSetup, status: PeerStatus, picker: UrlPicker, http: PeerHttp) {
-    this.#setup = setup;
+  constructor(deps: PeerDeps, status: PeerStatus, picker: UrlPicker, http: PeerHttp) {
+    this.#deps = deps;
     this.#status = status;
     this.#picker = picker;
     this.#http = http;
@@ -51,55 +51,55 @@ export class SnapshotSender {
 
   /** Closes `dump` at the end, and calls `done` in a later turn. */
   send(message: Message, dump: DatabaseDump, done: (arrived: boolean) => void): void {
-    const { count } = this.#status;
+    const { counters } = this.#status;
     const address = this.#picker.pick();
-    const beganMs = performance.now();
-    count.snapshotsSending++;
-    const sending = new Sending(this.#setup, this.#status, message, dump, (failed) => {
-      this.#sending.delete(sending);
+    const startedMs = performance.now();
+    counters.snapshotsSending++;
+    const transfer = new Transfer(this.#deps, this.#status, message, dump, (error) => {
+      this.#transfers.delete(transfer);
       dump.close();
-      count.snapshotsSending--;
-      if (failed === undefined) this.#arrived(sending, (performance.now() - beganMs) / 1000);
-      else this.#failed(sending, failed, address);
-      done(failed === undefined);
-      this.#setup.turn.begin();
+      counters.snapshotsSending--;
+      if (error === undefined) this.#arrived(transfer, (performance.now() - startedMs) / 1000);
+      else this.#failed(transfer, error, address);
+      done(error === undefined);
+      this.#deps.turn.begin();
     });
-    this.#sending.add(sending);
-    sending.begin(this.#http, address);
+    this.#transfers.add(transfer);
+    transfer.start(this.#http, address);
   }
 
-  stop(why = 'stopped'): void {
-    for (const sending of this.#sending) sending.end(why);
+  stop(reason = 'stopped'): void {
+    for (const transfer of this.#transfers) transfer.end(reason);
   }
 
-  #arrived(sending: Sending, seconds: number): void {
-    const { count } = this.#status;
+  #arrived(transfer: Transfer, seconds: number): void {
+    const { counters } = this.#status;
     this.#status.activate();
-    this.#setup.log.info('sent database snapshot', sending.fields());
-    count.sentBytes += sending.totalBytes;
-    count.snapshotsSent++;
-    count.snapshotSendSeconds.observe(seconds);
+    this.#deps.log.info('sent database snapshot', transfer.fields());
+    counters.sentBytes += transfer.totalBytes;
+    counters.snapshotsSent++;
+    counters.snapshotSendSeconds.observe(seconds);
   }
 
-  #failed(sending: Sending, error: string, address: PeerAddress | undefined): void {
-    const { count, id } = this.#status;
-    this.#setup.log.warn('failed to send database snapshot', { ...sending.fields(), error });
-    count.snapshotsUnsent++;
+  #failed(transfer: Transfer, error: string, address: PeerAddress | undefined): void {
+    const { counters, id } = this.#status;
+    this.#deps.log.warn('failed to send database snapshot', { ...transfer.fields(), error });
+    counters.snapshotSendErrors++;
     if (error === canceled) return;
     // The other format must go to the URL that has answered. With two URLs, it would always go to the other one.
-    if (!this.#status.snapshotAttempts.lackedRoomForFiles) this.#picker.unreachable(address);
+    if (!this.#status.snapshotAttempts.filesDidNotFit) this.#picker.unreachable(address);
     this.#status.deactivate('sendMsgSnap', 'post', error);
-    this.#setup.events.unreachable(id);
-    count.sendFailures++;
+    this.#deps.events.unreachable(id);
+    counters.sendFailures++;
   }
 }
 
-class Sending {
-  readonly #setup: PeerSetup;
+class Transfer {
+  readonly #deps: PeerDeps;
   readonly #status: PeerStatus;
   readonly #message: Message;
   readonly #dump: DatabaseDump;
-  readonly #over: (failed: string | undefined) => void;
+  readonly #onEnd: (error: string | undefined) => void;
   readonly #head = new Writer(64 * 1024);
   readonly #files: ExportedFiles | undefined;
   #fileBytes = 0;
@@ -107,7 +107,7 @@ class Sending {
   #dueMs = 0;
   #request: ClientRequest | undefined;
   /** Cancels each request for files that has no answer yet. */
-  readonly #unanswered = new Set<() => void>();
+  readonly #pendingRequests = new Set<() => void>();
   readonly #stall = new StallDetector();
   readonly #ticker = new Ticker(transferTickMs, () => this.#tick());
   #planned = false;
@@ -115,21 +115,21 @@ class Sending {
   #ended = false;
 
   constructor(
-    setup: PeerSetup,
+    deps: PeerDeps,
     status: PeerStatus,
     message: Message,
     dump: DatabaseDump,
-    over: (failed: string | undefined) => void,
+    onEnd: (error: string | undefined) => void,
   ) {
-    this.#setup = setup;
+    this.#deps = deps;
     this.#status = status;
     this.#message = message;
     this.#dump = dump;
-    this.#over = over;
+    this.#onEnd = onEnd;
     // Export the files in the same turn as the dump was opened, so that both show the same state.
     this.#files =
-      status.features.includes('format-4') && !status.snapshotAttempts.lackedRoomForFiles
-        ? setup.events.exportFiles?.()
+      status.features.includes('format-4') && !status.snapshotAttempts.filesDidNotFit
+        ? deps.events.exportFiles?.()
         : undefined;
     if (this.#files !== undefined) dump.omitRevisions();
     new MessageEncoder().write(this.#head, message);
@@ -149,7 +149,7 @@ class Sending {
     };
   }
 
-  begin(http: PeerHttp, address: PeerAddress | undefined): void {
+  start(http: PeerHttp, address: PeerAddress | undefined): void {
     this.#dump.whenLost(() => this.end('the snapshot was aborted to free disk space'));
     if (address === undefined) return this.end('the peer has no known URL');
     const plan = () => {
@@ -157,15 +157,15 @@ class Sending {
       this.#planned = this.#dump.plan(pieceBytes);
       if (!this.#planned) setImmediate(plan);
       else if (this.#files === undefined) this.#open(http, address);
-      else this.#sendFiles(this.#files, http, address).catch((cause) => this.end(faultText(cause)));
+      else this.#sendFiles(this.#files, http, address).catch((cause) => this.end(errorText(cause)));
     };
     setImmediate(plan);
   }
 
   #tick(): void {
-    const { readMs, writeMs } = this.#setup.timeouts;
+    const { readMs, writeMs } = this.#deps.timeouts;
     const { writableEnded = false, writableNeedDrain = false } = this.#request ?? {};
-    const waitsForPeer = this.#unanswered.size > 0 || writableNeedDrain || writableEnded;
+    const waitsForPeer = this.#pendingRequests.size > 0 || writableNeedDrain || writableEnded;
     const timeoutMs = this.#status.snapshotAttempts.timeoutMs(
       Math.max(readMs, writeMs),
       writableEnded ? this.totalBytes : 0,
@@ -176,28 +176,28 @@ class Sending {
 
   async #sendFiles(files: ExportedFiles, http: PeerHttp, address: PeerAddress): Promise<void> {
     const bytes = Object.values(files.lengths).reduce((sum, length) => sum + length);
-    this.#setup.log.info('sending value files', { ...this.fields(), bytes, size: printBytes(bytes) });
-    const post: FileLink['post'] = async (path, own, body) => {
+    this.#deps.log.info('sending value files', { ...this.fields(), bytes, size: printBytes(bytes) });
+    const post: FileLink['post'] = async (path, extraHeaders, body) => {
       if (this.#ended) throw new Error('stopped');
-      const ask = {
+      const request = {
         method: 'POST',
         path,
-        headers: { ...requestHeaders(this.#setup), ...own },
+        headers: { ...requestHeaders(this.#deps), ...extraHeaders },
         body,
         timeoutMs: 0,
         onSocket: setEtcdKeepalive,
       } as const;
-      const answer = await new Promise<HttpAnswer>((resolve) => {
-        const cancel = http.ask(address, ask, (answered) => {
-          this.#unanswered.delete(cancel);
+      const result = await new Promise<HttpResult>((resolve) => {
+        const cancel = http.options(address, request, (response) => {
+          this.#pendingRequests.delete(cancel);
           this.#stall.progressed();
-          resolve(answered);
+          resolve(response);
         });
-        this.#unanswered.add(cancel);
+        this.#pendingRequests.add(cancel);
       });
-      if (!answer.ok || answer.status !== 200) throw new Error(answer.ok ? text(answer.body).trim() : answer.why);
+      if (!result.ok || result.status !== 200) throw new Error(result.ok ? text(result.body).trim() : result.reason);
       this.#fileBytes += body?.length ?? 0;
-      return answer.body;
+      return result.body;
     };
     const token = await sendFiles(files, { post, pace: (bytes) => this.#pace(bytes) });
     files.close();
@@ -206,7 +206,7 @@ class Sending {
 
   /** Resolves in a later turn, when the rate limit allows these bytes. */
   #pace(bytes: number): Promise<void> {
-    const rate = this.#setup.snapshotBytesPerSecond;
+    const rate = this.#deps.snapshotBytesPerSecond;
     if (rate === undefined) return nextTurn();
     const nowMs = performance.now();
     const waitMs = Math.max(0, this.#dueMs - nowMs);
@@ -216,20 +216,23 @@ class Sending {
 
   #open(http: PeerHttp, address: PeerAddress, token?: string): void {
     const path = token === undefined ? '/raft/snapshot' : filePaths.records;
-    this.#setup.log.info('sending database snapshot', this.fields());
+    this.#deps.log.info('sending database snapshot', this.fields());
     const headers = {
       'Content-Type': 'application/octet-stream',
       Trailer: checksumTrailer,
-      ...requestHeaders(this.#setup),
+      ...requestHeaders(this.#deps),
       ...(token !== undefined && { [tokenHeader]: token }),
     };
     const request = http.open(address, { method: 'POST', path, headers, onSocket: setEtcdKeepalive }, (message) => {
-      gather(message, answerBytesMax, (answer) => {
-        if (!answer.ok) return this.end(answer.why);
-        const { status, statusText, body } = answer;
-        const clusterId = headerOf(answer.headers, 'x-etcd-cluster-id');
-        const said = { url: address.url + path, status, statusText, clusterId, body: text(body) };
-        this.end(postRefusal(this.#setup, this.#status.id, said), outcomeOf(status === 204 ? undefined : said.body));
+      readResponse(message, responseBytesMax, (result) => {
+        if (!result.ok) return this.end(result.reason);
+        const { status, statusText, body } = result;
+        const clusterId = headerOf(result.headers, 'x-etcd-cluster-id');
+        const response = { url: address.url + path, status, statusText, clusterId, body: text(body) };
+        this.end(
+          checkPostResponse(this.#deps, this.#status.id, response),
+          outcomeOf(status === 204 ? undefined : response.body),
+        );
       });
     });
     this.#request = request;
@@ -247,9 +250,9 @@ class Sending {
     const piece = this.#dump.next(pieceBytes);
     if (piece === undefined) return this.#endBody(request);
     this.#checksum = checksum(piece, 0, piece.length, this.#checksum);
-    const goOn = () => this.#pace(piece.length).then(() => this.#pump(request));
-    if (request.write(piece)) void goOn();
-    else request.once('drain', goOn);
+    const proceed = () => this.#pace(piece.length).then(() => this.#pump(request));
+    if (request.write(piece)) void proceed();
+    else request.once('drain', proceed);
   }
 
   #endBody(request: ClientRequest): void {
@@ -258,19 +261,19 @@ class Sending {
   }
 
   /** Reports the end once, and in a later turn, so that `send` has returned by then. */
-  end(failed: string | undefined, outcome = outcomeOf(failed)): void {
+  end(error: string | undefined, outcome = outcomeOf(error)): void {
     if (this.#ended) return;
     this.#ended = true;
     this.#ticker.stop();
-    for (const cancel of this.#unanswered) cancel();
+    for (const cancel of this.#pendingRequests) cancel();
     this.#request?.destroy();
     this.#files?.close();
     this.#status.snapshotAttempts.ended(outcome, this.#files !== undefined);
-    setImmediate(this.#over, failed);
+    setImmediate(this.#onEnd, error);
   }
 }
 
 export function outcomeOf(error: string | undefined): SendOutcome {
   if (error === undefined) return 'arrived';
-  return saysDiskFull(error) ? 'noRoom' : 'failed';
+  return isDiskFullText(error) ? 'noSpace' : 'failed';
 }

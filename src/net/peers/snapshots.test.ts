@@ -140,7 +140,7 @@ test('a snapshot that is cut short leaves nothing behind, and both sides log it'
   equal(arrived, false);
   equal(dump.closed, 1);
   equal(right.received.length, 0);
-  equal(right.counters.of('a1').snapshotsUnreceived, 1);
+  equal(right.counters.of('a1').snapshotRecvErrors, 1);
   ok(right.log.has('failed to save incoming database snapshot'));
   ok(left.log.has('failed to send database snapshot'));
   stop();
@@ -159,16 +159,16 @@ async function receiver(t: TestContext, terms: Record<string, number> = { a1: 1,
     });
     const socket = connect(Number(new URL(place.url).port), '127.0.0.1').setNoDelay();
     t.after(() => socket.destroy());
-    const sent = { socket, answer: '' };
+    const sent = { socket, response: '' };
     socket.on('data', (bytes) => {
-      sent.answer += bytes;
+      sent.response += bytes;
     });
-    const begun = place.intakes.length;
+    const started = place.intakes.length;
     socket.write(`POST ${path} HTTP/1.1\r\nHost: b\r\nX-Etcd-Cluster-ID: 77\r\nX-Server-Version: 3.7.0\r\n`);
     socket.write(`X-Server-From: ${sender}\r\nContent-Length: ${head.at + 100}\r\n\r\n`);
     socket.write(head.bytes.subarray(0, head.at));
     do await turns();
-    while (place.fileIntake === undefined && place.intakes.length === begun && sent.answer === '');
+    while (place.fileIntake === undefined && place.intakes.length === started && sent.response === '');
     return sent;
   };
   const pass = async (ms: number) => {
@@ -187,7 +187,7 @@ test('a database ends after the read timeout, although another one keeps arrivin
     slow.socket.write('x');
     await pass(3500);
   }
-  ok(stalled.answer.includes('failed to save KV snapshot (i/o timeout)'), stalled.answer);
+  ok(stalled.response.includes('failed to save KV snapshot (i/o timeout)'), stalled.response);
   ok(place.log.has('ended a stalled snapshot transfer'));
   deepEqual(
     place.intakes.map(({ aborted }) => aborted),
@@ -208,9 +208,9 @@ test('a transfer of files ends after the read timeout once all of its connection
     slow.socket.write('x');
     await pass(4000);
   }
-  deepEqual([starved.answer, slow.answer, idle.readableEnded], ['', '', false]);
+  deepEqual([starved.response, slow.response, idle.readableEnded], ['', '', false]);
   await pass(3000);
-  for (const { answer } of [starved, slow]) ok(answer.includes('i/o timeout'), answer);
+  for (const { response } of [starved, slow]) ok(response.includes('i/o timeout'), response);
   ok(idle.readableEnded);
 });
 
@@ -270,11 +270,13 @@ for (const [what, urls] of [
     if (urls !== undefined) follower.add(a, urls);
     const dump = new TestDump(new Uint8Array(10));
     await new Promise((resolve) => leader.sendSnapshot(b, snapMessage(a, b, dump), dump, resolve));
-    const ask = (triesAnnouncedUrls: boolean) =>
+    const probe = (triesAnnouncedUrls: boolean) =>
       new Promise((resolve) =>
-        follower.ask(a, { ...getRequest('/raft/probing', 0), triesAnnouncedUrls }, (answer) => resolve(answer?.status)),
+        follower.request(a, { ...getRequest('/raft/probing', 0), triesAnnouncedUrls }, (response) =>
+          resolve(response?.status),
+        ),
       );
-    deepEqual([await ask(false), await ask(true)], [undefined, 200]);
+    deepEqual([await probe(false), await probe(true)], [undefined, 200]);
   });
 
 for (const path of ['/raft/snapshot', '/raft/snapshot/records'])
@@ -289,7 +291,7 @@ for (const path of ['/raft/snapshot', '/raft/snapshot/records'])
     // After a refusal, etcd would count this member as down.
     former.socket.write(new Uint8Array(50));
     await pass(50);
-    ok(former.answer.startsWith('HTTP/1.1 204'), former.answer);
+    ok(former.response.startsWith('HTTP/1.1 204'), former.response);
     deepEqual([place.intakes[0]?.pieces.length, place.received.length], [1, 0]);
   });
 
@@ -302,7 +304,7 @@ test("a former leader's late requests do not end the new leader's transfer", asy
   await post('a1', '/raft/snapshot/records');
   current.socket.write(new Uint8Array(100));
   await pass(100);
-  ok(current.answer.startsWith('HTTP/1.1 204'), current.answer);
+  ok(current.response.startsWith('HTTP/1.1 204'), current.response);
   equal(place.received.length, 1);
 });
 
@@ -313,7 +315,7 @@ test("a repair's second source does not end the transfer from its first", async 
   await post('c3');
   first.socket.write(new Uint8Array(100));
   await pass(100);
-  ok(first.answer.startsWith('HTTP/1.1 204'), first.answer);
+  ok(first.response.startsWith('HTTP/1.1 204'), first.response);
   equal(place.received.length, 1);
 });
 
@@ -333,7 +335,7 @@ test('the read timeout does not count the time that a snapshot waits for the dis
     sent.socket.write(new Uint8Array(50));
     await pass(9000);
   }
-  ok(sent.answer.startsWith('HTTP/1.1 204'), sent.answer);
+  ok(sent.response.startsWith('HTTP/1.1 204'), sent.response);
 });
 
 test('a read timeout of a year neither ends a transfer nor holds on to a closed connection', async (t) => {
@@ -341,7 +343,7 @@ test('a read timeout of a year neither ends a transfer nor holds on to a closed 
   place.timeouts.readMs = 365 * 86_400_000;
   const sent = await post();
   await pass(1000);
-  equal(sent.answer, '');
+  equal(sent.response, '');
   const { mock } = t.mock.method(SnapshotInbox.prototype, 'tick');
   sent.socket.resetAndDestroy();
   await pass(1000);

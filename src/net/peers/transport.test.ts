@@ -8,7 +8,7 @@ import { afterEach, test } from 'node:test';
 import { type Bytes, utf8 } from '../../base/bytes.js';
 import { type ClusterId, idToHex } from '../../base/ids.js';
 import { Random } from '../../base/random.js';
-import { getRequest, type PeerAnswer } from '../../member/ports/peers.js';
+import { getRequest, type PeerResponse } from '../../member/ports/peers.js';
 import { writeUint64 } from '../../wire/peer/message-stream.js';
 import { Writer } from '../../wire/proto/writer.js';
 import { messageSize, writeMessage } from '../../wire/raftpb/codec.js';
@@ -122,8 +122,10 @@ test('peers are reached at IPv6 addresses and unix sockets, by streams, posts an
     await until(() => streams() >= 4, `streams with ${left.url}`);
     other.send(a, append(b, a, 3, new Uint8Array(9)));
     await until(() => left.received.length === 2, `a message to ${left.url}`);
-    const answer = await new Promise<PeerAnswer | undefined>((done) => other.ask(a, getRequest('/x', 120_000), done));
-    equal(answer?.status, 404);
+    const response = await new Promise<PeerResponse | undefined>((done) =>
+      other.request(a, getRequest('/x', 120_000), done),
+    );
+    equal(response?.status, 404);
     left.stop();
     right.stop();
   }
@@ -156,11 +158,11 @@ test('a snapshot with a wrong checksum is refused', async () => {
   await left.start();
   const sent = encoded(snapMessage(b, a, new TestDump(new Uint8Array(0))));
   const headers = { ...peerHeaders, Trailer: 'X-Quorate-Crc32c' };
-  const answer = await call(`${left.url}/raft/snapshot`, 'POST', headers, sizedBody(sent.length, sent), {
+  const response = await call(`${left.url}/raft/snapshot`, 'POST', headers, sizedBody(sent.length, sent), {
     'X-Quorate-Crc32c': '12345678',
   });
-  const why = 'failed to save KV snapshot (the snapshot does not match the checksum sent with it)\n';
-  deepEqual([answer.status, answer.body], [500, why]);
+  const reason = 'failed to save KV snapshot (the snapshot does not match the checksum sent with it)\n';
+  deepEqual([response.status, response.body], [500, reason]);
   equal(left.intakes[0]?.aborted, true);
   equal(left.received.length, 0);
   left.stop();
@@ -175,7 +177,7 @@ test('the dump of a snapshot to an unknown member is closed', async () => {
   left.stop();
 });
 
-interface Answer {
+interface CallResult {
   readonly status: number;
   readonly headers: Readonly<Record<string, unknown>>;
   readonly body: string;
@@ -187,18 +189,18 @@ function call(
   headers: Record<string, string>,
   body?: Bytes,
   trailers: Record<string, string> = {},
-): Promise<Answer> {
+): Promise<CallResult> {
   return new Promise((resolve, reject) => {
     const request = httpRequest(url, { method, headers, agent: false }, (response) => {
       const pieces: Buffer[] = [];
       response.on('data', (piece: Buffer) => pieces.push(piece));
       response.on('error', reject);
-      const answer = () => ({
+      const toResult = () => ({
         status: response.statusCode ?? 0,
         headers: response.headers,
         body: Buffer.concat(pieces).toString(),
       });
-      response.on('end', () => resolve(answer()));
+      response.on('end', () => resolve(toResult()));
     });
     request.on('error', reject);
     if (body !== undefined) request.write(body);
@@ -299,10 +301,10 @@ test('strangers and invalid requests are refused in etcd’s words', async () =>
     ['GET', '/raft/else', {}, 404, '404 page not found\n'],
   ];
   for (const [method, path, headers, status, body, sent] of cases) {
-    const answer = await call(`${left.url}${path}`, method, { ...peerHeaders, ...headers }, sent);
-    deepEqual([status, body], [answer.status, answer.body], `${method} ${path} ${JSON.stringify(headers)}`);
-    if (path !== '/raft/else' && status !== 405) equal(answer.headers['x-etcd-cluster-id'], idToHex(cluster));
-    if (status === 405) equal(answer.headers.allow, method === 'GET' ? 'POST' : 'GET');
+    const response = await call(`${left.url}${path}`, method, { ...peerHeaders, ...headers }, sent);
+    deepEqual([status, body], [response.status, response.body], `${method} ${path} ${JSON.stringify(headers)}`);
+    if (path !== '/raft/else' && status !== 405) equal(response.headers['x-etcd-cluster-id'], idToHex(cluster));
+    if (status === 405) equal(response.headers.allow, method === 'GET' ? 'POST' : 'GET');
   }
   equal(left.received.length, 2);
   const probe = await call(`${left.url}/raft/probing`, 'GET', {});
@@ -354,7 +356,7 @@ test('connections come from the chosen address', { skip: process.platform !== 'l
   const peer = await badPeer((socket) => from.add(socket.remoteAddress));
   one.add(b, [peer.url]);
   await until(() => from.size > 0, 'a stream');
-  await new Promise((answered) => one.ask(b, getRequest('/members', 100), answered));
+  await new Promise((resolve) => one.request(b, getRequest('/members', 100), resolve));
   deepEqual([...from], ['127.0.0.2']);
 });
 
@@ -362,18 +364,18 @@ test('requests to a member try its URLs one after the other, and fail if none an
   const [left, right] = [new Place(a), new Place(b)];
   const [one] = [await left.start(), await right.start()];
   const silent = await badPeer(() => {});
-  const ask = (urls: readonly string[], to = b, timeoutMs = 100) => {
+  const send = (urls: readonly string[], to = b, timeoutMs = 100) => {
     one.update(b, urls);
-    return new Promise((answered) => one.ask(to, getRequest('/members', timeoutMs), answered));
+    return new Promise((resolve) => one.request(to, getRequest('/members', timeoutMs), resolve));
   };
   one.add(b, [right.url]);
-  equal(await ask([right.url], stranger), undefined);
+  equal(await send([right.url], stranger), undefined);
   // On a busy machine, the last one may need longer.
   let found: unknown;
   for (let timeoutMs = 100; found === undefined && timeoutMs < 100_000; timeoutMs *= 2)
-    found = await ask(['http://127.0.0.1:1', silent.url, right.url], b, timeoutMs);
+    found = await send(['http://127.0.0.1:1', silent.url, right.url], b, timeoutMs);
   deepEqual(found, { status: 404, body: utf8('404 page not found\n') });
-  equal(await ask(['http://127.0.0.1:1', silent.url]), undefined);
+  equal(await send(['http://127.0.0.1:1', silent.url]), undefined);
   left.stop();
   right.stop();
   silent.close();

@@ -7,12 +7,12 @@
 import { idToHex, type MemberId } from '../../base/ids.js';
 import type { Receiver } from '../../http/exchange.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
-import type { PeerAnswer, PeerFeature, PeerRequest, Peers } from '../../member/ports/peers.js';
+import type { PeerFeature, PeerRequest, PeerResponse, Peers } from '../../member/ports/peers.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import type { Http1Exchange } from '../http1/exchange.js';
 import { Peer } from './peer.js';
 import { PeerHttp } from './peer-http.js';
-import { type PeerSetup, priorityIn, streamTimeoutMsMin } from './peer-setup.js';
+import { type PeerDeps, parsePriority, streamTimeoutMsMin } from './peer-setup.js';
 import { PeerStatus } from './peer-status.js';
 import { type PeerAddress, UrlPicker } from './peer-url.js';
 import { Pipeline } from './pipeline.js';
@@ -22,7 +22,7 @@ import { RaftEndpoints } from './raft-endpoints.js';
 const remotesMax = 32;
 
 export class PeerTransport implements Peers {
-  readonly #setup: PeerSetup;
+  readonly #deps: PeerDeps;
   readonly #http: PeerHttp;
   readonly #peers = new Map<MemberId, Peer>();
   /** Senders that are not in our membership yet. A member that is catching up must be able to answer them. */
@@ -31,55 +31,55 @@ export class PeerTransport implements Peers {
   readonly #endpoints: RaftEndpoints;
   #stopped = false;
 
-  constructor(setup: PeerSetup) {
-    this.#setup = setup;
+  constructor(deps: PeerDeps) {
+    this.#deps = deps;
     // Raft sends a follower no entries while the dial for its snapshot hangs. The extra time is for the TLS handshake.
-    this.#http = new PeerHttp(setup.dialing, setup.dialTimeoutMs + streamTimeoutMsMin);
-    this.#endpoints = new RaftEndpoints(setup, this);
+    this.#http = new PeerHttp(deps.dialing, deps.dialTimeoutMs + streamTimeoutMsMin);
+    this.#endpoints = new RaftEndpoints(deps, this);
   }
 
   add(id: MemberId, peerUrls: readonly string[]): void {
-    if (this.#stopped || id === this.#setup.memberId || this.#peers.has(id)) return;
-    this.#peers.set(id, new Peer(this.#setup, this.#http, id, peerUrls, this.#setup.counters.of(idToHex(id))));
+    if (this.#stopped || id === this.#deps.memberId || this.#peers.has(id)) return;
+    this.#peers.set(id, new Peer(this.#deps, this.#http, id, peerUrls, this.#deps.counters.of(idToHex(id))));
     this.#remotes.get(id)?.stop();
     this.#remotes.delete(id);
-    this.#setup.log.info('added remote peer', this.#named('remote', id, peerUrls));
+    this.#deps.log.info('added remote peer', this.#logFields('remote', id, peerUrls));
   }
 
   update(id: MemberId, peerUrls: readonly string[]): void {
     const peer = this.#peers.get(id);
     if (peer === undefined) return;
     peer.update(peerUrls);
-    this.#setup.log.info('updated remote peer', this.#named('updated-remote', id, peerUrls));
+    this.#deps.log.info('updated remote peer', this.#logFields('updated-remote', id, peerUrls));
   }
 
   remove(id: MemberId): void {
     const peer = this.#peers.get(id);
-    const named = { 'local-member-id': idToHex(this.#setup.memberId), 'removed-remote-peer-id': idToHex(id) };
-    if (peer === undefined) return this.#setup.log.warn('skipped removing already removed peer', named);
+    const fields = { 'local-member-id': idToHex(this.#deps.memberId), 'removed-remote-peer-id': idToHex(id) };
+    if (peer === undefined) return this.#deps.log.warn('skipped removing already removed peer', fields);
     peer.stop();
     this.#peers.delete(id);
     this.#announcedUrls.delete(id);
-    this.#setup.log.info('removed remote peer', named);
+    this.#deps.log.info('removed remote peer', fields);
   }
 
   /** Notes the URLs of a sender that claims to be a member, and adds it if it is not in our membership yet. */
   addRemote(id: MemberId, peerUrls: readonly string[]): void {
-    if (this.#stopped || id === this.#setup.memberId) return;
+    if (this.#stopped || id === this.#deps.memberId) return;
     const isKnown = this.#peers.has(id) || this.#remotes.has(id);
     if (!isKnown && this.#remotes.size >= remotesMax) return;
     if (!peerUrls.every((url) => /^(https?|unixs?):\/\/[^/]+$/.test(url))) return;
     this.#announcedUrls.set(id, peerUrls);
     if (isKnown) return;
-    this.#remotes.set(id, new Remote(this.#setup, this.#http, id, peerUrls));
-    this.#setup.log.info('added new remote peer', this.#named('remote', id, peerUrls));
+    this.#remotes.set(id, new Remote(this.#deps, this.#http, id, peerUrls));
+    this.#deps.log.info('added new remote peer', this.#logFields('remote', id, peerUrls));
   }
 
-  #named(what: string, id: MemberId, urls: readonly string[]) {
+  #logFields(prefix: string, id: MemberId, urls: readonly string[]) {
     return {
-      'local-member-id': idToHex(this.#setup.memberId),
-      [`${what}-peer-id`]: idToHex(id),
-      [`${what}-peer-urls`]: urls,
+      'local-member-id': idToHex(this.#deps.memberId),
+      [`${prefix}-peer-id`]: idToHex(id),
+      [`${prefix}-peer-urls`]: urls,
     };
   }
 
@@ -96,7 +96,7 @@ export class PeerTransport implements Peers {
   }
 
   priorityOf(id: MemberId): number {
-    return priorityIn(this.#peers.get(id)?.status.features ?? []);
+    return parsePriority(this.#peers.get(id)?.status.features ?? []);
   }
 
   send(to: MemberId, message: Message): void {
@@ -116,30 +116,30 @@ export class PeerTransport implements Peers {
     this.#peers.get(to)?.cancelSnapshot();
   }
 
-  ask(id: MemberId, request: PeerRequest, answered: (answer: PeerAnswer | undefined) => void): void {
+  request(id: MemberId, request: PeerRequest, onResponse: (response: PeerResponse | undefined) => void): void {
     const known = this.#peers.get(id)?.picker.addresses ?? [];
     const announced =
       request.triesAnnouncedUrls === true ? new UrlPicker(this.#announcedUrls.get(id) ?? []).addresses : [];
     const addresses = [...known, ...announced.filter(({ url }) => !known.some((each) => each.url === url))];
     const peer = this.#peers.get(id);
     // Callers choose their timeouts for a nearby peer. A request on a new TLS connection takes up to four round trips.
-    const timeoutMs = request.timeoutMs && request.timeoutMs + 4 * Math.floor(peer?.distanceMs ?? 0);
-    if (addresses.length > 0) this.#askAt(addresses, { ...request, timeoutMs }, answered);
-    else setImmediate(answered, undefined);
+    const timeoutMs = request.timeoutMs && request.timeoutMs + 4 * Math.floor(peer?.minRoundTripMs ?? 0);
+    if (addresses.length > 0) this.#requestAt(addresses, { ...request, timeoutMs }, onResponse);
+    else setImmediate(onResponse, undefined);
   }
 
   /** Tries the URLs one after the other until one answers. */
-  #askAt(
+  #requestAt(
     [address, ...others]: readonly PeerAddress[],
     request: PeerRequest,
-    answered: (answer: PeerAnswer | undefined) => void,
+    onResponse: (response: PeerResponse | undefined) => void,
   ): void {
-    if (address === undefined) return answered(undefined);
-    this.#http.ask(address, request, (answer) => {
+    if (address === undefined) return onResponse(undefined);
+    this.#http.options(address, request, (response) => {
       if (this.#stopped) return;
-      if (!answer.ok) return this.#askAt(others, request, answered);
-      answered({ status: answer.status, body: answer.body });
-      this.#setup.turn.begin();
+      if (!response.ok) return this.#requestAt(others, request, onResponse);
+      onResponse({ status: response.status, body: response.body });
+      this.#deps.turn.begin();
     });
   }
 
@@ -164,17 +164,17 @@ class Remote {
   readonly #status: PeerStatus;
   readonly #pipeline: Pipeline;
 
-  constructor(setup: PeerSetup, http: PeerHttp, id: MemberId, urls: readonly string[]) {
-    this.#status = new PeerStatus(id, setup.log, setup.counters.of(idToHex(id)));
-    this.#pipeline = new Pipeline(setup, this.#status, new UrlPicker(urls), http);
+  constructor(deps: PeerDeps, http: PeerHttp, id: MemberId, urls: readonly string[]) {
+    this.#status = new PeerStatus(id, deps.log, deps.counters.of(idToHex(id)));
+    this.#pipeline = new Pipeline(deps, this.#status, new UrlPicker(urls), http);
   }
 
   send(message: Message): void {
-    if (!this.#pipeline.send(message)) this.#status.count.sendFailures++;
+    if (!this.#pipeline.send(message)) this.#status.counters.sendFailures++;
   }
 
   stop(): void {
-    this.#status.forget();
+    this.#status.reset();
     this.#pipeline.stop();
   }
 }

@@ -23,7 +23,11 @@ function policyWith(measured: number | undefined, trimmed = measured, limit = 32
   return { policy, calls };
 }
 
-const keeping = (kept: number, room = 500) => ({ keptBytes: kept * MiB, heldBytes: kept * MiB, roomBytes: room * MiB });
+const keeping = (kept: number, budget = 500) => ({
+  retainedBytes: kept * MiB,
+  totalBytes: kept * MiB,
+  budgetBytes: budget * MiB,
+});
 const all = ['measure', 'trim', 'measure'];
 
 for (const [what, { kept, measured, trimmed, closing = 0 }, excess, wanted] of [

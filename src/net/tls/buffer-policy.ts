@@ -25,13 +25,13 @@ export interface ProcessMemory {
   trim(): void;
 }
 
-export interface BufferUse {
+export interface BufferUsage {
   /** The large buffers of the connections that stay. */
-  readonly keptBytes: number;
+  readonly retainedBytes: number;
   /** What those buffers may always take. */
-  readonly roomBytes: number;
+  readonly budgetBytes: number;
   /** All that open connections hold, including those that are closing. */
-  readonly heldBytes: number;
+  readonly totalBytes: number;
 }
 
 export class BufferPolicy {
@@ -47,33 +47,33 @@ export class BufferPolicy {
   }
 
   /** Notes that connections hold `addedBytes` more. Returns whether `excessBytes` cannot wait for its regular call. */
-  grow(use: BufferUse, addedBytes: number): boolean {
-    this.#peakBytes = Math.max(this.#peakBytes, use.heldBytes);
+  grow(usage: BufferUsage, addedBytes: number): boolean {
+    this.#peakBytes = Math.max(this.#peakBytes, usage.totalBytes);
     this.#allowanceBytes -= addedBytes;
-    return use.keptBytes > use.roomBytes && this.#allowanceBytes <= 0;
+    return usage.retainedBytes > usage.budgetBytes && this.#allowanceBytes <= 0;
   }
 
   /** Whether `excessBytes` must be called regularly. */
-  needsChecks({ keptBytes, roomBytes, heldBytes }: BufferUse): boolean {
+  needsChecks({ retainedBytes, budgetBytes, totalBytes }: BufferUsage): boolean {
     if (this.#memory === undefined) return false;
-    return keptBytes > roomBytes || this.#peakBytes - heldBytes >= stepShare * this.#memory.limitBytes();
+    return retainedBytes > budgetBytes || this.#peakBytes - totalBytes >= stepShare * this.#memory.limitBytes();
   }
 
   /** Measures and trims as needed, and returns the bytes of buffers to close. `closingBytes` are about to be freed. */
-  excessBytes(use: BufferUse, closingBytes: number): number {
-    const estimatedBytes = Math.max(0, use.keptBytes - use.roomBytes);
+  excessBytes(usage: BufferUsage, closingBytes: number): number {
+    const estimatedBytes = Math.max(0, usage.retainedBytes - usage.budgetBytes);
     const memory = this.#memory;
-    if (memory === undefined || !this.needsChecks(use)) return estimatedBytes;
+    if (memory === undefined || !this.needsChecks(usage)) return estimatedBytes;
     const bytesMax = memory.limitBytes() - Math.max(freeShare * memory.limitBytes(), freeBytesMin);
     let measuredBytes = memory.anonymousBytes();
     // If the buffers fit, this call is for connections that have closed. The data budget counts on their memory.
     if (measuredBytes !== undefined && (measuredBytes > bytesMax || estimatedBytes === 0)) {
       memory.trim();
-      this.#peakBytes = use.heldBytes;
+      this.#peakBytes = usage.totalBytes;
       measuredBytes = memory.anonymousBytes();
     }
     if (measuredBytes === undefined) {
-      this.#peakBytes = use.heldBytes;
+      this.#peakBytes = usage.totalBytes;
       this.#allowanceBytes = 0;
       return estimatedBytes;
     }

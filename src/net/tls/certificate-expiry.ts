@@ -22,7 +22,7 @@ export interface Expiry {
  * Tracks expiry times as the files change. As with connections, the old certificate counts until the new one matches
  * its key. Throws if the files are invalid initially.
  */
-export function followExpiry({ cert, key, ca }: Pick<TlsSettings, 'cert' | 'key' | 'ca'>): FileBacked<Expiry> {
+export function trackExpiry({ cert, key, ca }: Pick<TlsSettings, 'cert' | 'key' | 'ca'>): FileBacked<Expiry> {
   const named = (content: Uint8Array) => ({ name: 'the given file', content });
   const read = ([certificate, privateKey, bundle]: readonly (Uint8Array | undefined)[]): Expiry => {
     const pem = certificate && privateKey ? readKeyPair(named(certificate), named(privateKey)).cert : '';
@@ -44,7 +44,7 @@ const expiresAt = ({ notAfterMs }: Certificate): number => notAfterMs / 1000;
  */
 function caExpiry(cas: readonly Certificate[], chain: readonly Certificate[]): number {
   const issuers = cas.filter(({ subject, key }) =>
-    chain.some(({ issuer, signature }) => issuer.id === subject.id && key.signatureFault(signature) === undefined),
+    chain.some(({ issuer, signature }) => issuer.id === subject.id && key.checkSignature(signature) === undefined),
   );
   return Math.max(...(issuers.length > 0 ? issuers : cas).map(expiresAt));
 }

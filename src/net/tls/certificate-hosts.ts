@@ -4,7 +4,7 @@
  */
 import type { X509Certificate } from 'node:crypto';
 import { setMaxListeners } from 'node:events';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { quote } from '../../base/go-text.js';
 import { canonicalHost } from '../../base/ip.js';
 import { type NameResolver, resolver } from '../dns/resolver.js';
@@ -34,7 +34,7 @@ export function hostsOf({ subjectAltName = '' }: Pick<X509Certificate, 'subjectA
  * must be one of the certificate's addresses, or belong to one of its names. A certificate without hosts is valid from
  * everywhere.
  */
-export async function originFault(
+export async function checkRemoteAddress(
   certificate: Pick<X509Certificate, 'subjectAltName'>,
   remoteAddress: string,
   dns: Pick<NameResolver, 'addressesOf' | 'namesOf'> = resolver(),
@@ -47,23 +47,23 @@ export async function originFault(
       ? undefined
       : `x509: certificate is valid for ${addresses.join(', ')}, not ${address}`;
   // Run the lookups in parallel and take the first match, so that a slow one does not delay the others.
-  const decided = new AbortController();
-  setMaxListeners(0, decided.signal);
+  const abort = new AbortController();
+  setMaxListeners(0, abort.signal);
   const lookups = [
-    dns.namesOf(address, decided.signal).then((all) => all.some((name) => names.some((valid) => covers(valid, name)))),
+    dns.namesOf(address, abort.signal).then((all) => all.some((name) => names.some((valid) => covers(valid, name)))),
     ...names
       .filter((name) => !name.startsWith('*.'))
-      .map((name) => dns.addressesOf(name, decided.signal).then((all) => all.includes(address))),
+      .map((name) => dns.addressesOf(name, abort.signal).then((all) => all.includes(address))),
   ];
   try {
     await Promise.any(lookups.map(async (matches) => (await matches) || Promise.reject(undefined)));
     return undefined;
   } catch (cause) {
     const last = cause instanceof AggregateError ? cause.errors.findLast((error) => error !== undefined) : cause;
-    const why = last === undefined ? '' : ` (${faultText(last)})`;
-    return `tls: ${quote(address)} does not match any of DNSNames [${names.map(quote).join(' ')}]${why}`;
+    const detail = last === undefined ? '' : ` (${errorText(last)})`;
+    return `tls: ${quote(address)} does not match any of DNSNames [${names.map(quote).join(' ')}]${detail}`;
   } finally {
-    decided.abort();
+    abort.abort();
   }
 }
 

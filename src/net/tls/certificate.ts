@@ -137,16 +137,16 @@ const extensionId = {
   purposes: '2.5.29.37',
 } as const;
 const purposes = { server: '1.3.6.1.5.5.7.3.1', client: '1.3.6.1.5.5.7.3.2' } as const;
-const yes = der(tag.boolean, Uint8Array.of(0xff));
+const derTrue = der(tag.boolean, Uint8Array.of(0xff));
 /** Bits are in the order of RFC 5280, section 4.2.1.3. */
 const usage = { signature: bitString(Uint8Array.of(0x80), 7), signatureAndIssuing: bitString(Uint8Array.of(0x86), 1) };
 
 function extensionsOf(options: CertificateOptions, keyId: Bytes, issuerKeyId: Bytes): readonly Bytes[] {
   const { hosts = [], isCa = false, commonName, organization } = options;
   const extension = (id: string, value: Bytes, isCritical = false) =>
-    sequence(objectId(id), ...(isCritical ? [yes] : []), der(tag.octetString, value));
+    sequence(objectId(id), ...(isCritical ? [derTrue] : []), der(tag.octetString, value));
   const extensions = [
-    extension(extensionId.basicConstraints, isCa ? sequence(yes) : sequence(), true),
+    extension(extensionId.basicConstraints, isCa ? sequence(derTrue) : sequence(), true),
     extension(extensionId.keyUsage, isCa ? usage.signatureAndIssuing : usage.signature, true),
     extension(extensionId.subjectKey, der(tag.octetString, keyId)),
     extension(extensionId.issuerKey, sequence(der(tag.keyId, issuerKeyId))),

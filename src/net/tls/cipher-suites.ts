@@ -7,12 +7,12 @@ import { quote } from '../../base/go-text.js';
 import type { TlsSettings } from './tls-settings.js';
 
 /** OpenSSL has no RC4 and no 3DES any more. Go still knows their names, so they are accepted, but never offered. */
-const withdrawn = '';
+const unsupported = '';
 
-const ofTls13 = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256'] as const;
+const tls13Suites = ['TLS_AES_128_GCM_SHA256', 'TLS_AES_256_GCM_SHA384', 'TLS_CHACHA20_POLY1305_SHA256'] as const;
 
 /** Go's default cipher suites. */
-const standard = {
+const defaultSuites = {
   TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256: 'ECDHE-ECDSA-AES128-GCM-SHA256',
   TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256: 'ECDHE-RSA-AES128-GCM-SHA256',
   TLS_ECDHE_ECDSA_WITH_AES_256_GCM_SHA384: 'ECDHE-ECDSA-AES256-GCM-SHA384',
@@ -26,8 +26,8 @@ const standard = {
 };
 
 const openSslNames: Readonly<Record<string, string>> = {
-  ...Object.fromEntries(ofTls13.map((name) => [name, name])),
-  ...standard,
+  ...Object.fromEntries(tls13Suites.map((name) => [name, name])),
+  ...defaultSuites,
   TLS_ECDHE_ECDSA_WITH_CHACHA20_POLY1305: 'ECDHE-ECDSA-CHACHA20-POLY1305',
   TLS_ECDHE_RSA_WITH_CHACHA20_POLY1305: 'ECDHE-RSA-CHACHA20-POLY1305',
   TLS_ECDHE_ECDSA_WITH_AES_128_CBC_SHA256: 'ECDHE-ECDSA-AES128-SHA256',
@@ -37,33 +37,33 @@ const openSslNames: Readonly<Record<string, string>> = {
   TLS_RSA_WITH_AES_128_CBC_SHA256: 'AES128-SHA256',
   TLS_RSA_WITH_AES_128_GCM_SHA256: 'AES128-GCM-SHA256',
   TLS_RSA_WITH_AES_256_GCM_SHA384: 'AES256-GCM-SHA384',
-  TLS_RSA_WITH_3DES_EDE_CBC_SHA: withdrawn,
-  TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA: withdrawn,
-  TLS_RSA_WITH_RC4_128_SHA: withdrawn,
-  TLS_ECDHE_ECDSA_WITH_RC4_128_SHA: withdrawn,
-  TLS_ECDHE_RSA_WITH_RC4_128_SHA: withdrawn,
+  TLS_RSA_WITH_3DES_EDE_CBC_SHA: unsupported,
+  TLS_ECDHE_RSA_WITH_3DES_EDE_CBC_SHA: unsupported,
+  TLS_RSA_WITH_RC4_128_SHA: unsupported,
+  TLS_ECDHE_ECDSA_WITH_RC4_128_SHA: unsupported,
+  TLS_ECDHE_RSA_WITH_RC4_128_SHA: unsupported,
 };
 
 /** Returns etcd's error if a name is unknown. */
-export function cipherFault(names: readonly string[]): string | undefined {
+export function checkCipherSuites(names: readonly string[]): string | undefined {
   const unknown = names.find((name) => !Object.hasOwn(openSslNames, name));
   return unknown === undefined ? undefined : `unexpected TLS cipher suite ${quote(unknown)}`;
 }
 
 /** Returns the `ciphers` option of `node:tls`. Throws if a name is unknown. */
 export function openSslCiphers(names: readonly string[]): string {
-  const fault = cipherFault(names);
-  if (fault !== undefined) throw new Error(fault);
-  const chosen = names.length === 0 ? Object.values(standard) : names.map((name) => openSslNames[name]);
-  return [...new Set([...ofTls13, ...chosen])].filter((name) => name !== withdrawn).join(':');
+  const error = checkCipherSuites(names);
+  if (error !== undefined) throw new Error(error);
+  const chosen = names.length === 0 ? Object.values(defaultSuites) : names.map((name) => openSslNames[name]);
+  return [...new Set([...tls13Suites, ...chosen])].filter((name) => name !== unsupported).join(':');
 }
 
-const ofHttp2 = ['TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256', 'TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256'] as const;
+const http2Suites = ['TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256', 'TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256'] as const;
 
 /** HTTP/2 forbids most suites of TLS 1.2 and requires one. Without it, some clients could not connect. */
 export function checkHttp2Ciphers({ cipherSuites = [], minVersion }: TlsSettings): void {
-  const isFit = cipherSuites.length === 0 || ofHttp2.some((name) => cipherSuites.includes(name));
-  if (isFit || minVersion === 'TLSv1.3') return;
-  const needed = `need at least one of ${ofHttp2.join(' or ')}`;
+  const isValid = cipherSuites.length === 0 || http2Suites.some((name) => cipherSuites.includes(name));
+  if (isValid || minVersion === 'TLSv1.3') return;
+  const needed = `need at least one of ${http2Suites.join(' or ')}`;
   throw new Error(`http2: TLSConfig.CipherSuites is missing an HTTP/2-required AES_128_GCM_SHA256 cipher (${needed})`);
 }

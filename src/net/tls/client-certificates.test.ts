@@ -12,13 +12,13 @@ import {
   certified,
   get,
   issued,
+  logged,
   rejected,
   rejection,
   served,
   server,
   stranger,
   testCa,
-  told,
   trusting,
   validity,
 } from '../fixtures/tls-files.js';
@@ -102,7 +102,7 @@ test('revoked certificates are refused as soon as the list names them', async ()
   // The last good list stays in use.
   writeFileSync(crl, testCa.revoke([], since).subarray(0, 50));
   await rejects(get(url, asBob));
-  equal(told.shift()?.[0], 'failed to read revoked certificates');
+  equal(logged.shift()?.[0], 'failed to read revoked certificates');
   match(await rejection(), /revoked$/);
   writeFileSync(crl, testCa.revoke([], since));
   match(await get(url, asBob), /bob$/);
@@ -162,40 +162,40 @@ test('replaced files apply to the next connection, and a pair that does not fit 
   };
   equal(await subject(), 'server');
   const next = issued('next', { hosts: ['127.0.0.1'] });
-  for (const [half, why] of [
+  for (const [half, reason] of [
     [next.cert, 'tls: private key does not match public key'],
     [next.cert.slice(0, 100), 'tls: failed to find any PEM data in certificate input'],
     ['', 'tls: failed to find any PEM data in certificate input'],
   ] as const) {
     writeFileSync(cert, half);
     for (const _ of [1, 2]) equal(await subject(), 'server');
-    const [line, fields] = told.shift() ?? [];
-    deepEqual([line, fields?.error], ['failed to create peer certificate', why]);
+    const [line, fields] = logged.shift() ?? [];
+    deepEqual([line, fields?.error], ['failed to create peer certificate', reason]);
   }
   unlinkSync(cert);
   equal(await subject(), 'server');
-  equal(told.shift()?.[0], 'failed to find peer cert files');
+  equal(logged.shift()?.[0], 'failed to find peer cert files');
   writeFileSync(cert, next.cert);
   writeFileSync(key, next.key);
   equal(await subject(), 'next');
   writeFileSync(ca, stranger.cert);
   await rejects(subject());
   match(await rejection(), /unknown authority$/);
-  deepEqual(told, []);
+  deepEqual(logged, []);
 });
 
 test('no request is lost while certificates are replaced', async () => {
   const [cert, key] = [file('busy.crt', server.cert), file('busy.key', server.key)];
   const url = await served({ cert, key, ca: testCa.cert });
-  let answered = 0;
+  let responded = 0;
   const clients = Array.from({ length: 4 }, async () => {
     for (let i = 0; i < 40; i++) {
       await get(url, asAlice);
-      answered++;
+      responded++;
     }
   });
-  const allAnswered = Promise.all(clients);
-  for (let pair = 0; answered < 160; pair++) {
+  const allResponded = Promise.all(clients);
+  for (let pair = 0; responded < 160; pair++) {
     const next = issued(`pair ${pair}`, { hosts: ['127.0.0.1'] });
     // Connections begin between these writes, and see halves and pairs that do not fit.
     for (const [path, text] of [
@@ -205,12 +205,12 @@ test('no request is lost while certificates are replaced', async () => {
       [key, next.key],
     ] as const) {
       writeFileSync(path, text);
-      await Promise.race([allAnswered, new Promise(setImmediate)]);
+      await Promise.race([allResponded, new Promise(setImmediate)]);
     }
   }
-  await allAnswered;
-  ok(told.length > 0, 'some of the halves were seen');
-  for (const [line] of told.splice(0)) equal(line, 'failed to create peer certificate');
+  await allResponded;
+  ok(logged.length > 0, 'some of the halves were seen');
+  for (const [line] of logged.splice(0)) equal(line, 'failed to create peer certificate');
 });
 
 test('sessions are not resumed', async () => {
@@ -287,12 +287,12 @@ test('members found in DNS must have a certificate for the domain, unless the cl
     else process.env.SSL_CERT_FILE = before;
   });
   const url = await served({});
-  const asked = (domain: string, tls: TlsSettings) => {
+  const dialDomain = (domain: string, tls: TlsSettings) => {
     const dialing = new SecureDialing(tls, silentLogger);
     dialing.requireDomain(domain);
     return get(url, dialing.to('127.0.0.1'));
   };
-  match(await asked('localhost', {}), /^1\.1 /);
-  await rejects(asked('example.test', {}), /certificate is valid for .*, not example\.test$/);
-  match(await asked('example.test', { ca: testCa.cert }), /^1\.1 /);
+  match(await dialDomain('localhost', {}), /^1\.1 /);
+  await rejects(dialDomain('example.test', {}), /certificate is valid for .*, not example\.test$/);
+  match(await dialDomain('example.test', { ca: testCa.cert }), /^1\.1 /);
 });

@@ -9,12 +9,12 @@ import { Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { createServer, type Server, TLSSocket } from 'node:tls';
 import type { FileBacked } from '../file-backed.js';
-import { factsOf, identify } from '../socket-facts.js';
-import { originFault } from './certificate-hosts.js';
-import { allowanceOf, type CertificateRules, checkChain, Revocations, type Verdict } from './certificate-rules.js';
+import { connectionInfoOf, setCommonName } from '../socket-facts.js';
+import { checkRemoteAddress } from './certificate-hosts.js';
+import { allowListOf, type CertificateRules, checkChain, Revocations, type VerifyResult } from './certificate-rules.js';
 import { presentedChains } from './presented-chain.js';
-import { followedContext, type TlsContext } from './secure-context.js';
-import { forgetSecret, noteSecret, sendAlert, socketBeneath } from './tls-alert.js';
+import { reloadingContext, type TlsContext } from './secure-context.js';
+import { forgetSecret, noteSecret, rawSocketOf, sendAlert } from './tls-alert.js';
 import { type TlsError, tlsErrorText } from './tls-errors.js';
 import { requiresCertificates, type TlsSettings } from './tls-settings.js';
 import type { UnreadableFiles } from './tls-warnings.js';
@@ -56,9 +56,9 @@ export class Handshakes {
   readonly #revocations: Revocations;
   readonly #checksAddresses: boolean;
   /** Whether the common name in a client's certificate counts as its user's name. */
-  readonly #namesUsers: boolean;
+  readonly #usesCommonName: boolean;
   /** All connections whose handshake has not ended, including those in `#waiting`. */
-  readonly #underWay = new Set<Socket>();
+  readonly #inProgress = new Set<Socket>();
   readonly #waiting: Socket[] = [];
   #isStarting = false;
 
@@ -68,15 +68,16 @@ export class Handshakes {
     const { cert, key, clientCert, clientKey, crl, ca } = tls;
     const requestCert = requiresCertificates(tls);
     this.#requiresCertificates = requestCert;
-    this.#context = followedContext(tls, { cert, key, ca, verifies: requestCert }, (cause) =>
+    this.#context = reloadingContext(tls, { cert, key, ca, verifies: requestCert }, (cause) =>
       events.unreadable({ use: 'peer', cert, key, cause }),
     );
     // The outgoing client certificate is not used here, but loading it reveals errors at startup.
-    if (clientCert !== undefined) followedContext(tls, { cert: clientCert, key: clientKey, verifies: false }, () => {});
-    this.#isAllowed = allowanceOf(tls);
+    if (clientCert !== undefined)
+      reloadingContext(tls, { cert: clientCert, key: clientKey, verifies: false }, () => {});
+    this.#isAllowed = allowListOf(tls);
     this.#revocations = new Revocations(tls, (cause) => events.unreadable({ use: 'revocation', crl, cause }));
     this.#checksAddresses = checksAddresses && tls.skipAddressCheck !== true;
-    this.#namesUsers = tls.requestCert === true;
+    this.#usesCommonName = tls.requestCert === true;
     // This server never listens. `begin` passes it the connections.
     this.#server = createServer({
       requestCert,
@@ -92,27 +93,27 @@ export class Handshakes {
   }
 
   get size(): number {
-    return this.#underWay.size;
+    return this.#inProgress.size;
   }
 
   begin(socket: Socket): void {
-    factsOf(socket); // Read the facts now, because a failure may be reported after the socket has closed.
-    this.#underWay.add(socket);
+    connectionInfoOf(socket); // Read the facts now, because a failure may be reported after the socket has closed.
+    this.#inProgress.add(socket);
     socket.on('error', () => socket.destroy());
     this.#waiting.push(socket);
     if (!this.#isStarting) this.#startSome(performance.now());
   }
 
   /** Starts the waiting handshakes, in this turn and in the following ones. */
-  #startSome(beganMs: number): void {
+  #startSome(startedMs: number): void {
     const socket = this.#waiting.shift();
     this.#isStarting = socket !== undefined;
     if (socket === undefined) return;
-    if (socket.destroyed) this.#underWay.delete(socket);
+    if (socket.destroyed) this.#inProgress.delete(socket);
     else this.#start(socket);
     // Node processes the first message in the next tick, before this callback.
     process.nextTick(() => {
-      if (performance.now() - beganMs < startMsMax) this.#startSome(beganMs);
+      if (performance.now() - startedMs < startMsMax) this.#startSome(startedMs);
       else setImmediate(() => this.#startSome(performance.now()));
     });
   }
@@ -128,52 +129,52 @@ export class Handshakes {
    * the socket until it is passed to `secured`.
    */
   async #secured(socket: TLSSocket): Promise<void> {
-    const beneath = socketBeneath(socket);
+    const raw = rawSocketOf(socket);
     const lost = () => {
-      this.#underWay.delete(beneath);
+      this.#inProgress.delete(raw);
       socket.destroy();
     };
     socket.on('error', lost).on('close', lost);
-    const verdict = this.#requiresCertificates ? this.#verifyPeer(socket) : undefined;
-    const { leaf } = verdict ?? {};
+    const result = this.#requiresCertificates ? this.#verifyPeer(socket) : undefined;
+    const { leaf } = result ?? {};
     // Reject before any `await`, because the TLS alert must be sent synchronously. As in etcd, an address mismatch gets
     // no alert.
-    const error = verdict?.ok === false ? verdict.error : leaf && (await this.#originFault(leaf.raw, beneath));
-    if (!this.#underWay.delete(beneath)) return void socket.destroy();
+    const error = result?.ok === false ? result.error : leaf && (await this.#checkAddress(leaf.raw, raw));
+    if (!this.#inProgress.delete(raw)) return void socket.destroy();
     if (error !== undefined)
-      return this.#refuse(socket, { error, ...(leaf && { certificate: new X509Certificate(leaf.raw) }) });
+      return this.#reject(socket, { error, ...(leaf && { certificate: new X509Certificate(leaf.raw) }) });
     socket.off('error', lost).off('close', lost);
-    if (leaf !== undefined && this.#namesUsers) identify(socket, leaf.subject.commonName);
+    if (leaf !== undefined && this.#usesCommonName) setCommonName(socket, leaf.subject.commonName);
     this.#events.secured(socket);
   }
 
-  #verifyPeer(socket: TLSSocket): Verdict {
+  #verifyPeer(socket: TLSSocket): VerifyResult {
     const rules = { trusted: this.#context.value.trusted, isAllowed: this.#isAllowed, revocations: this.#revocations };
-    const verdict = presentedChains.verify(socket, (chain) => checkChain(chain, rules));
-    if (!verdict.ok) sendAlert(socket, 'server', verdict.alert);
+    const result = presentedChains.verify(socket, (chain) => checkChain(chain, rules));
+    if (!result.ok) sendAlert(socket, 'server', result.alert);
     forgetSecret(socket);
-    return verdict;
+    return result;
   }
 
-  async #originFault(certificate: Buffer, { remoteAddress }: Socket): Promise<string | undefined> {
+  async #checkAddress(certificate: Buffer, { remoteAddress }: Socket): Promise<string | undefined> {
     if (!this.#checksAddresses || remoteAddress === undefined) return undefined;
-    return originFault(new X509Certificate(certificate), remoteAddress.replace(/^::ffff:/, ''));
+    return checkRemoteAddress(new X509Certificate(certificate), remoteAddress.replace(/^::ffff:/, ''));
   }
 
   #failed(error: TlsError, socket: TLSSocket): void {
-    if (!this.#underWay.delete(socketBeneath(socket))) return;
-    this.#refuse(socket, { error: tlsErrorText(error) });
+    if (!this.#inProgress.delete(rawSocketOf(socket))) return;
+    this.#reject(socket, { error: tlsErrorText(error) });
   }
 
-  #refuse(socket: TLSSocket, why: Pick<FailedHandshake, 'error' | 'certificate'>): void {
+  #reject(socket: TLSSocket, details: Pick<FailedHandshake, 'error' | 'certificate'>): void {
     socket.destroy();
-    const { peer } = factsOf(socketBeneath(socket));
-    this.#events.failed({ peer, serverName: socket.servername || '', ...why });
+    const { peer } = connectionInfoOf(rawSocketOf(socket));
+    this.#events.failed({ peer, serverName: socket.servername || '', ...details });
   }
 
   close(): void {
-    const sockets = [...this.#underWay];
-    this.#underWay.clear();
+    const sockets = [...this.#inProgress];
+    this.#inProgress.clear();
     for (const socket of sockets) socket.destroy();
   }
 }
@@ -183,7 +184,7 @@ function requirePrivateInterfaces(server: Server): void {
   // Other runtimes set them up differently, so the probe says nothing about them.
   if ('bun' in process.versions || 'deno' in process.versions) return;
   const probe = new TLSSocket(new Socket());
-  const hasParent = socketBeneath(probe) !== probe;
+  const hasParent = rawSocketOf(probe) !== probe;
   probe.destroy();
   if (hasParent && Reflect.get(server, '_sharedCreds') !== undefined) return;
   const missing = hasParent ? 'tls.Server._sharedCreds' : 'TLSSocket._parent';

@@ -8,10 +8,10 @@ import { test } from 'node:test';
 import { bodiless } from '../../http/exchange.js';
 import { plainHandler } from '../../http/http2.js';
 import { createGrpcServer } from '../../wire/grpc/server.js';
-import { Connections } from '../connections.js';
+import { ConnectionLimiter } from '../connections.js';
 import { limits, listenerWith, ofServer, open, trusting } from '../fixtures/tls-files.js';
 import { Http1Server } from '../http1/server.js';
-import { KeptBuffers } from './kept-buffers.js';
+import { TlsBuffers } from './kept-buffers.js';
 
 const body = 'x'.repeat(50_000);
 const read = async (stream: Readable) => (await stream.toArray()).join('');
@@ -25,15 +25,15 @@ function deferred() {
 const clients = {
   'HTTP/2'(url: string) {
     const session = connect(url, trusting);
-    return { closed: once(session, 'close'), ask: (path: string) => read(session.request({ ':path': path })) };
+    return { closed: once(session, 'close'), send: (path: string) => read(session.request({ ':path': path })) };
   },
   'HTTP/1.1'(url: string) {
     const [agent, closed] = [new Agent({ ...trusting, keepAlive: true, maxSockets: 1 }), deferred()];
-    const ask = async (path: string) => {
+    const send = async (path: string) => {
       const request = get(url + path, { agent }).on('socket', (socket) => socket.on('close', () => closed.resolve()));
       return read((await once(request, 'response'))[0]);
     };
-    return { closed: closed.promise, ask };
+    return { closed: closed.promise, send };
   },
 };
 
@@ -45,17 +45,17 @@ for (const [protocol, client] of Object.entries(clients))
       held.resolve();
       void released.promise.then(() => respond({ status: 200, headers: {}, body: 'late' }));
     });
-    const buffers = new KeptBuffers(() => 0, dismissed.resolve);
-    const listener = listenerWith({ connections: new Connections(() => 10, 0, dismissed.resolve, buffers) });
+    const buffers = new TlsBuffers(() => 0, dismissed.resolve);
+    const listener = listenerWith({ connections: new ConnectionLimiter(() => 10, 0, dismissed.resolve, buffers) });
     const url = await open(listener, 'https', ofServer);
     const grpc = createGrpcServer(new Map(), { plain: plainHandler(serve, limits) });
     listener.serve({ grpc, http1: new Http1Server(serve, limits) });
 
     const [first, second] = [client(url), client(url)];
-    equal(await first.ask('/'), body);
-    const late = first.ask('/held').catch(String);
+    equal(await first.send('/'), body);
+    const late = first.send('/held').catch(String);
     await held.promise;
-    equal(await second.ask('/'), body);
+    equal(await second.send('/'), body);
     await dismissed.promise;
     released.resolve();
     equal(await late, 'late');

@@ -4,11 +4,11 @@ import { once } from 'node:events';
 import { Duplex } from 'node:stream';
 import { test } from 'node:test';
 import type { ProcessMemory } from './buffer-policy.js';
-import { KeptBuffers } from './kept-buffers.js';
+import { TlsBuffers } from './kept-buffers.js';
 
-function port(roomBytes: number, memory?: ProcessMemory) {
-  const buffers = new KeptBuffers(
-    () => roomBytes,
+function port(budgetBytes: number, memory?: ProcessMemory) {
+  const buffers = new TlsBuffers(
+    () => budgetBytes,
     () => {},
     memory,
     () => Date.now(),

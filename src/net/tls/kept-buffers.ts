@@ -9,7 +9,13 @@
  */
 import { performance } from 'node:perf_hooks';
 import type { Duplex } from 'node:stream';
-import { type BufferHolder, BufferPolicy, type BufferUse, chooseToClose, type ProcessMemory } from './buffer-policy.js';
+import {
+  type BufferHolder,
+  BufferPolicy,
+  type BufferUsage,
+  chooseToClose,
+  type ProcessMemory,
+} from './buffer-policy.js';
 
 /** The memory that an idle TLS connection takes after messages of a few kilobytes, as measured on Linux. */
 export const secureConnectionBytes = 96 * 1024;
@@ -25,54 +31,54 @@ const closingMsMax = 1000;
 interface Holder extends BufferHolder {
   bytes: number;
   /** Closes the connection gracefully. */
-  readonly leave: () => void;
-  isLeaving: boolean;
+  readonly close: () => void;
+  isClosing: boolean;
 }
 
-export class KeptBuffers {
-  readonly #roomBytes: () => number;
-  readonly #closed: () => void;
+export class TlsBuffers {
+  readonly #budgetBytes: () => number;
+  readonly #onEvict: () => void;
   readonly #policy: BufferPolicy;
   readonly #nowMs: () => number;
   /** The connections that keep large buffers, in the order of their last large read or write. */
-  readonly #kept = new Set<Holder>();
+  readonly #holders = new Set<Holder>();
   /** When each connection was told to leave, for those that are still expected to. */
   readonly #closing = new Map<Holder, number>();
-  #keptBytes = 0;
-  #heldBytes = 0;
+  #retainedBytes = 0;
+  #totalBytes = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(roomBytes: () => number, closed: () => void, memory?: ProcessMemory, nowMs = () => performance.now()) {
-    this.#roomBytes = roomBytes;
-    this.#closed = closed;
+  constructor(budgetBytes: () => number, onEvict: () => void, memory?: ProcessMemory, nowMs = () => performance.now()) {
+    this.#budgetBytes = budgetBytes;
+    this.#onEvict = onEvict;
     this.#policy = new BufferPolicy(memory);
     this.#nowMs = nowMs;
   }
 
   /** Observes a TLS socket below its stream, which joins the writes that have had to wait. */
-  observe(socket: Duplex, beneath: { readonly bytesRead: number }, leave: () => void, isWaiting = () => false): void {
-    const holder: Holder = { bytes: 0, leave, isWaiting, isLeaving: false };
+  observe(socket: Duplex, raw: { readonly bytesRead: number }, close: () => void, isWaiting = () => false): void {
+    const holder: Holder = { bytes: 0, close, isWaiting, isClosing: false };
     const largest = { read: 0, write: 0 };
-    const carried = (way: keyof typeof largest, bytes: number) => {
-      if (bytes <= smallBytesMax || socket.destroyed || holder.isLeaving) return;
-      largest[way] = Math.max(largest[way], bytes);
+    const record = (direction: keyof typeof largest, bytes: number) => {
+      if (bytes <= smallBytesMax || socket.destroyed || holder.isClosing) return;
+      largest[direction] = Math.max(largest[direction], bytes);
       this.#count(holder, buffersPerRing * (largest.read + largest.write));
     };
     const { push, _write: write, _writev: writev } = socket;
-    let readBytes = beneath.bytesRead;
+    let readBytes = raw.bytesRead;
     socket.push = (chunk, encoding) => {
       const before = readBytes;
-      readBytes = beneath.bytesRead;
-      carried('read', readBytes - before);
+      readBytes = raw.bytesRead;
+      record('read', readBytes - before);
       return push.call(socket, chunk, encoding);
     };
     socket._write = (chunk, encoding, done) => {
-      carried('write', chunk.length);
+      record('write', chunk.length);
       write.call(socket, chunk, encoding, done);
     };
     if (writev)
       socket._writev = (chunks, done) => {
-        carried('write', socket.writableLength);
+        record('write', socket.writableLength);
         writev.call(socket, chunks, done);
       };
     socket.once('close', () => this.#release(holder));
@@ -81,21 +87,21 @@ export class KeptBuffers {
 
   /** Closes the connections whose buffers cost too much. Call it if their room may have shrunk. */
   shed(): void {
-    const beganMs = this.#nowMs();
-    const excessBytes = this.#policy.excessBytes(this.#use(), this.#closingBytes(beganMs));
-    for (const holder of chooseToClose(this.#kept, excessBytes)) {
+    const startedMs = this.#nowMs();
+    const excessBytes = this.#policy.excessBytes(this.#usage(), this.#closingBytes(startedMs));
+    for (const holder of chooseToClose(this.#holders, excessBytes)) {
       this.#forget(holder);
-      holder.isLeaving = true;
-      this.#closing.set(holder, beganMs);
+      holder.isClosing = true;
+      this.#closing.set(holder, startedMs);
       // This may run within a read or a write of a connection.
-      queueMicrotask(holder.leave);
-      this.#closed();
+      queueMicrotask(holder.close);
+      this.#onEvict();
     }
-    this.#schedule(pauseFactor * (this.#nowMs() - beganMs));
+    this.#schedule(pauseFactor * (this.#nowMs() - startedMs));
   }
 
-  #use(): BufferUse {
-    return { keptBytes: this.#keptBytes, roomBytes: this.#roomBytes(), heldBytes: this.#heldBytes };
+  #usage(): BufferUsage {
+    return { retainedBytes: this.#retainedBytes, budgetBytes: this.#budgetBytes(), totalBytes: this.#totalBytes };
   }
 
   #closingBytes(nowMs: number): number {
@@ -108,7 +114,7 @@ export class KeptBuffers {
   }
 
   #schedule(pauseMs = 0): void {
-    if (this.#timer !== undefined || !this.#policy.needsChecks(this.#use())) return;
+    if (this.#timer !== undefined || !this.#policy.needsChecks(this.#usage())) return;
     const check = () => {
       this.#timer = undefined;
       this.shed();
@@ -120,25 +126,25 @@ export class KeptBuffers {
     const addedBytes = bytes - holder.bytes;
     this.#forget(holder);
     holder.bytes = bytes;
-    this.#kept.add(holder);
-    this.#keptBytes += bytes;
+    this.#holders.add(holder);
+    this.#retainedBytes += bytes;
     if (addedBytes > 0) this.#grow(addedBytes);
   }
 
   #grow(addedBytes: number): void {
-    this.#heldBytes += addedBytes;
-    if (this.#policy.grow(this.#use(), addedBytes)) this.shed();
+    this.#totalBytes += addedBytes;
+    if (this.#policy.grow(this.#usage(), addedBytes)) this.shed();
     else this.#schedule();
   }
 
   #forget(holder: Holder): void {
-    if (this.#kept.delete(holder)) this.#keptBytes -= holder.bytes;
+    if (this.#holders.delete(holder)) this.#retainedBytes -= holder.bytes;
   }
 
   #release(holder: Holder): void {
     this.#forget(holder);
     this.#closing.delete(holder);
-    this.#heldBytes -= secureConnectionBytes + holder.bytes;
+    this.#totalBytes -= secureConnectionBytes + holder.bytes;
     this.#schedule();
   }
 }

@@ -16,47 +16,47 @@ export type Chain = readonly Buffer[];
 const [major = 0, minor = 0] = process.versions.node.split('.').map(Number);
 /** Node 20.20 and 24.0 leak. 24.24 and 26.15 do not. */
 const nodeLeaks = !(major > 26 || (major === 26 && minor >= 15) || (major === 24 && minor >= 24));
-const rememberedMax = 4096;
+const cachedMax = 4096;
 /** OpenSSL's memory use per certificate is about this much, plus twice the certificate's size. */
 const overheadBytes = 4096;
 
 export class PresentedChains {
   /** An LRU cache of complete chains, keyed by a hash of the partial chain from `getPeerCertificate`. */
-  readonly #remembered = new Map<string, Chain>();
-  #spareBytes: number;
+  readonly #cache = new Map<string, Chain>();
+  #leakBudgetBytes: number;
 
   constructor(
     readonly leaks = nodeLeaks,
-    spareBytes = 16 << 20,
+    leakBudgetBytes = 16 << 20,
   ) {
-    this.#spareBytes = spareBytes;
+    this.#leakBudgetBytes = leakBudgetBytes;
   }
 
   /**
    * Runs `verifyPeer` on the socket's chain. Call it only once per socket, because Node returns the chain only once.
    */
-  verify<Verdict extends { readonly ok: boolean }>(socket: TLSSocket, verifyPeer: (chain: Chain) => Verdict): Verdict {
+  verify<Result extends { readonly ok: boolean }>(socket: TLSSocket, verifyPeer: (chain: Chain) => Result): Result {
     if (!this.leaks) return verifyPeer(orEmpty(() => completeChain(socket)));
     const linked = orEmpty(() => linkedChain(socket.getPeerCertificate(true)));
     // The hash must cover the leaf, or one peer would be checked against the certificates of another.
     if (linked.length === 0) return verifyPeer(linked);
     const id = createHash('sha256').update(Buffer.concat(linked)).digest('base64');
-    const known = this.#remembered.get(id);
-    const likely = verifyPeer(known ?? linked);
-    if (known !== undefined && likely.ok) this.#remember(id, known);
-    if (likely.ok ? known !== undefined : this.#spareBytes <= 0) return likely;
+    const cached = this.#cache.get(id);
+    const tentative = verifyPeer(cached ?? linked);
+    if (cached !== undefined && tentative.ok) this.#addToCache(id, cached);
+    if (tentative.ok ? cached !== undefined : this.#leakBudgetBytes <= 0) return tentative;
     const complete = orEmpty(() => completeChain(socket));
-    const verdict = verifyPeer(complete);
-    if (verdict.ok || likely.ok) this.#remember(id, complete);
-    if (!verdict.ok) for (const { length } of complete.slice(1)) this.#spareBytes -= overheadBytes + 2 * length;
-    return verdict;
+    const result = verifyPeer(complete);
+    if (result.ok || tentative.ok) this.#addToCache(id, complete);
+    if (!result.ok) for (const { length } of complete.slice(1)) this.#leakBudgetBytes -= overheadBytes + 2 * length;
+    return result;
   }
 
-  #remember(id: string, chain: Chain): void {
-    this.#remembered.delete(id);
-    this.#remembered.set(id, chain);
-    const [oldest = id] = this.#remembered.keys();
-    if (this.#remembered.size > rememberedMax) this.#remembered.delete(oldest);
+  #addToCache(id: string, chain: Chain): void {
+    this.#cache.delete(id);
+    this.#cache.set(id, chain);
+    const [oldest = id] = this.#cache.keys();
+    if (this.#cache.size > cachedMax) this.#cache.delete(oldest);
   }
 }
 

@@ -37,9 +37,9 @@ export const serialText = (hex: string): string => hex.replace(/^0+/, '').toUppe
 
 function listsIn(file: Bytes): readonly Bytes[] {
   if (file[0] === tag.sequence) return [file];
-  const { blocks: all, isWhole } = readPem(file);
+  const { blocks: all, isComplete } = readPem(file);
   const blocks = all.filter(({ label }) => label === 'X509 CRL');
-  if (blocks.length === 0 || !isWhole) throw new Error(malformed);
+  if (blocks.length === 0 || !isComplete) throw new Error(malformed);
   return blocks.map(({ bytes }) => plainBytes(bytes));
 }
 

@@ -7,7 +7,7 @@ import { connect, createSecureContext, type SecureContext, TLSSocket } from 'nod
 import { validity } from '../fixtures/tls-files.js';
 import { selfSigned } from './certificate.js';
 import { type Chain, PresentedChains } from './presented-chain.js';
-import { followedContext, withRoot } from './secure-context.js';
+import { reloadingContext, withRoot } from './secure-context.js';
 
 const ofCa = { commonName: 'root', isCa: true, ...validity };
 const [root, namesake] = [selfSigned(ofCa), selfSigned(ofCa)];
@@ -41,13 +41,13 @@ async function chainSentBy(secureContext: SecureContext): Promise<Chain> {
 
 for (const [name, files] of Object.entries(cases)) {
   test(`a certificate with ${name} is sent with the chain that OpenSSL builds`, async () => {
-    const { secureContext } = followedContext({}, { ...files, verifies: true }, () => {}).value;
+    const { secureContext } = reloadingContext({}, { ...files, verifies: true }, () => {}).value;
     const plain = createSecureContext({ ...files, allowPartialTrustChain: true });
     deepEqual(await chainSentBy(secureContext), await chainSentBy(plain));
   });
 }
 
 test('the root is appended before the first handshake', () => {
-  const { trusted } = followedContext({}, { ...cases['its root'], verifies: true }, () => {}).value;
+  const { trusted } = reloadingContext({}, { ...cases['its root'], verifies: true }, () => {}).value;
   equal(withRoot(leaf.cert, trusted), leaf.cert + root.cert);
 });

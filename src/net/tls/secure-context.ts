@@ -32,17 +32,17 @@ export interface TlsContext {
 const secureOptions = () => constants.SSL_OP_NO_TICKET | constants.SSL_OP_NO_RENEGOTIATION;
 
 /**
- * Throws if the settings or the files are invalid. Errors from later reloads are passed to `failed`, and the previous
+ * Throws if the settings or the files are invalid. Errors from later reloads are passed to `onError`, and the previous
  * context stays in use.
  */
-export function followedContext(
+export function reloadingContext(
   tls: TlsSettings,
   { cert, key, ca, verifies }: ContextFiles,
-  failed: (cause: unknown) => void,
+  onError: (cause: unknown) => void,
 ): FileBacked<TlsContext> {
   checkPairs(tls);
   const { cipherSuites = [], minVersion = 'TLSv1.2', maxVersion = 'TLSv1.3' } = tls;
-  const versions = { ciphers: atGoLevel(openSslCiphers(cipherSuites)), minVersion, maxVersion };
+  const versions = { ciphers: withSecurityLevel(openSslCiphers(cipherSuites)), minVersion, maxVersion };
   const usesSystem = verifies && ca === undefined;
   const named = (file: FileOrContent | undefined, content: Uint8Array) => ({
     name: pathOf(file) ?? 'the given text',
@@ -69,7 +69,7 @@ export function followedContext(
         throw new Error(contextErrorText(cause), { cause });
       }
     },
-    failed,
+    onError,
   );
 }
 
@@ -82,7 +82,7 @@ export function withRoot(cert: string, trusted: CertificatePool): string {
   if (readPem(Buffer.from(cert)).blocks.length > 1) return cert;
   const leaf = new X509Certificate(cert);
   const [issuer, ...others] = trusted.issuersOf(parseCertificate(leaf.raw));
-  if (issuer === undefined || others.length > 0 || issuer.key.fault !== undefined) return cert;
+  if (issuer === undefined || others.length > 0 || issuer.key.error !== undefined) return cert;
   const root = new X509Certificate(issuer.raw);
   return root.checkIssued(root) && leaf.checkIssued(root) && !leaf.checkIssued(leaf) ? cert + root.toString() : cert;
 }
@@ -91,7 +91,7 @@ export function withRoot(cert: string, trusted: CertificatePool): string {
  * Sets OpenSSL's security level to 1 through the TLS 1.2 cipher list, to allow 1024-bit RSA keys as Go does. Node 24
  * defaults to level 2.
  */
-function atGoLevel(ciphers: string): string {
+function withSecurityLevel(ciphers: string): string {
   // Bun has BoringSSL, which has no levels and refuses the setting.
   if ('bun' in process.versions) return ciphers;
   return /(^|:)(?!TLS_)/.test(ciphers) ? `${ciphers}:@SECLEVEL=1` : ciphers;
@@ -122,6 +122,6 @@ function checkPairs({ cert, key, clientCert, clientKey }: TlsSettings): void {
   if ((cert === undefined) !== (key === undefined))
     throw new Error(`KeyFile and CertFile must both be present[key: ${shown(key)}, cert: ${shown(cert)}]`);
   if ((clientCert === undefined) === (clientKey === undefined)) return;
-  const given = `key: ${shown(clientKey)}, cert: ${shown(clientCert)}]`;
-  throw new Error(`ClientKeyFile and ClientCertFile must both be present or both absent: ${given}`);
+  const details = `key: ${shown(clientKey)}, cert: ${shown(clientCert)}]`;
+  throw new Error(`ClientKeyFile and ClientCertFile must both be present or both absent: ${details}`);
 }

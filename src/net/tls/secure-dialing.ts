@@ -3,12 +3,12 @@ import { isIP } from 'node:net';
 import type { DetailedPeerCertificate } from 'node:tls';
 import type { Logger } from '../../base/logger.js';
 import type { FileBacked } from '../file-backed.js';
-import { allowanceOf, type CertificateRules, checkChain } from './certificate-rules.js';
+import { allowListOf, type CertificateRules, checkChain } from './certificate-rules.js';
 import { linkedChain, presentedChains } from './presented-chain.js';
-import { followedContext, type TlsContext } from './secure-context.js';
+import { reloadingContext, type TlsContext } from './secure-context.js';
 import type { SecureOptions } from './secure-socket.js';
 import { hasCertificate, type TlsSettings } from './tls-settings.js';
-import { warnOfFiles } from './tls-warnings.js';
+import { logReloadFailure } from './tls-warnings.js';
 
 export class SecureDialing {
   /** Options for every connection, secure or not. */
@@ -24,9 +24,9 @@ export class SecureDialing {
     this.from = localAddress === undefined ? {} : { localAddress };
     this.#tls = tls;
     this.#log = log;
-    this.#isAllowed = allowanceOf(tls);
+    this.#isAllowed = allowListOf(tls);
     // Load configured files now. The system's CAs are loaded lazily, because that takes milliseconds.
-    if (hasCertificate(tls) || tls.ca !== undefined) this.#context = this.#followed();
+    if (hasCertificate(tls) || tls.ca !== undefined) this.#context = this.#loadContext();
   }
 
   /**
@@ -39,10 +39,10 @@ export class SecureDialing {
   }
 
   /** Options for `connectSecurely`. */
-  to(dialled: string): SecureOptions {
-    this.#context ??= this.#followed();
+  to(serverName: string): SecureOptions {
+    this.#context ??= this.#loadContext();
     const { secureContext, trusted } = this.#context.value;
-    const host = this.#domain ?? dialled;
+    const host = this.#domain ?? serverName;
     // The name to ask for (SNI) must not be an address.
     const options = { secureContext, servername: isIP(host) === 0 ? host : '' };
     if (this.#tls.isSelfSigned === true) return { ...options, rejectUnauthorized: false };
@@ -53,17 +53,17 @@ export class SecureDialing {
       // Node's own `connect` ignores `verifyPeer`. In that case, a certificate must pass OpenSSL's rules and then ours.
       rejectUnauthorized: true,
       checkServerIdentity: (_, leaf) => {
-        const verdict = checkChain(linkedChain(leaf as DetailedPeerCertificate), rules);
-        return verdict.ok ? undefined : new Error(verdict.error);
+        const result = checkChain(linkedChain(leaf as DetailedPeerCertificate), rules);
+        return result.ok ? undefined : new Error(result.error);
       },
     };
   }
 
-  #followed(): FileBacked<TlsContext> {
+  #loadContext(): FileBacked<TlsContext> {
     const { clientCert, clientKey, isSelfSigned, ca } = this.#tls;
     const { cert, key } = clientCert === undefined ? this.#tls : { cert: clientCert, key: clientKey };
-    return followedContext(this.#tls, { cert, key, ca, verifies: isSelfSigned !== true }, (cause) =>
-      warnOfFiles(this.#log, { use: 'client', cert, key, cause }),
+    return reloadingContext(this.#tls, { cert, key, ca, verifies: isSelfSigned !== true }, (cause) =>
+      logReloadFailure(this.#log, { use: 'client', cert, key, cause }),
     );
   }
 }

@@ -5,12 +5,12 @@
  * was written to it.
  */
 import { type ConnectionOptions, connect, type TLSSocket } from 'node:tls';
-import type { Verdict } from './certificate-rules.js';
+import type { VerifyResult } from './certificate-rules.js';
 import { forgetSecret, noteSecret, sendAlert } from './tls-alert.js';
 
 export interface SecureOptions extends ConnectionOptions {
   /** Verifies the server at the end of the handshake. Without it, Node's own rules apply. */
-  readonly verifyPeer?: (socket: TLSSocket) => Verdict;
+  readonly verifyPeer?: (socket: TLSSocket) => VerifyResult;
 }
 
 /** Replaces `connect` of `node:tls`. Sessions are never resumed, because that would skip certificate verification. */
@@ -18,21 +18,21 @@ export function connectSecurely({ verifyPeer, ...options }: SecureOptions): TLSS
   if (verifyPeer === undefined) return connect(options);
   // Bun verifies before it emits `secure`, so a certificate must pass both Bun's rules and `checkServerIdentity`.
   if ('bun' in process.versions) return connect({ ...options, session: undefined, rejectUnauthorized: true });
-  let verdict: Verdict | undefined;
-  const refusal = (): Error | undefined => {
-    if (verdict === undefined) {
-      verdict = verifyPeer(socket);
-      if (!verdict.ok) sendAlert(socket, 'client', verdict.alert);
+  let result: VerifyResult | undefined;
+  const verify = (): Error | undefined => {
+    if (result === undefined) {
+      result = verifyPeer(socket);
+      if (!result.ok) sendAlert(socket, 'client', result.alert);
       forgetSecret(socket);
     }
-    return verdict.ok ? undefined : new Error(verdict.error);
+    return result.ok ? undefined : new Error(result.error);
   };
-  const socket = connect({ ...options, session: undefined, rejectUnauthorized: true, checkServerIdentity: refusal });
+  const socket = connect({ ...options, session: undefined, rejectUnauthorized: true, checkServerIdentity: verify });
   socket.on('keylog', (line) => noteSecret(socket, 'client', line));
   // Override the internal method from which Node gets OpenSSL's verdict, because there is no public API. If the event,
   // the handle or the method goes away, a certificate has to pass OpenSSL's rules, and then ours in `checkServerIdentity`.
   socket.prependOnceListener('secure', () => {
-    const error = refusal();
+    const error = verify();
     Reflect.set(Object(Reflect.get(socket, '_handle')), 'verifyError', () => error);
   });
   return socket;

@@ -28,13 +28,13 @@ export function systemBundle(): string | undefined {
 export function systemCas(bundle: Uint8Array | undefined): readonly Certificate[] {
   const named = process.env.SSL_CERT_DIR;
   const paths = (named ? named.split(delimiter) : folders).flatMap(pathsIn);
-  const files = [...(bundle === undefined ? (named ? [] : ofNode()) : [bundle]), ...paths.flatMap(contentOf)];
+  const files = [...(bundle === undefined ? (named ? [] : nodeCas()) : [bundle]), ...paths.flatMap(contentOf)];
   const blocks = files.flatMap((file) => readPem(file).blocks).filter(({ label }) => label === 'CERTIFICATE');
   const distinct = new Map(blocks.map(({ bytes }) => [bytes.toString('latin1'), bytes]));
   return [...distinct.values()].flatMap((bytes) => orNone(() => [parseCertificate(bytes)]));
 }
 
-function ofNode(): readonly Uint8Array[] {
+function nodeCas(): readonly Uint8Array[] {
   // Since Node 22.15, this list includes the CAs that `--use-system-ca` adds.
   const listed: readonly string[] = Reflect.get(tls, 'getCACertificates')?.() ?? tls.rootCertificates;
   return [Buffer.from(listed.join('\n')), ...contentOf(process.env.NODE_EXTRA_CA_CERTS ?? '')];

@@ -47,11 +47,11 @@ export function forgetSecret(socket: TLSSocket): void {
 export function sendAlert(socket: TLSSocket, side: Side, alert: Alert): void {
   const secret = secrets.get(socket);
   const suite = suites[socket.getCipher().standardName];
-  if (secret !== undefined && suite !== undefined) writeBeneath(socket, encrypted(alert, secret, suite));
+  if (secret !== undefined && suite !== undefined) writeRaw(socket, encrypted(alert, secret, suite));
   // In TLS 1.2, the server's records are still unencrypted at this point. The client's are not, so it sends no alert.
   else if (side === 'server' && socket.getProtocol() === 'TLSv1.2') {
     const description = descriptions[alert === 'certificateRequired' ? 'handshakeFailure' : alert];
-    writeBeneath(socket, Buffer.of(recordType.alert, 3, 3, 0, 2, fatal, description));
+    writeRaw(socket, Buffer.of(recordType.alert, 3, 3, 0, 2, fatal, description));
   }
 }
 
@@ -84,9 +84,9 @@ function encrypted(alert: Alert, secret: Buffer, { cipher, keyBytes, hash }: Sui
   return Buffer.concat([head, sealing.update(content), sealing.final(), sealing.getAuthTag()]);
 }
 
-function writeBeneath(socket: TLSSocket, record: Buffer): void {
-  const beneath = socketBeneath(socket);
-  if (beneath !== socket) return void beneath.write(record, () => {});
+function writeRaw(socket: TLSSocket, record: Buffer): void {
+  const raw = rawSocketOf(socket);
+  if (raw !== socket) return void raw.write(record, () => {});
   try {
     writeSync(Reflect.get(socket, '_handle').fd, record);
   } catch {
@@ -95,8 +95,8 @@ function writeBeneath(socket: TLSSocket, record: Buffer): void {
 }
 
 /** Returns the accepted socket beneath a TLS socket. Returns any other socket itself. */
-export function socketBeneath(socket: Socket): Socket {
+export function rawSocketOf(socket: Socket): Socket {
   // Node has no public API for this.
-  const beneath: unknown = Reflect.get(socket, '_parent');
-  return beneath instanceof Socket ? beneath : socket;
+  const raw: unknown = Reflect.get(socket, '_parent');
+  return raw instanceof Socket ? raw : socket;
 }

@@ -1,11 +1,11 @@
 /** Formats handshake errors as Go does, because operators know them from etcd's log. */
 
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 
 export type TlsError = NodeJS.ErrnoException & { readonly reason?: string };
 
 const notTls = 'tls: first record does not look like a TLS handshake';
-const ofOpenSsl: Readonly<Record<string, string>> = {
+const handshakeTexts: Readonly<Record<string, string>> = {
   ERR_SSL_HTTP_REQUEST: notTls,
   ERR_SSL_WRONG_VERSION_NUMBER: notTls,
   ERR_SSL_NO_APPLICATION_PROTOCOL: 'tls: client requested unsupported application protocols',
@@ -26,11 +26,11 @@ const ofOpenSsl: Readonly<Record<string, string>> = {
 
 /** OpenSSL 3.2 has renamed the alerts of `SSLV3` to `SSL/TLS`. */
 const goTextOfCode = (code: string): string | undefined =>
-  ofOpenSsl[code.replace(/^ERR_SSL_SSL.TLS_/, 'ERR_SSL_SSLV3_')] ?? ofContext[code];
+  handshakeTexts[code.replace(/^ERR_SSL_SSL.TLS_/, 'ERR_SSL_SSLV3_')] ?? contextTexts[code];
 
 const unknownCa = /^(UNABLE_TO_(VERIFY_LEAF|GET_ISSUER)|.*SELF_SIGNED_CERT)/;
 
-const ofContext: Readonly<Record<string, string>> = {
+const contextTexts: Readonly<Record<string, string>> = {
   ERR_SSL_CA_MD_TOO_WEAK:
     'tls: the local certificate, or an intermediate one, is signed with SHA-1 or MD5, which are insecure',
   ERR_SSL_CA_KEY_TOO_SMALL:
@@ -41,7 +41,7 @@ const ofContext: Readonly<Record<string, string>> = {
 export function tlsErrorText(error: TlsError): string {
   const { code = '', reason, message, syscall } = error;
   // Node reports this code also for a client that just disconnected, but then without a system call.
-  if (code === 'ECONNRESET') return syscall === undefined ? 'EOF' : faultText(error);
+  if (code === 'ECONNRESET') return syscall === undefined ? 'EOF' : errorText(error);
   return goTextOfCode(String(code)) ?? reason ?? message;
 }
 
@@ -50,11 +50,11 @@ export function dialErrorText(error: TlsError): string {
   // The code of an aborted attempt, a `DOMException`, is a number.
   const code = String(error.code);
   if (unknownCa.test(code)) return 'tls: failed to verify certificate: x509: certificate signed by unknown authority';
-  return goTextOfCode(code) ?? faultText(error);
+  return goTextOfCode(code) ?? errorText(error);
 }
 
 /** Formats the error for a local certificate that OpenSSL refuses to use. */
 export function contextErrorText(cause: unknown): string {
   const { code = '', message }: TlsError = cause instanceof Error ? cause : new Error(String(cause));
-  return ofContext[code] ?? message;
+  return contextTexts[code] ?? message;
 }

@@ -1,5 +1,5 @@
 /** Logs a listener's TLS warnings as etcd does. */
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
 import { type FileOrContent, pathOf } from '../file-backed.js';
 import { hostsOf } from './certificate-hosts.js';
@@ -45,19 +45,19 @@ export function tlsWarnings(log: Logger, traffic: 'client' | 'peer'): TlsWarning
       if (tls.requestCert === true)
         log.warn(`scheme is ${plain} while ${flag} is enabled; ignoring client cert auth for this URL`, fields);
     },
-    unreadable: (files) => warnOfFiles(log, files),
+    unreadable: (files) => logReloadFailure(log, files),
   };
 }
 
 /** Logs a failed reload with etcd's messages. Unlike etcd, we keep accepting connections with the previous files. */
-export function warnOfFiles(log: Logger, { use, cert, key, crl, cause }: UnreadableFiles): void {
-  const error = faultText(cause);
+export function logReloadFailure(log: Logger, { use, cert, key, crl, cause }: UnreadableFiles): void {
+  const error = errorText(cause);
   const fields = { 'cert-file': pathOf(cert), 'key-file': pathOf(key), 'crl-file': pathOf(crl), error };
-  const what =
+  const message =
     use === 'revocation'
       ? 'failed to read revoked certificates'
       : error.endsWith('no such file or directory')
         ? `failed to find ${use} cert files`
         : `failed to create ${use} certificate`;
-  log.warn(what, { ...fields, 'in-use': 'what was read before' });
+  log.warn(message, { ...fields, 'in-use': 'what was read before' });
 }

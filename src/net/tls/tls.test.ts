@@ -12,7 +12,7 @@ import { plainHandler } from '../../http/http2.js';
 import { createGrpcServer } from '../../wire/grpc/server.js';
 import type { Method } from '../../wire/grpc/service.js';
 import { frameType, preface } from '../../wire/http2/protocol.js';
-import { Connections } from '../connections.js';
+import { ConnectionLimiter } from '../connections.js';
 import {
   certified,
   facts,
@@ -20,13 +20,13 @@ import {
   issued,
   limits,
   listenerWith,
+  logged,
   ofServer,
   open,
   rejection,
   serve,
   stranger,
   testCa,
-  told,
   trusting,
   validity,
 } from '../fixtures/tls-files.js';
@@ -64,9 +64,9 @@ async function call(url: string, tls?: ConnectionOptions): Promise<string> {
 
 async function getOverHttp2(url: string, tls: ConnectionOptions): Promise<string> {
   const session = connectHttp2(url, tls);
-  const answer = (await session.request({ ':path': '/' }).toArray()).join('');
+  const response = (await session.request({ ':path': '/' }).toArray()).join('');
   session.destroy();
-  return answer;
+  return response;
 }
 
 /** Sends `bytes`, and returns the negotiated protocol and the first bytes of the answer. */
@@ -116,7 +116,7 @@ test('a secure URL needs a certificate, and a plain one ignores it', async () =>
     message: 'cannot listen on TLS for 127.0.0.1:0: KeyFile and CertFile are not presented',
   });
   const url = await open(listener, 'http', ofServer);
-  deepEqual(told.shift(), [
+  deepEqual(logged.shift(), [
     'scheme is http or unix while key and cert files are present; ignoring key and cert files',
     { 'client-url': 'http://127.0.0.1:0' },
   ]);
@@ -133,8 +133,8 @@ test('answers arrive unchanged, although all connections share the memory that t
   const sizes = [1, 3_000, 70_000, 300_000];
   const calls = Array.from({ length: 400 }, async (_, i) => {
     const request = new Uint8Array(sizes[i % sizes.length] ?? 0).fill(i & 0xff);
-    const answer = await clients[i % clients.length]?.call('/test/Repeat', request, timeoutMs);
-    ok(answer !== undefined && equalBytes(answer, request), `answer ${i}`);
+    const response = await clients[i % clients.length]?.call('/test/Repeat', request, timeoutMs);
+    ok(response !== undefined && equalBytes(response, request), `answer ${i}`);
   });
   await Promise.all(calls);
   for (const client of clients) client[Symbol.dispose]();
@@ -144,9 +144,9 @@ test('ALPN chooses the protocol, and without it the first bytes do', async () =>
   const listener = listenerWith();
   const url = await open(listener, 'https', ofServer);
   listener.serve(serving());
-  const asking = 'GET / HTTP/1.1\r\nHost: h\r\n\r\n';
-  match(await say(url, asking, ['http/1.1']), /^http\/1\.1 HTTP\/1\.1 200 OK/);
-  match(await say(url, asking), /^false HTTP\/1\.1 200 OK/);
+  const requestText = 'GET / HTTP/1.1\r\nHost: h\r\n\r\n';
+  match(await say(url, requestText, ['http/1.1']), /^http\/1\.1 HTTP\/1\.1 200 OK/);
+  match(await say(url, requestText), /^false HTTP\/1\.1 200 OK/);
   const settings = String.fromCharCode(frameType.settings);
   for (const [protocols, chosen] of [
     [['http/1.1', 'h2'], 'h2'],
@@ -156,7 +156,7 @@ test('ALPN chooses the protocol, and without it the first bytes do', async () =>
     equal(heard.slice(0, chosen.length + 1), `${chosen} `);
     equal(heard[chosen.length + 4], settings);
   }
-  await rejects(say(url, asking, ['spdy']), /no application protocol/);
+  await rejects(say(url, requestText, ['spdy']), /no application protocol/);
   equal(await rejection(), 'tls: client requested unsupported application protocols');
 });
 
@@ -217,26 +217,26 @@ test('the handshakes of a crowd are spread over several turns', async (t) => {
   );
   const secured = Promise.all(clients.map((client) => once(client, 'secureConnect')));
   while (sockets.length < crowd) await new Promise(setImmediate);
-  let begun = 0;
+  let started = 0;
   const events = { secured() {}, failed() {}, unreadable() {} };
   const protocols = () => {
-    begun++;
+    started++;
     return ['h2'];
   };
   const options = { timeoutMs: 60_000, checksAddresses: false };
   const handshakes = new Handshakes(ofServer, options, { ...events, protocols });
   for (const socket of sockets) handshakes.begin(socket);
   await new Promise(setImmediate);
-  ok(begun < crowd, 'some wait for the next turn');
+  ok(started < crowd, 'some wait for the next turn');
   await secured;
-  equal(begun, crowd);
+  equal(started, crowd);
   t.after(() => door.close());
   for (const client of clients) client.destroy();
 });
 
 test('a connection counts before its handshake, and is closed in favour of one that speaks', async () => {
   const listener = listenerWith({
-    connections: new Connections(
+    connections: new ConnectionLimiter(
       () => 1,
       0,
       () => {},
@@ -245,9 +245,9 @@ test('a connection counts before its handshake, and is closed in favour of one t
   const url = await open(listener, 'https', ofServer);
   listener.serve(serving());
   const silent = await dial(url);
-  const gone = once(silent, 'close');
+  const closed = once(silent, 'close');
   equal(await call(url, trusting), 'call 127.0.0.1:port nobody');
-  await gone;
+  await closed;
   equal(await rejection(), 'EOF');
 });
 
@@ -262,11 +262,11 @@ test('plain text on a secure port is not answered', async () => {
 test('secure connections that arrive before serve is called are answered later', async () => {
   const listener = listenerWith({ handshakeTimeoutMs: 60_000 });
   const url = await open(listener, 'https', ofServer);
-  const [called, asked] = [call(url, trusting), get(url, trusting)];
+  const [called, fetched] = [call(url, trusting), get(url, trusting)];
   while (listener.connections < 2) await new Promise(setImmediate);
   listener.serve(serving());
   equal(await called, 'call 127.0.0.1:port nobody');
-  equal(await asked, '1.1 true 127.0.0.1:port nobody');
+  equal(await fetched, '1.1 true 127.0.0.1:port nobody');
 });
 
 test('a closing listener ends handshakes immediately, without logging them', async () => {
@@ -276,5 +276,5 @@ test('a closing listener ends handshakes immediately, without logging them', asy
   const silent = await dial(url);
   while (listener.connections < 1) await new Promise(setImmediate);
   await Promise.all([once(silent, 'close'), listener.close(60_000)]);
-  deepEqual(told, []);
+  deepEqual(logged, []);
 });

@@ -46,7 +46,7 @@ function hedgedRead(
     beginMessage: nothing,
     end: nothing,
     fail: () => sent.push('failed'),
-    refuse: () => sent.push('refused'),
+    refuseStream: () => sent.push('refused'),
   };
   const terms = { traits: traitsOf(path), token: '', timeoutMs: 0 };
   const call = new ForwardedCall(
@@ -60,10 +60,10 @@ function hedgedRead(
   const refuse = (at: number) => call.ended(attempt(at), errors.noLeader.code, errors.noLeader.text);
   const retry = () => {
     call.notBeforeMs = 0;
-    dispatcher.pump();
+    dispatcher.processQueue();
   };
   dispatcher.submit(call);
-  call.beginAlso(links.all[1] as Link, '');
+  call.hedge(links.all[1] as Link, '');
   refuse(1);
   return { call, attempt, refuse, retry, sent };
 }
@@ -87,7 +87,7 @@ test('a response whose status is an error is dropped, and the call is retried on
   call.message(attempt(0), Uint8Array.of(7), 0, 1);
   refuse(0);
   retry();
-  deepEqual([call.attempts, call.isAwaited], [3, true]);
+  deepEqual([call.attempts, call.expectsPromptReply], [3, true]);
   call.message(attempt(2), Uint8Array.of(8), 0, 1);
   call.ended(attempt(2), grpcCode.ok, '');
   deepEqual(sent, [8]);

@@ -16,9 +16,9 @@ import { canHedge, mayHaveApplied, retryDecisionOf } from '../../client/channel/
 import type { EtcdError } from '../../client/errors.js';
 import { type ApiError, errors } from '../../wire/errors.js';
 import type { CallHead, ClientCall } from '../../wire/grpc/client.js';
-import { repeatable } from '../../wire/grpc/repeatable.js';
+import { retryableMethods } from '../../wire/grpc/repeatable.js';
 import { type Call as ClientSide, type GrpcCode, grpcCode, type Method } from '../../wire/grpc/service.js';
-import type { Answer } from './cache/range-cache.js';
+import type { RawResponse } from './cache/range-cache.js';
 import type { Mapping } from './mapping.js';
 import { extraWindowBytes } from './upstream.js';
 
@@ -44,24 +44,24 @@ export interface Route {
 }
 
 /** Receives the outcome of a unary call. `request` is the message as it was sent to the cluster. */
-export type SettledCallback = (client: ClientSide, request: Bytes, answer: Answer | undefined) => void;
+export type SettledCallback = (client: ClientSide, request: Bytes, response: RawResponse | undefined) => void;
 
 export class ForwardedCall extends RequestCall {
   override readonly isStream: boolean;
   readonly #client: ClientSide;
   readonly #route: Route;
-  readonly #beganMs: number;
-  #answer: Answer | undefined = undefined;
+  readonly #startedMs: number;
+  #response: RawResponse | undefined = undefined;
   /** True once the client has received data. The call cannot be retried after that. */
-  #isAnswered = false;
+  #hasResponded = false;
   /** More parts of a large message will follow. */
   #isInMessage = false;
 
-  constructor(dispatcher: Dispatcher, terms: CallSettings, client: ClientSide, route: Route, request: Bytes) {
-    super(dispatcher, terms, request);
+  constructor(dispatcher: Dispatcher, settings: CallSettings, client: ClientSide, route: Route, request: Bytes) {
+    super(dispatcher, settings, request);
     this.#client = client;
     this.#route = route;
-    this.#beganMs = dispatcher.nowMs();
+    this.#startedMs = dispatcher.nowMs();
     this.isStream = route.kind !== 'unary';
   }
 
@@ -72,29 +72,29 @@ export class ForwardedCall extends RequestCall {
   }
 
   /** Called when the client disconnects or cancels. */
-  leave(): void {
+  cancelByClient(): void {
     if (this.isDone) return;
     this.finish();
     this.cancelAttempts();
-    if (!this.#isAnswered) this.dispatcher.unanswered(this);
+    if (!this.#hasResponded) this.dispatcher.gaveUp(this);
   }
 
   /** Called when the client resumes reading. */
-  readOn(): void {
+  resumeReading(): void {
     this.current?.resume();
   }
 
   // From the cluster
 
-  override get isAwaited(): boolean {
-    return !this.#route.isLongLived && !this.#isAnswered && this.#answer === undefined;
+  override get expectsPromptReply(): boolean {
+    return !this.#route.isLongLived && !this.#hasResponded && this.#response === undefined;
   }
 
   /** Keeps the first attempt that responds, and cancels the others, including one that has yet to begin. */
-  #heard(call: ClientCall): void {
-    if (this.slow.length === 0 || !this.isAwaited) return;
-    const others = this.slow.concat(this.current ?? []).filter((other) => other !== call);
-    this.slow = others;
+  #selectWinner(call: ClientCall): void {
+    if (this.earlierAttempts.length === 0 || !this.expectsPromptReply) return;
+    const others = this.earlierAttempts.concat(this.current ?? []).filter((other) => other !== call);
+    this.earlierAttempts = others;
     this.current = call;
     for (const other of others) other.cancel();
     this.dispatcher.cancelRetry(this);
@@ -102,34 +102,35 @@ export class ForwardedCall extends RequestCall {
 
   override message(call: ClientCall, bytes: Bytes, start: number, end: number): void {
     if (this.isDone) return;
-    this.#heard(call);
+    this.#selectWinner(call);
     if (this.#isTooLong(end - start)) return;
     const { mapping, kind } = this.#route;
-    const answer = mapping === undefined ? received.copy(bytes, start, end) : mapping.response(bytes.slice(start, end));
+    const response =
+      mapping === undefined ? received.copy(bytes, start, end) : mapping.response(bytes.slice(start, end));
     if (kind === 'unary') {
-      this.dispatcher.received(this, answer);
-      this.#answer = { bytes: answer, source: call.connection.http2 };
+      this.dispatcher.received(this, response);
+      this.#response = { bytes: response, source: call.connection.http2 };
       return;
     }
-    this.#isAnswered = true;
-    this.#client.send(answer);
-    this.#awaitReader();
+    this.#hasResponded = true;
+    this.#client.send(response);
+    this.#pauseIfBlocked();
   }
 
   part(call: ClientCall, bytes: Bytes, start: number, end: number): void {
     if (this.isDone) return;
     if (this.#route.mapping !== undefined) return this.#collect(call, bytes.subarray(start, end));
-    this.#heard(call);
+    this.#selectWinner(call);
     if (!this.#isInMessage) {
       const lengthBytes = call.partBytesLeft + end - start;
       if (this.#isTooLong(lengthBytes)) return;
-      if (!this.#isAnswered) call.connection.http2.grantOwed(call, extraWindowBytes);
+      if (!this.#hasResponded) call.connection.http2.grantOwed(call, extraWindowBytes);
       this.#client.beginMessage(lengthBytes);
-      this.#isAnswered = true;
+      this.#hasResponded = true;
     }
     this.#isInMessage = call.partBytesLeft > 0;
     this.#client.sendPart(bytes.slice(start, end));
-    this.#awaitReader();
+    this.#pauseIfBlocked();
   }
 
   /** The connection could collect the parts too, but it would use its loans for that, and so delay large events. */
@@ -138,7 +139,7 @@ export class ForwardedCall extends RequestCall {
     if (response === undefined) {
       response = new Uint8Array(part.length + call.partBytesLeft);
       incomplete.set(call, response);
-      if (!this.#isAnswered) call.connection.http2.grantOwed(call, extraWindowBytes);
+      if (!this.#hasResponded) call.connection.http2.grantOwed(call, extraWindowBytes);
     }
     response.set(part, response.length - call.partBytesLeft - part.length);
     if (call.partBytesLeft > 0) return;
@@ -156,49 +157,49 @@ export class ForwardedCall extends RequestCall {
     return true;
   }
 
-  #awaitReader(): void {
+  #pauseIfBlocked(): void {
     if (!this.#client.writable) this.current?.pause();
   }
 
   override ended(call: ClientCall, code: GrpcCode, text: string): void {
-    if (this.isDone || this.slow.includes(call)) return;
-    if (code !== grpcCode.ok) return this.#refused(call, code, text);
+    if (this.isDone || this.earlierAttempts.includes(call)) return;
+    if (code !== grpcCode.ok) return this.#attemptFailed(call, code, text);
     this.finish();
     this.#settle();
-    if (this.#isAnswered || this.isStream) this.#client.end();
-    else if (this.#answer !== undefined) this.#client.reply(this.#answer.bytes);
+    if (this.#hasResponded || this.isStream) this.#client.end();
+    else if (this.#response !== undefined) this.#client.reply(this.#response.bytes);
     else this.#client.fail(grpcCode.internal, 'the server ended the call without a response');
   }
 
-  #refused(call: ClientCall, code: GrpcCode, text: string): void {
+  #attemptFailed(call: ClientCall, code: GrpcCode, text: string): void {
     const error = this.errorOf(code, text);
-    const failure = { code, text, isUntouched: call.isUntouched };
-    if (mayHaveApplied(failure)) this.dispatcher.unanswered(this);
-    const hasTime = this.dispatcher.nowMs() - this.#beganMs < timeoutMs;
-    if (this.#isAnswered || !hasTime) return this.fail(error);
-    this.#answer = undefined;
-    this.dispatcher.failed(this, retryDecisionOf(this.terms.traits.path, this.request, failure), error);
+    const failure = { code, text, isUntouched: call.isUnprocessed };
+    if (mayHaveApplied(failure)) this.dispatcher.gaveUp(this);
+    const hasTime = this.dispatcher.nowMs() - this.#startedMs < timeoutMs;
+    if (this.#hasResponded || !hasTime) return this.fail(error);
+    this.#response = undefined;
+    this.dispatcher.failed(this, retryDecisionOf(this.settings.traits.path, this.request, failure), error);
   }
 
   #settle(): void {
-    this.#route.settled?.(this.#client, this.request, this.#answer);
+    this.#route.settled?.(this.#client, this.request, this.#response);
   }
 
   protected override failed(error: EtcdError): void {
     const { code, text } = this.#forClient(error);
-    this.#answer = undefined;
+    this.#response = undefined;
     this.#settle();
     // The rest of the response is lost, so only the client can repeat the read.
-    const isCut = this.#isInMessage && !this.isStream && code === grpcCode.unavailable;
-    if (isCut && this.#client.refuse !== undefined && canHedge(this.terms.traits.path, this.request))
-      this.#client.refuse();
+    const isTruncated = this.#isInMessage && !this.isStream && code === grpcCode.unavailable;
+    if (isTruncated && this.#client.refuseStream !== undefined && canHedge(this.settings.traits.path, this.request))
+      this.#client.refuseStream();
     else this.#client.fail(code, text);
   }
 
   /** Clients repeat no write after `Unavailable`. Go's does after a deadline's code, and ours after "no leader". */
   #forClient(error: EtcdError): ApiError {
-    if (!error.is('unreachable') || this.isStream || repeatable.has(this.terms.traits.path)) return error;
-    return this.terms.needsLeader ? errors.noLeader : { code: grpcCode.deadlineExceeded, text: error.text };
+    if (!error.is('unreachable') || this.isStream || retryableMethods.has(this.settings.traits.path)) return error;
+    return this.settings.needsLeader ? errors.noLeader : { code: grpcCode.deadlineExceeded, text: error.text };
   }
 
   protected override aborted(): void {}

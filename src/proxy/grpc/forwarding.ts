@@ -45,18 +45,18 @@ export class Forwarding implements Method {
   }
 
   #begin(call: Call, request: Bytes): void {
-    this.#upstream.channel.submit(this.#path, callOptionsOf(call), (dispatcher, terms) => {
-      const forwarded = new ForwardedCall(dispatcher, terms, call, this.#route, request);
+    this.#upstream.channel.submit(this.#path, callOptionsOf(call), (dispatcher, settings) => {
+      const forwarded = new ForwardedCall(dispatcher, settings, call, this.#route, request);
       call.state = forwarded;
       return forwarded;
     });
   }
 
   canceled(call: Call): void {
-    if (call.state instanceof ForwardedCall) call.state.leave();
+    if (call.state instanceof ForwardedCall) call.state.cancelByClient();
   }
 
   drained(call: Call): void {
-    if (call.state instanceof ForwardedCall) call.state.readOn();
+    if (call.state instanceof ForwardedCall) call.state.resumeReading();
   }
 }

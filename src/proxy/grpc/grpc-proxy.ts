@@ -17,11 +17,11 @@ import type { Serve } from '../../http/exchange.js';
 import { plainHandler } from '../../http/http2.js';
 import { Gateway } from '../../http/json/gateway.js';
 import { countMethods, grpcFamilies } from '../../http/metrics/grpc-metrics.js';
-import { areaFamilies, type Rows } from '../../http/metrics/metric-rows.js';
+import { type Rows, rowFamilies } from '../../http/metrics/metric-rows.js';
 import type { Family } from '../../http/metrics/metrics-text.js';
 import { type Routes, router } from '../../http/router.js';
 import type { NetAddress } from '../../net/address.js';
-import type { Connections } from '../../net/connections.js';
+import type { ConnectionLimiter } from '../../net/connections.js';
 import { Http1Server, http1Limits } from '../../net/http1/server.js';
 import { inflaters } from '../../net/inflate.js';
 import { Listener } from '../../net/listener.js';
@@ -42,7 +42,7 @@ export interface GrpcProxyOptions extends ServiceOptions {
   readonly dialing: SecureDialing;
   readonly limits: Partial<GrpcServerOptions>;
   /** Limits the number of client connections. */
-  readonly connections?: Connections;
+  readonly connections?: ConnectionLimiter;
   /** Registers this proxy, so that other proxies can list it to their clients. */
   readonly resolver?: Pick<RegistrationOptions, 'prefix' | 'ttlSeconds'> | undefined;
   /** A client connected to this proxy's advertised address, if it has one. */
@@ -129,7 +129,7 @@ export class GrpcProxy {
   }
 
   /** Serves only metrics and health checks on this URL. */
-  listenToScrapers(url: string, tls?: TlsSettings): Promise<NetAddress> {
+  listenForMetrics(url: string, tls?: TlsSettings): Promise<NetAddress> {
     return this.#scrapers.listen({ url, tls });
   }
 
@@ -167,14 +167,14 @@ function gatewayRoutes({ serve }: Gateway): Routes {
 }
 
 /** Logs a call. A streamed response is reported at its start and its end, so the first report is skipped. */
-function logCall(log: Logger, { call, stage, tookMs, requestBytes, answerBytes, error }: SlowCall): void {
-  if (stage === 'begun') return;
+function logCall(log: Logger, { call, stage, tookMs, requestBytes, responseBytes, error }: SlowCall): void {
+  if (stage === 'started') return;
   log.info('finished call', {
     method: call.path,
     peer: call.peer,
     took: `${tookMs.toFixed(3)}ms`,
     'request-size': requestBytes,
-    'response-size': answerBytes,
+    'response-size': responseBytes,
     ...(error !== '' && { error }),
   });
 }
@@ -200,6 +200,6 @@ const cacheRows: Rows<RangeCache> = [
 
 /** The proxy's metrics: etcd's, plus our own. */
 const proxyFamilies = (watches: WatchStats, cache: RangeCache): readonly Family[] => [
-  ...areaFamilies(watches, watchRows),
-  ...areaFamilies(cache, cacheRows),
+  ...rowFamilies(watches, watchRows),
+  ...rowFamilies(cache, cacheRows),
 ];

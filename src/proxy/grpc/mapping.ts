@@ -4,7 +4,7 @@ import type { Bytes } from '../../base/bytes.js';
 import { type ApiError, errors } from '../../wire/errors.js';
 import { decodeGenerated } from '../../wire/messages/generated.js';
 import { TxnRequest } from '../../wire/messages/txn-request.js';
-import { unaryRefusal } from '../../wire/proto/failure.js';
+import { unaryDecodeError } from '../../wire/proto/failure.js';
 import type { Namespace } from './namespace.js';
 
 /**
@@ -59,5 +59,5 @@ function mapped<Schema extends DescMessage>(
   change: <Message extends object>(message: Message) => Message,
 ): Bytes | ApiError {
   const decoded = decodeGenerated(schema, bytes, 0, bytes.length);
-  return decoded.ok ? toBinary(schema, change(decoded.message)) : unaryRefusal(decoded.failure);
+  return decoded.ok ? toBinary(schema, change(decoded.message)) : unaryDecodeError(decoded.failure);
 }

@@ -9,7 +9,7 @@ import type { Caller } from '../../client/caller.js';
 import { maintenanceService } from '../../gen/api.js';
 import { errorResponse, type Handler, type HttpResponse, jsonResponse, textType } from '../../http/message.js';
 import { onlyGet } from '../../http/router.js';
-import { get, type HttpReply } from '../../net/http-client.js';
+import { get, type HttpClientResponse } from '../../net/http-client.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 
 export interface Members {
@@ -19,7 +19,7 @@ export interface Members {
   readonly dialing: SecureDialing;
 }
 
-const pageMs = 3_000;
+const timeoutMs = 3_000;
 const scrapeMs = 10_000;
 /** As in etcd, `HTTP_PROXY` does not apply. */
 const direct = { proxy: 'none' } as const;
@@ -30,9 +30,9 @@ export function memberMetrics({ endpoints, dialing }: Members): Handler {
     const urls = endpoints();
     const first = Math.floor(Math.random() * urls.length);
     for (const url of [...urls.slice(first), ...urls.slice(0, first)]) {
-      const answer = await get(url, '/metrics', { ...direct, timeoutMs: scrapeMs, dialing }).catch(() => undefined);
-      if (answer?.status === 200)
-        return { status: 200, headers: { 'Content-Type': 'text/plain; version=0.0.4' }, body: answer.body };
+      const response = await get(url, '/metrics', { ...direct, timeoutMs: scrapeMs, dialing }).catch(() => undefined);
+      if (response?.status === 200)
+        return { status: 200, headers: { 'Content-Type': 'text/plain; version=0.0.4' }, body: response.body };
     }
     return errorResponse(500, 'Internal server error');
   };
@@ -42,30 +42,30 @@ export function memberMetrics({ endpoints, dialing }: Members): Handler {
 /** Serves `/version`, which JSON API clients request first to choose the API's path. */
 export function memberVersion(members: Members): Handler {
   const version = async (): Promise<HttpResponse> => {
-    const answer = await bestAnswer(members, '/version');
-    if (answer?.status === 200) return jsonResponse(answer.body);
+    const response = await bestResponse(members, '/version');
+    if (response?.status === 200) return jsonResponse(response.body);
     return versionByStatus(members.caller).catch(() => errorResponse(503, 'no member reported its version'));
   };
   return onlyGet((_, respond) => void version().then(respond));
 }
 
 async function versionByStatus(caller: Caller): Promise<HttpResponse> {
-  const { version, storageVersion } = await caller.call(maintenanceService.status, {}, { timeoutMs: pageMs });
+  const { version, storageVersion } = await caller.call(maintenanceService.status, {}, { timeoutMs });
   // The storage version tracks the cluster version. etcd reports it only since 3.6.
   const etcdcluster = storageVersion || version.replace(/^(\d+\.\d+).*/, '$1.0');
   return jsonResponse(jsonText({ etcdserver: version, etcdcluster, storage: storageVersion || 'unknown' }));
 }
 
 /**
- * Serves `/readyz` or one of its checks, which passes if it passes on any member. Falls back to `otherwise` if no
- * member responds, apart from one under repair.
+ * Serves `/readyz` or one of its checks, which passes if it passes on any member. Falls back to `fallback` if no member
+ * responds, apart from one under repair.
  */
-export function memberChecks(members: Members, otherwise: () => Promise<HttpResponse>): Handler {
+export function memberChecks(members: Members, fallback: () => Promise<HttpResponse>): Handler {
   const check = async (target: string): Promise<HttpResponse> => {
-    const answer = await bestAnswer(members, target);
-    if (answer === undefined) return otherwise();
+    const response = await bestResponse(members, target);
+    if (response === undefined) return fallback();
     const headers = { 'Content-Type': textType, 'X-Content-Type-Options': 'nosniff' };
-    return { status: answer.status, headers, body: answer.body };
+    return { status: response.status, headers, body: response.body };
   };
   return onlyGet(({ path, query }, respond) => {
     // Re-encode the path, so that it cannot address anything but this endpoint.
@@ -75,15 +75,15 @@ export function memberChecks(members: Members, otherwise: () => Promise<HttpResp
 }
 
 /** Queries all members in parallel. Returns the first successful response, or any response if none succeeds. */
-async function bestAnswer({ endpoints, dialing }: Members, target: string): Promise<HttpReply | undefined> {
-  let failure: HttpReply | undefined;
-  const ask = async (url: string) => {
-    const answer = await get(url, target, { ...direct, timeoutMs: pageMs, dialing });
-    if (answer.status === 200) return answer;
+async function bestResponse({ endpoints, dialing }: Members, target: string): Promise<HttpClientResponse | undefined> {
+  let failure: HttpClientResponse | undefined;
+  const query = async (url: string) => {
+    const response = await get(url, target, { ...direct, timeoutMs, dialing });
+    if (response.status === 200) return response;
     // A gRPC-only port responds to all other requests with 415.
     // A member under repair answers HTTP even there, and knows nothing about the others.
-    if (answer.status !== 415 && !answer.body.startsWith('[-]repair ')) failure = answer;
-    throw new Error(`status ${answer.status}`);
+    if (response.status !== 415 && !response.body.startsWith('[-]repair ')) failure = response;
+    throw new Error(`status ${response.status}`);
   };
-  return Promise.any(endpoints().map(ask)).catch(() => failure);
+  return Promise.any(endpoints().map(query)).catch(() => failure);
 }

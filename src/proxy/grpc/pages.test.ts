@@ -6,12 +6,12 @@ import { EtcdError } from '../../client/errors.js';
 import { quorumFault } from './pages.js';
 
 test('a member that says no, or lets the question wait, is a fault', async () => {
-  const answers = [
+  const responses = [
     async () => ({ status: 1 }),
     async () => ({ status: 2 }),
     () => Promise.reject(EtcdError.of('contextDeadlineExceeded')),
     () => Promise.reject(EtcdError.of('unknownHealthService')),
   ];
-  const faults = await Promise.all(answers.map((call) => quorumFault({ call } as unknown as Caller)));
-  deepEqual(faults.map(Boolean), [false, true, true, false]);
+  const errors = await Promise.all(responses.map((call) => quorumFault({ call } as unknown as Caller)));
+  deepEqual(errors.map(Boolean), [false, true, true, false]);
 });

@@ -29,15 +29,15 @@ const watchMs = 3_000;
 const passed: HttpResponse = { status: 200, headers: { 'Content-Type': textType }, body: 'ok\n' };
 
 export function pageRoutes({ cluster, proxy, members, families }: PagesParts): Routes {
-  const servingFault = async () => (await readFault(cluster)) ?? (await quorumFault(members.caller));
-  const ofCluster = (query: string) =>
-    new URLSearchParams(query).get('serializable') === 'true' ? readFault(cluster, true) : servingFault();
+  const checkServing = async () => (await checkRead(cluster)) ?? (await quorumFault(members.caller));
+  const checkCluster = (query: string) =>
+    new URLSearchParams(query).get('serializable') === 'true' ? checkRead(cluster, true) : checkServing();
   const checks = memberChecks(members, async () => {
-    const fault = await servingFault();
-    return fault === undefined ? passed : errorResponse(503, `[-]linearizable_read failed: ${fault}`);
+    const error = await checkServing();
+    return error === undefined ? passed : errorResponse(503, `[-]linearizable_read failed: ${error}`);
   });
-  const ofProxy = async () =>
-    proxy === undefined ? 'no connection to proxy' : ((await readFault(proxy)) ?? (await watchFault(proxy)));
+  const checkProxy = async () =>
+    proxy === undefined ? 'no connection to proxy' : ((await checkRead(proxy)) ?? (await checkWatch(proxy)));
   return bodilessRoutes([
     ['/version', memberVersion(members)],
     ['/metrics', memberMetrics(members)],
@@ -46,15 +46,15 @@ export function pageRoutes({ cluster, proxy, members, families }: PagesParts): R
     ['/livez/', checks],
     ['/readyz', checks],
     ['/readyz/', checks],
-    ['/health', health(ofCluster)],
+    ['/health', health(checkCluster)],
     ['/proxy/metrics', scrapeHandler(families, undefined)],
-    ['/proxy/health', health(ofProxy)],
+    ['/proxy/health', health(checkProxy)],
   ]);
 }
 
-function health(fault: (query: string) => Promise<string | undefined>): Handler {
+function health(check: (query: string) => Promise<string | undefined>): Handler {
   return onlyGet(({ query }, respond) => {
-    void fault(query).then((reason) => {
+    void check(query).then((reason) => {
       const body = jsonText({ health: String(reason === undefined), reason: reason ?? '' });
       if (reason === undefined) respond({ status: 200, headers: { 'Content-Type': textType }, body });
       else respond(errorResponse(503, body));
@@ -63,13 +63,13 @@ function health(fault: (query: string) => Promise<string | undefined>): Handler 
 }
 
 /** Tries a read, and returns its error if it fails. An authentication error counts as healthy. */
-async function readFault(etcd: Etcd, serializable = false): Promise<string | undefined> {
+async function checkRead(etcd: Etcd, serializable = false): Promise<string | undefined> {
   try {
     await etcd.get('a', { serializable, timeoutMs: readMs });
     return undefined;
   } catch (cause) {
-    const isRefusal = cause instanceof EtcdError && cause.is('permissionDenied', 'userEmpty');
-    return isRefusal ? undefined : `GET ERROR:${cause instanceof EtcdError ? cause.text : String(cause)}`;
+    const isAuthError = cause instanceof EtcdError && cause.is('permissionDenied', 'userEmpty');
+    return isAuthError ? undefined : `GET ERROR:${cause instanceof EtcdError ? cause.text : String(cause)}`;
   }
 }
 
@@ -89,7 +89,7 @@ export async function quorumFault(caller: Caller): Promise<string | undefined> {
   return isServing ? undefined : 'GET ERROR:no quorum commits writes';
 }
 
-async function watchFault(etcd: Etcd): Promise<string | undefined> {
+async function checkWatch(etcd: Etcd): Promise<string | undefined> {
   const signal = AbortSignal.timeout(watchMs);
   const watch = etcd.watch('a', { signal });
   try {

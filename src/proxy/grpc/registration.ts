@@ -5,8 +5,8 @@
  */
 import { once } from 'node:events';
 import { hostname } from 'node:os';
-import { anyOf } from '../../base/any-of.js';
-import { faultText } from '../../base/fault.js';
+import { anySignal } from '../../base/any-of.js';
+import { errorText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
 import type { Pair } from '../../client/kv/pair.js';
 import type { Mirror } from '../../client/mirror.js';
@@ -34,16 +34,16 @@ export class Registration {
   readonly #options: RegistrationOptions;
   readonly #proxies: Mirror;
   readonly #closing = new AbortController();
-  readonly #over: Promise<void>;
+  readonly #done: Promise<void>;
 
   constructor(cluster: Namespace, options: RegistrationOptions) {
     this.#cluster = cluster;
     this.#options = options;
     this.#proxies = cluster.mirror({ prefix: `${options.prefix}/` });
     this.#proxies.on('error', (cause) =>
-      options.log.warn('endpoints watch failed', { prefix: options.prefix, error: faultText(cause) }),
+      options.log.warn('endpoints watch failed', { prefix: options.prefix, error: errorText(cause) }),
     );
-    this.#over = this.#stayRegistered();
+    this.#done = this.#stayRegistered();
   }
 
   /** All registered proxies. */
@@ -59,7 +59,7 @@ export class Registration {
         await this.#register(signal, () => backoff.succeeded());
       } catch (cause) {
         if (signal.aborted) return;
-        this.#options.log.warn('failed to create a session', { error: faultText(cause) });
+        this.#options.log.warn('failed to create a session', { error: errorText(cause) });
         await backoff.pause(signal).catch(() => {});
       }
     }
@@ -73,7 +73,7 @@ export class Registration {
     await this.#cluster.put(`${prefix}/${address}`, JSON.stringify(value), { lease, signal });
     registered();
     log.info('registered session with lease', { addr: address, 'lease-ttl': ttlSeconds });
-    await once(anyOf(signal, lease.signal), 'abort');
+    await once(anySignal(signal, lease.signal), 'abort');
     if (!signal.aborted) log.warn('session expired; possible network partition or server restart');
   }
 
@@ -81,7 +81,7 @@ export class Registration {
   async close(): Promise<void> {
     this.#closing.abort();
     this.#proxies.close();
-    await this.#over;
+    await this.#done;
   }
 }
 

@@ -13,7 +13,7 @@ import { CachedMethod } from './cache/cached-method.js';
 import { RangeCache } from './cache/range-cache.js';
 import { isKvPath } from './cache/touched-spans.js';
 import { type ForwardedMethod, Forwarding } from './forwarding.js';
-import { JoiningKeepAliveMethod } from './lease/keep-alive-method.js';
+import { KeepAliveProxy } from './lease/keep-alive-method.js';
 import { NamespaceMapping } from './mapping.js';
 import { listBehindProxy, memberListMethod } from './member-list.js';
 import { Namespace } from './namespace.js';
@@ -22,7 +22,7 @@ import { Span } from './span.js';
 import type { Upstream } from './upstream.js';
 import { budgetOf } from './watch/memory-budget.js';
 import { ReplayChannel } from './watch/replay-channel.js';
-import { JoiningWatchMethod } from './watch/watch-method.js';
+import { WatchProxy } from './watch/watch-method.js';
 
 export interface ServiceOptions extends Upstream {
   /** The address advertised to clients. If empty, clients get the members' addresses. */
@@ -39,9 +39,9 @@ export interface ServiceOptions extends Upstream {
 
 export interface ProxyServices {
   readonly methods: Services;
-  readonly watch: JoiningWatchMethod;
+  readonly watch: WatchProxy;
   readonly replayChannel: ReplayChannel;
-  readonly keepAlive: JoiningKeepAliveMethod;
+  readonly keepAlive: KeepAliveProxy;
   readonly cache: RangeCache;
 }
 
@@ -61,17 +61,17 @@ export function proxyServices(options: ServiceOptions, registration: Registratio
   const replayChannel = new ReplayChannel(channel, restored);
   const deps = {
     nowMs: () => performance.now(),
-    defer: (act: () => void) => void setImmediate(act),
+    defer: (callback: () => void) => void setImmediate(callback),
     budgetBytes: () => windowBytesMax ?? budgetOf(options.memoryLimitBytes?.() ?? Number.POSITIVE_INFINITY),
     changed,
   };
-  const watch = new JoiningWatchMethod({ shared: channel, replays: replayChannel }, deps, namespace);
+  const watch = new WatchProxy({ shared: channel, replays: replayChannel }, deps, namespace);
   channel.monitor.on('historyReset', () => {
     restored();
     // Otherwise it would report the same restore again.
     replayChannel.close();
   });
-  const keepAlive = new JoiningKeepAliveMethod(channel);
+  const keepAlive = new KeepAliveProxy(channel);
   const methods = new Map<string, Method>();
   for (const method of forwardedMethods) {
     const { path } = method;
@@ -137,8 +137,8 @@ function linearized(inner: Method): Method {
     message(call: Call, bytes: Bytes, start: number, end: number) {
       const isRead = request.decode(bytes, start, end) === decodeFailure.none;
       if (!isRead || !request.serializable) return inner.message(call, bytes, start, end);
-      const asked = encode(RangeRequest, { ...decode(RangeRequest, bytes, start, end), serializable: false });
-      inner.message(call, asked, 0, asked.length);
+      const linearizable = encode(RangeRequest, { ...decode(RangeRequest, bytes, start, end), serializable: false });
+      inner.message(call, linearizable, 0, linearizable.length);
     },
     canceled: (call) => inner.canceled?.(call),
     drained: (call) => inner.drained?.(call),

@@ -30,7 +30,7 @@ export class Span {
   }
 
   /** Whether the ranges overlap. */
-  touches(other: Span): boolean {
+  overlaps(other: Span): boolean {
     return isBefore(this.key, other.end) && isBefore(other.key, this.end);
   }
 }

@@ -2,7 +2,7 @@
 import type { ClientRequest, IncomingMessage } from 'node:http';
 import type { Bytes } from '../../base/bytes.js';
 import { timerDelayMs } from '../../base/timer-limit.js';
-import type { HttpHeadAsk, PeerHttp } from '../../net/peers/peer-http.js';
+import type { PeerHttp, PeerHttpHead } from '../../net/peers/peer-http.js';
 import { peerAddress } from '../../net/peers/peer-url.js';
 import { dialErrorText } from '../../net/tls/tls-errors.js';
 
@@ -15,7 +15,7 @@ export interface AttemptTimeouts {
   readonly readMs: number;
 }
 
-export interface AttemptRequest extends HttpHeadAsk {
+export interface AttemptRequest extends PeerHttpHead {
   readonly body: Bytes;
 }
 
@@ -24,38 +24,38 @@ export class Attempt {
   readonly #timeouts: AttemptTimeouts;
   #timer: NodeJS.Timeout | undefined;
   /** The member may have seen the request, and acted on it. */
-  #mayBeSeen = false;
-  #isOver = false;
+  #mayHaveArrived = false;
+  #isDone = false;
 
-  /** Calls exactly one of `answered` and `failed`. */
+  /** Calls exactly one of `responded` and `failed`. */
   constructor(
     http: PeerHttp,
     url: string,
     { body, ...head }: AttemptRequest,
     timeouts: AttemptTimeouts,
-    answered: (response: IncomingMessage) => void,
-    failed: (why: string, mayBeSeen: boolean) => void,
+    responded: (response: IncomingMessage) => void,
+    failed: (reason: string, mayHaveArrived: boolean) => void,
   ) {
     this.#timeouts = timeouts;
     const send = (): ClientRequest => {
       const request = http.open(peerAddress(url), head, (response) => {
-        this.#isOver = true;
-        answered(response);
+        this.#isDone = true;
+        responded(response);
       });
-      this.#limit(timeouts.dialMs, 'dial');
+      this.#startTimer(timeouts.dialMs, 'dial');
       request.on('socket', () => this.#connected());
       request.on('finish', () => this.#sent());
       request.on('error', (error) => {
         clearTimeout(this.#timer);
-        if (this.#isOver) return;
+        if (this.#isDone) return;
         // The member may have closed a keep-alive connection just as we reused it. Our own timeout errors have no
         // `code`.
         if (request.reusedSocket && 'code' in error && head.method !== 'POST') {
           this.#request = send();
           return;
         }
-        this.#isOver = true;
-        failed(dialErrorText(error), this.#mayBeSeen);
+        this.#isDone = true;
+        failed(dialErrorText(error), this.#mayHaveArrived);
       });
       return request.end(body);
     };
@@ -63,14 +63,14 @@ export class Attempt {
   }
 
   cancel(): void {
-    this.#isOver = true;
+    this.#isDone = true;
     clearTimeout(this.#timer);
     this.#request.destroy();
   }
 
   #connected(): void {
-    this.#mayBeSeen = true;
-    this.#limit(this.#timeouts.writeMs, 'write');
+    this.#mayHaveArrived = true;
+    this.#startTimer(this.#timeouts.writeMs, 'write');
   }
 
   #sent(): void {
@@ -80,9 +80,9 @@ export class Attempt {
       this.#request.setTimeout(timerDelayMs(readMs), () => this.#request.destroy(new Error('read: i/o timeout')));
   }
 
-  #limit(ms: number, what: string): void {
+  #startTimer(ms: number, phase: string): void {
     clearTimeout(this.#timer);
     if (ms > 0)
-      this.#timer = setTimeout(() => this.#request.destroy(new Error(`${what}: i/o timeout`)), timerDelayMs(ms));
+      this.#timer = setTimeout(() => this.#request.destroy(new Error(`${phase}: i/o timeout`)), timerDelayMs(ms));
   }
 }

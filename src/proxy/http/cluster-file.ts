@@ -5,10 +5,10 @@
 import { mkdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { utf8 } from '../../base/bytes.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { jsonText, parseJson } from '../../base/json.js';
-import { savedText } from '../../base/saved-text.js';
-import { UnfinishedFile } from '../../disk/unfinished-file.js';
+import { decodeTextFile } from '../../base/saved-text.js';
+import { AtomicFile } from '../../disk/unfinished-file.js';
 
 export class ClusterFile {
   readonly path: string;
@@ -24,9 +24,9 @@ export class ClusterFile {
       content = readFileSync(this.path);
     } catch (cause) {
       if (cause instanceof Error && 'code' in cause && cause.code === 'ENOENT') return undefined;
-      throw new Error(faultText(cause), { cause });
+      throw new Error(errorText(cause), { cause });
     }
-    const text = savedText(content);
+    const text = decodeTextFile(content);
     if (!text.ok) throw new Error(`${this.path}: ${text.why}`);
     const read = parseJson(text.value);
     const urls = typeof read === 'object' && read !== null && 'PeerURLs' in read ? read.PeerURLs : undefined;
@@ -40,12 +40,12 @@ export class ClusterFile {
   /** Replaces the file atomically, so that a crash leaves the old one or the new one. */
   write(peerUrls: readonly string[]): void {
     mkdirSync(join(this.path, '..'), { recursive: true, mode: 0o700 });
-    const file = new UnfinishedFile(this.path, '.bak');
+    const file = new AtomicFile(this.path, '.bak');
     try {
       file.write(utf8(jsonText({ PeerURLs: peerUrls })));
       file.finish();
     } finally {
-      file.drop();
+      file.discard();
     }
   }
 }

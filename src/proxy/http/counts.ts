@@ -1,5 +1,5 @@
 /** The proxy's metrics. Names, labels and buckets are etcd's. */
-import { doubling, HistogramsBy } from '../../base/histogram.js';
+import { exponentialBuckets, HistogramVec } from '../../base/histogram.js';
 import type { Family, Sample } from '../../http/metrics/metrics-text.js';
 
 export type DropReason = 'zero_endpoints' | 'failed_sending_request' | 'failed_getting_response';
@@ -7,25 +7,25 @@ export type DropReason = 'zero_endpoints' | 'failed_sending_request' | 'failed_g
 const firstBucketSeconds = 0.0005;
 /** Other methods share one label, because clients can invent any number of them. */
 const methods = new Set(['GET', 'HEAD', 'POST', 'PUT', 'DELETE', 'PATCH']);
-const known = (method: string): string => (methods.has(method) ? method : 'other');
+const labelOf = (method: string): string => (methods.has(method) ? method : 'other');
 
 export class ProxyCounts {
   readonly #received = new Map<string, number>();
   readonly #handled = new Map<string, number>();
   readonly #dropped = new Map<string, number>();
-  readonly #seconds = new HistogramsBy<string>(doubling(firstBucketSeconds, 13));
+  readonly #seconds = new HistogramVec<string>(exponentialBuckets(firstBucketSeconds, 13));
 
   received(method: string): void {
-    add(this.#received, known(method));
+    add(this.#received, labelOf(method));
   }
 
   handled(method: string, status: number, seconds: number): void {
-    add(this.#handled, `${known(method)} ${status}`);
-    this.#seconds.of(known(method)).observe(seconds);
+    add(this.#handled, `${labelOf(method)} ${status}`);
+    this.#seconds.of(labelOf(method)).observe(seconds);
   }
 
-  dropped(method: string, why: DropReason): void {
-    add(this.#dropped, `${known(method)} ${why}`);
+  dropped(method: string, reason: DropReason): void {
+    add(this.#dropped, `${labelOf(method)} ${reason}`);
   }
 
   families(): readonly Family[] {

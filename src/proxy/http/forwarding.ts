@@ -12,14 +12,14 @@ import { parseBoolean } from '../../base/go-text.js';
 import { jsonText } from '../../base/json.js';
 import type { Logger } from '../../base/logger.js';
 import { splitHostPort } from '../../base/urls.js';
-import { type Exchange, type Receiver, type Serve, whole } from '../../http/exchange.js';
+import { buffered, type Exchange, type Receiver, type Serve } from '../../http/exchange.js';
 import type { HttpHead } from '../../http/message.js';
 import type { PeerHttp } from '../../net/peers/peer-http.js';
 import { Attempt, type AttemptTimeouts } from './attempt.js';
 import type { DropReason, ProxyCounts } from './counts.js';
 import type { Upstreams } from './upstreams.js';
 
-export interface ForwardingParts {
+export interface ForwardingDeps {
   /** Identifies this proxy in the `Via` header. It must be one word. */
   readonly name: string;
   readonly upstreams: Upstreams;
@@ -30,12 +30,12 @@ export interface ForwardingParts {
 }
 
 export const forwarding =
-  (parts: ForwardingParts): Serve =>
+  (deps: ForwardingDeps): Serve =>
   (exchange) =>
-    new Forwarding(exchange, parts);
+    new Forwarding(exchange, deps);
 
 /** Hop-by-hop headers (RFC 9110, section 7.6.1). `Date` is added to every response anyway. */
-const ofConnection = new Set([
+const hopByHopHeaders = new Set([
   'connection',
   'keep-alive',
   'proxy-authenticate',
@@ -51,17 +51,17 @@ const ofConnection = new Set([
 
 class Forwarding implements Receiver {
   readonly #exchange: Exchange;
-  readonly #parts: ForwardingParts;
+  readonly #deps: ForwardingDeps;
   readonly #body: Receiver;
-  readonly #beganMs = performance.now();
+  readonly #startedMs = performance.now();
   #attempt: Attempt | undefined;
   #response: IncomingMessage | undefined;
 
-  constructor(exchange: Exchange, parts: ForwardingParts) {
+  constructor(exchange: Exchange, deps: ForwardingDeps) {
     this.#exchange = exchange;
-    this.#parts = parts;
-    this.#body = whole(({ body }) => this.#begin(body))(exchange);
-    parts.counts.received(exchange.head.method);
+    this.#deps = deps;
+    this.#body = buffered(({ body }) => this.#begin(body))(exchange);
+    deps.counts.received(exchange.head.method);
   }
 
   data(bytes: Bytes, start: number, end: number): void {
@@ -72,8 +72,8 @@ class Forwarding implements Receiver {
     this.#body.received?.();
   }
 
-  brokenOff(reason: string): void {
-    this.#refuse(500, `failed to read request body: ${reason}`);
+  bodyFailed(reason: string): void {
+    this.#reject(500, `failed to read request body: ${reason}`);
   }
 
   /**
@@ -94,50 +94,50 @@ class Forwarding implements Receiver {
     this.#response?.resume();
   }
 
-  gone(): void {
+  canceled(): void {
     this.#attempt?.cancel();
   }
 
   #begin(body: Bytes): void {
     // Detect loops, which occur if a member advertises the proxy's address.
-    if (this.#exchange.head.headers.via?.includes(this.#parts.name))
-      return this.#refuse(508, 'the members of the cluster advertise the URL of this proxy');
-    const urls = this.#parts.upstreams.available;
+    if (this.#exchange.head.headers.via?.includes(this.#deps.name))
+      return this.#reject(508, 'the members of the cluster advertise the URL of this proxy');
+    const urls = this.#deps.upstreams.available;
     if (urls.length === 0) return this.#drop(503, 'zero endpoints currently available', 'zero_endpoints');
     this.#try(urls, 0, body);
   }
 
-  #try(urls: readonly string[], at: number, body: Bytes, hasAnswered = false): void {
+  #try(urls: readonly string[], at: number, body: Bytes, wasProbed = false): void {
     const url = urls[at];
     if (url === undefined) return this.#giveUp(urls.length);
     const { head } = this.#exchange;
-    const { http, timeouts, upstreams, counts, log } = this.#parts;
+    const { http, timeouts, upstreams, counts, log } = this.#deps;
     // A member under repair breaks the connection, and so leaves it open whether it has seen the POST.
-    const isTrial = head.method === 'POST' && !hasAnswered && !upstreams.isAnswering(url);
-    const request = isTrial
-      ? { method: 'GET', path: '/version', headers: { via: `1.1 ${this.#parts.name}` }, body: noBytes }
-      : { method: head.method, path: targetOf(head), headers: headersFor(head, body, this.#parts.name), body };
-    const failed = (error: string, mayBeSeen: boolean) => {
+    const isProbe = head.method === 'POST' && !wasProbed && !upstreams.isResponsive(url);
+    const request = isProbe
+      ? { method: 'GET', path: '/version', headers: { via: `1.1 ${this.#deps.name}` }, body: noBytes }
+      : { method: head.method, path: targetOf(head), headers: headersFor(head, body, this.#deps.name), body };
+    const failed = (error: string, mayHaveArrived: boolean) => {
       counts.dropped(head.method, 'failed_sending_request');
       log.warn('failed to direct request', { endpoint: url, error });
       upstreams.failed(url);
-      if (mayBeSeen && request.method === 'POST') this.#giveUp(at + 1);
+      if (mayHaveArrived && request.method === 'POST') this.#giveUp(at + 1);
       else this.#try(urls, at + 1, body);
     };
-    const answered = (response: IncomingMessage) => {
-      upstreams.answered(url);
-      if (!isTrial) return this.#relay(response);
+    const responded = (response: IncomingMessage) => {
+      upstreams.responded(url);
+      if (!isProbe) return this.#relay(response);
       response.on('error', () => {}).resume();
       this.#try(urls, at, body, true);
     };
-    this.#attempt = new Attempt(http, url, request, timeouts, answered, failed);
+    this.#attempt = new Attempt(http, url, request, timeouts, responded, failed);
   }
 
   #relay(response: IncomingMessage): void {
     const exchange = this.#exchange;
     const { statusCode: status = 502, rawHeaders } = response;
     this.#response = response;
-    this.#parts.counts.handled(exchange.head.method, status, (performance.now() - this.#beganMs) / 1000);
+    this.#deps.counts.handled(exchange.head.method, status, (performance.now() - this.#startedMs) / 1000);
     exchange.begin(status, responseHeaders(rawHeaders));
     response.on('data', (piece: Buffer) => {
       exchange.write(plainBytes(piece));
@@ -155,15 +155,15 @@ class Forwarding implements Receiver {
     this.#drop(502, `unable to get response from ${tried} endpoint(s)`, 'failed_getting_response');
   }
 
-  #drop(status: number, why: string, reason: DropReason): void {
-    this.#parts.counts.dropped(this.#exchange.head.method, reason);
-    this.#refuse(status, why);
+  #drop(status: number, text: string, reason: DropReason): void {
+    this.#deps.counts.dropped(this.#exchange.head.method, reason);
+    this.#reject(status, text);
   }
 
-  #refuse(status: number, why: string): void {
-    this.#parts.log.warn(why);
-    const body = jsonText({ message: `httpproxy: ${why}` });
-    this.#exchange.answer({ status, headers: { 'Content-Type': 'application/json' }, body });
+  #reject(status: number, text: string): void {
+    this.#deps.log.warn(text);
+    const body = jsonText({ message: `httpproxy: ${text}` });
+    this.#exchange.respond({ status, headers: { 'Content-Type': 'application/json' }, body });
   }
 }
 
@@ -181,7 +181,7 @@ function headersFor({ headers, host, peer = '' }: HttpHead, body: Bytes, name: s
   // `Connection` can name more hop-by-hop headers.
   const named = new Set(headers.connection?.toLowerCase().split(/\s*,\s*/));
   for (const [name, value] of Object.entries(headers))
-    if (value !== undefined && !ofConnection.has(name) && !named.has(name) && name !== 'expect') sent[name] = value;
+    if (value !== undefined && !hopByHopHeaders.has(name) && !named.has(name) && name !== 'expect') sent[name] = value;
   const client = splitHostPort(peer)?.host;
   const before = headers['x-forwarded-for'];
   if (client !== undefined) sent['x-forwarded-for'] = before === undefined ? client : `${before}, ${client}`;
@@ -195,9 +195,9 @@ function responseHeaders(raw: readonly string[]): Record<string, string> {
   const headers: Record<string, string> = {};
   for (let at = 0; at < raw.length; at += 2) {
     const [name = '', value = ''] = raw.slice(at, at + 2);
-    if (ofConnection.has(name.toLowerCase())) continue;
-    const shown = name.toLowerCase() === 'content-length' ? 'Content-Length' : name;
-    headers[shown] = shown in headers ? `${headers[shown]}, ${value}` : value;
+    if (hopByHopHeaders.has(name.toLowerCase())) continue;
+    const key = name.toLowerCase() === 'content-length' ? 'Content-Length' : name;
+    headers[key] = key in headers ? `${headers[key]}, ${value}` : value;
   }
   return headers;
 }

@@ -33,14 +33,14 @@ const contentOf = async (message: IncomingMessage): Promise<string> =>
   Buffer.concat(await message.toArray()).toString();
 
 /** Answers with the request that has arrived. */
-const mirror: RequestListener = async (asked, response) => {
-  const { method, url, headers } = asked;
+const mirror: RequestListener = async (req, response) => {
+  const { method, url, headers } = req;
   response.writeHead(201, { 'X-Etcd-Index': '7', Connection: 'keep-alive', 'Keep-Alive': 'timeout=5' });
-  response.end(JSON.stringify({ method, url, headers, body: await contentOf(asked) }));
+  response.end(JSON.stringify({ method, url, headers, body: await contentOf(req) }));
 };
 
 /** Starts a proxy in front of members with these client URLs, which one peer knows. */
-async function proxyFor(clientUrls: readonly string[], options: Partial<HttpProxyOptions> = {}, wantedPort = 0) {
+async function proxyFor(clientUrls: readonly string[], options: Partial<HttpProxyOptions> = {}, listenPort = 0) {
   const members = clientUrls.map((url, i) => ({
     id: i + 1,
     name: 'a',
@@ -63,7 +63,7 @@ async function proxyFor(clientUrls: readonly string[], options: Partial<HttpProx
   });
   await proxy.refresh();
   const listener = new Listener();
-  const { port } = await listener.listen({ url: `http://127.0.0.1:${wantedPort}` });
+  const { port } = await listener.listen({ url: `http://127.0.0.1:${listenPort}` });
   const http1 = new Http1Server(proxy.serve, http1Limits(1 << 20));
   listener.serve({ http1 });
   after(async () => {
@@ -77,7 +77,7 @@ const dead = 'http://127.0.0.1:1';
 
 test('a request and its response keep everything but what concerns a single connection', async () => {
   const { url, port } = await proxyFor([await start(mirror)]);
-  const asked = request(`${url}/v2/keys/a%20b%3Fc?prevExist=false&x=%2F`, {
+  const req = request(`${url}/v2/keys/a%20b%3Fc?prevExist=false&x=%2F`, {
     method: 'PUT',
     headers: {
       Connection: 'close, X-Own',
@@ -87,8 +87,8 @@ test('a request and its response keep everything but what concerns a single conn
       Authorization: 'Basic x',
     },
   });
-  asked.end('value=1');
-  const [response] = (await once(asked, 'response')) as [IncomingMessage];
+  req.end('value=1');
+  const [response] = (await once(req, 'response')) as [IncomingMessage];
   equal(`${response.statusCode} ${response.statusMessage} ${response.headers['x-etcd-index']}`, '201 Created 7');
   equal(response.headers['keep-alive'], undefined);
   const { method, url: target, headers: all, body } = JSON.parse(await contentOf(response));
@@ -113,8 +113,8 @@ test('members that do not answer are passed over, and then left out', async () =
   equal(local.endpoints.length, 3 - failures.length);
 
   const lost = await proxyFor([dead]);
-  const answers = [await fetch(lost.url), await fetch(lost.url)];
-  deepEqual(await Promise.all(answers.map(async (answer) => [answer.status, await answer.json()])), [
+  const responses = [await fetch(lost.url), await fetch(lost.url)];
+  deepEqual(await Promise.all(responses.map(async (response) => [response.status, await response.json()])), [
     [502, { message: 'httpproxy: unable to get response from 1 endpoint(s)' }],
     [503, { message: 'httpproxy: zero endpoints currently available' }],
   ]);
@@ -124,10 +124,10 @@ test('members that do not answer are passed over, and then left out', async () =
 
 test('a request that a member may have seen is repeated, unless it is a POST', async () => {
   const seen: string[] = [];
-  const crashing: RequestListener = (asked, response) => {
-    if (asked.url === '/version') return void response.setHeader('Connection', 'close').end();
-    seen.push(asked.method ?? '');
-    asked.socket.destroy();
+  const crashing: RequestListener = (req, response) => {
+    if (req.url === '/version') return void response.setHeader('Connection', 'close').end();
+    seen.push(req.method ?? '');
+    req.socket.destroy();
   };
   for (const [method, times, status] of [
     ['POST', 1, 502],
@@ -169,9 +169,9 @@ test('a kept connection that the member has just closed is no failure', async ()
 test('a member that advertises the proxy does not keep requests in a circle', async () => {
   const port = await freePort();
   const { url } = await proxyFor([`http://127.0.0.1:${port}`], {}, port);
-  const answer = await fetch(url);
-  equal(answer.status, 508);
-  equal(await answer.text(), '{"message":"httpproxy: the members of the cluster advertise the URL of this proxy"}');
+  const response = await fetch(url);
+  equal(response.status, 508);
+  equal(await response.text(), '{"message":"httpproxy: the members of the cluster advertise the URL of this proxy"}');
 });
 
 test('members are reached over TLS if their certificates are valid', async () => {
@@ -203,10 +203,10 @@ test('a proxy for reading forwards only GET', async () => {
 });
 
 test('a client that leaves or stops sending ends its request to the member, and so does the end of the proxy', async () => {
-  const gone: Promise<unknown>[] = [];
+  const closed: Promise<unknown>[] = [];
   let arrived = () => {};
-  const waiting: RequestListener = (asked) => {
-    gone.push(once(asked.socket, 'close'));
+  const waiting: RequestListener = (req) => {
+    closed.push(once(req.socket, 'close'));
     arrived();
   };
   const { port, http1 } = await proxyFor([await start(waiting)]);
@@ -219,7 +219,7 @@ test('a client that leaves or stops sending ends its request to the member, and 
     socket.write('GET /v2/keys/a?wait=true HTTP/1.1\r\nHost: a\r\n\r\n');
     await hasArrived;
     end(socket);
-    await gone.at(-1);
+    await closed.at(-1);
     socket.destroy();
   }
 });
@@ -258,10 +258,10 @@ test('a write whose client leaves during the dial goes no further, but a read is
 test('a long response waits for its reader, and one that breaks off is not taken for complete', async () => {
   const total = 48 << 20;
   let isAllSent = false;
-  const source = await start((asked, response) => {
-    if (asked.url === '/half')
-      response.writeHead(200, { 'Content-Length': '10' }).write('half', () => asked.socket.destroy());
-    else if (asked.url !== '/long') response.end();
+  const source = await start((req, response) => {
+    if (req.url === '/half')
+      response.writeHead(200, { 'Content-Length': '10' }).write('half', () => req.socket.destroy());
+    else if (req.url !== '/long') response.end();
     else response.end(Buffer.alloc(total), () => (isAllSent = true));
   });
   const { url } = await proxyFor([source]);
@@ -272,7 +272,7 @@ test('a long response waits for its reader, and one that breaks off is not taken
   let received = 0;
   for await (const chunk of response) received += chunk.length;
   equal(received, total);
-  await rejects(fetch(`${url}/half`).then((answer) => answer.text()));
+  await rejects(fetch(`${url}/half`).then((response) => response.text()));
 });
 
 test('the proxy remembers the peers of the cluster', async () => {

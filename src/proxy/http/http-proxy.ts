@@ -9,7 +9,7 @@
  *     proxy.close();
  */
 import { randomInt, randomUUID } from 'node:crypto';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { jsonText } from '../../base/json.js';
 import type { Logger } from '../../base/logger.js';
 import { timerDelayMs } from '../../base/timer-limit.js';
@@ -20,7 +20,7 @@ import type { Family } from '../../http/metrics/metrics-text.js';
 import { scrapeHandler } from '../../http/metrics/scrape.js';
 import { onlyGet, router } from '../../http/router.js';
 import { PeerHttp } from '../../net/peers/peer-http.js';
-import { askForMembers, membersTimeoutMs } from '../../net/running-cluster.js';
+import { fetchMembers, membersTimeoutMs } from '../../net/running-cluster.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import type { AttemptTimeouts } from './attempt.js';
 import type { ClusterFile } from './cluster-file.js';
@@ -50,7 +50,7 @@ export interface HttpProxyOptions {
 
 /** The longest refresh interval while the proxy knows no members. */
 const quickRefreshMs = 1000;
-const longMs = 30_000;
+const slowRefreshMs = 30_000;
 const refreshMsMin = 100;
 
 export class HttpProxy {
@@ -74,18 +74,18 @@ export class HttpProxy {
   async refresh(): Promise<void> {
     const { dialing, refreshMs, peerDialMs, log } = this.#options;
     const dialTimeoutMs = peerDialMs ? timerDelayMs(peerDialMs) : undefined;
-    const ask = { timeoutMs: membersTimeoutMs, dialTimeoutMs, dialing: dialing.peers };
-    const answer = await askForMembers(this.#peerUrls, ask, log);
+    const options = { timeoutMs: membersTimeoutMs, dialTimeoutMs, dialing: dialing.peers };
+    const result = await fetchMembers(this.#peerUrls, options, log);
     if (this.#isClosed) return;
-    if (answer.ok) {
-      const { members } = answer.value;
+    if (result.ok) {
+      const { members } = result.value;
       this.#follow([...new Set(members.flatMap(({ peerUrls }) => peerUrls))].sort());
       this.#upstreams.replace([...new Set(members.flatMap(({ clientUrls }) => clientUrls))]);
     } else {
       // Keep the known members. etcd forgets them, and refuses all requests until a peer answers again.
-      log.warn('failed to get cluster from remote peers', { 'peer-urls': this.#peerUrls, error: answer.why });
+      log.warn('failed to get cluster from remote peers', { 'peer-urls': this.#peerUrls, error: result.why });
     }
-    const needsQuickRefresh = refreshMs >= longMs && this.#upstreams.available.length === 0;
+    const needsQuickRefresh = refreshMs >= slowRefreshMs && this.#upstreams.available.length === 0;
     clearTimeout(this.#next);
     this.#next = setTimeout(
       () => void this.refresh(),
@@ -107,7 +107,7 @@ export class HttpProxy {
     try {
       if (isNew || file.read() === undefined) file.write(peerUrls);
     } catch (cause) {
-      log.warn('proxy failed to write cluster file', { path: file.path, error: faultText(cause) });
+      log.warn('proxy failed to write cluster file', { path: file.path, error: errorText(cause) });
     }
   }
 
@@ -128,12 +128,12 @@ export class HttpProxy {
         ['/v2/config/local/proxy', local],
       ]),
     );
-    const permitted = withAccess(rules, log, inner);
+    const checked = withAccess(rules, log, inner);
     const all: Serve = (exchange) =>
-      isReadonly && exchange.head.method !== 'GET' ? unwritable(exchange) : permitted(exchange);
+      isReadonly && exchange.head.method !== 'GET' ? rejectWrite(exchange) : checked(exchange);
     const metrics = bodiless(scrapeHandler(() => [...counts.families(), ...families()], undefined));
     return (exchange) => (exchange.head.path === '/metrics' ? metrics : all)(exchange);
   }
 }
 
-const unwritable = bodiless((_, respond) => respond({ status: 501, headers: {}, body: '' }));
+const rejectWrite = bodiless((_, respond) => respond({ status: 501, headers: {}, body: '' }));

@@ -8,7 +8,7 @@ export class Upstreams {
   #urls: readonly string[] = [];
   /** When each URL that has failed may be used again. */
   readonly #failedUntilMs = new Map<string, number>();
-  readonly #answeredMs = new Map<string, number>();
+  readonly #respondedMs = new Map<string, number>();
   readonly #failureWaitMs: number;
   readonly #random: Random;
   readonly #nowMs: () => number;
@@ -22,7 +22,7 @@ export class Upstreams {
   /** Replaces the URLs and shuffles them, so that proxies do not all use the same member. */
   replace(urls: readonly string[]): void {
     this.#urls = this.#random.shuffle([...urls]);
-    for (const times of [this.#failedUntilMs, this.#answeredMs])
+    for (const times of [this.#failedUntilMs, this.#respondedMs])
       for (const url of times.keys()) if (!urls.includes(url)) times.delete(url);
   }
 
@@ -33,16 +33,16 @@ export class Upstreams {
   }
 
   /** Whether the URL has answered so recently that its member probably still serves. */
-  isAnswering(url: string): boolean {
-    return this.#nowMs() - (this.#answeredMs.get(url) ?? Number.NEGATIVE_INFINITY) < recentMs;
+  isResponsive(url: string): boolean {
+    return this.#nowMs() - (this.#respondedMs.get(url) ?? Number.NEGATIVE_INFINITY) < recentMs;
   }
 
-  answered(url: string): void {
-    this.#answeredMs.set(url, this.#nowMs());
+  responded(url: string): void {
+    this.#respondedMs.set(url, this.#nowMs());
   }
 
   failed(url: string): void {
-    this.#answeredMs.delete(url);
+    this.#respondedMs.delete(url);
     this.#failedUntilMs.set(url, this.#nowMs() + this.#failureWaitMs);
   }
 }

@@ -32,26 +32,26 @@ export class Dialer {
    * verification from sending their passwords to the target of a forged DNS record.
    */
   async probe(endpoint: Endpoint): Promise<void> {
-    const tls = endpoint.needsProof ? this.#options.dialing.to(endpoint.host) : undefined;
+    const tls = endpoint.mustVerify ? this.#options.dialing.to(endpoint.host) : undefined;
     (await this.#connect(endpoint, { tls })).destroy();
   }
 
-  async #connect(endpoint: Endpoint, how: Partial<DialOptions>, client?: Socket): Promise<Socket> {
+  async #connect(endpoint: Endpoint, options: Partial<DialOptions>, client?: Socket): Promise<Socket> {
     const { host, port } = endpoint;
     const { timeoutMs } = this.#options;
     const filter = (addresses: readonly string[]) => this.#withoutOwn(addresses, endpoint);
     if (host === '' || parseIp(host) !== undefined) filter([host]);
     const dialing = new AbortController();
-    const leave = () => dialing.abort(new Error('the client disconnected'));
-    const late = setTimeout(() => dialing.abort(new Error(`connection timed out after ${timeoutMs} ms`)), timeoutMs);
-    client?.once('close', leave);
+    const cancel = () => dialing.abort(new Error('the client disconnected'));
+    const timer = setTimeout(() => dialing.abort(new Error(`connection timed out after ${timeoutMs} ms`)), timeoutMs);
+    client?.once('close', cancel);
     try {
-      return await dial({ ...how, host, port, filter, signal: dialing.signal });
+      return await dial({ ...options, host, port, filter, signal: dialing.signal });
     } catch (cause) {
       throw new Error(cause instanceof Error ? dialErrorText(cause) : String(cause), { cause });
     } finally {
-      clearTimeout(late);
-      client?.off('close', leave);
+      clearTimeout(timer);
+      client?.off('close', cancel);
     }
   }
 
@@ -69,6 +69,6 @@ export class Dialer {
 
 /** etcd's error message for an endpoint that points to the gateway itself. */
 export function loopText({ host, port }: Endpoint, address: string, listenAddr: string): string {
-  const way = `${joinHostPort(host, port)}->${joinHostPort(address, port)}`;
-  return `SRV or endpoint (${way}) should not resolve to the gateway listen addr (${listenAddr})`;
+  const route = `${joinHostPort(host, port)}->${joinHostPort(address, port)}`;
+  return `SRV or endpoint (${route}) should not resolve to the gateway listen addr (${listenAddr})`;
 }

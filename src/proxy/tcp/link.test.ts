@@ -22,13 +22,13 @@ test('a link ends once nothing has passed for a while', async () => {
     isClosed = true;
   });
   for (const text of ['one', 'two', 'three']) {
-    link.endIfQuiet();
+    link.endIfIdle();
     server.write(text);
     equal(String(await once(client, 'data')), text);
   }
-  link.endIfQuiet();
+  link.endIfIdle();
   equal(front.destroyed, false);
-  link.endIfQuiet();
+  link.endIfIdle();
   await Promise.all([once(client, 'close'), once(server, 'close')]);
   equal(isClosed, true);
 });

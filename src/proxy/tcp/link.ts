@@ -9,7 +9,7 @@ import type { Socket } from 'node:net';
 export class Link {
   readonly #client: Socket;
   readonly #server: Socket;
-  /** The number of bytes transferred as of the last `endIfQuiet` call. */
+  /** The number of bytes transferred as of the last `endIfIdle` call. */
   #seenBytes = -1;
 
   constructor(client: Socket, server: Socket, closed: () => void) {
@@ -22,7 +22,7 @@ export class Link {
   }
 
   /** Closes the link if it has been idle since the previous call. */
-  endIfQuiet(): void {
+  endIfIdle(): void {
     const bytes = this.#client.bytesRead + this.#server.bytesRead;
     if (bytes === this.#seenBytes) this.end();
     this.#seenBytes = bytes;

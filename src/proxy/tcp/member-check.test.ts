@@ -19,7 +19,7 @@ import { TcpGateway } from './tcp-gateway.js';
 
 const host = '127.0.0.1';
 const limits = http1Limits(1 << 20);
-const answering = bodiless((_, respond) => respond({ status: 200, headers: {}, body: 'served' }));
+const responding = bodiless((_, respond) => respond({ status: 200, headers: {}, body: 'served' }));
 
 async function member(scheme: string, isRepairing: boolean, isHttpOnly = false) {
   const log = new RecordingLogger();
@@ -27,11 +27,11 @@ async function member(scheme: string, isRepairing: boolean, isHttpOnly = false) 
   const tls = scheme === 'https' ? { ...ofServer, ca: testCa.cert, requestCert: true } : undefined;
   const { port } = await listener.listen({ url: `${scheme}://${host}:0`, tls });
   after(() => listener.close(0));
-  const repairing = repairingPort(() => stoppedReport(undefined), answering);
+  const repairing = repairingPort(() => stoppedReport(undefined), responding);
   if (isRepairing) listener.serve({ http1: new Http1Server(repairing, limits) });
-  else if (isHttpOnly) listener.serve({ http1: new Http1Server(answering, limits), isForClients: true });
-  else listener.serve({ grpc: createGrpcServer(new Map()), http1: new Http1Server(answering, limits) });
-  return { log, endpoint: { host, port, priority: 0, weight: 0, needsProof: false } };
+  else if (isHttpOnly) listener.serve({ http1: new Http1Server(responding, limits), isForClients: true });
+  else listener.serve({ grpc: createGrpcServer(new Map()), http1: new Http1Server(responding, limits) });
+  return { log, endpoint: { host, port, priority: 0, weight: 0, mustVerify: false } };
 }
 
 for (const scheme of ['http', 'https']) {

@@ -23,13 +23,13 @@ export type Protocol = 'plain' | 'tls';
 /** A member that serves is checked again after this long, before it gets the next client. */
 const servingMs = 250;
 /** A member that does not serve is checked again after this long, while clients go to the others. */
-const awayMs = 1000;
+const notServingMs = 1000;
 
 const tlsHandshake = 22;
 const tlsAlert = 21;
 const noApplicationProtocol = 120;
 
-interface Checked {
+interface CheckState {
   isServing: boolean;
   atMs: number;
   running: Promise<void> | undefined;
@@ -38,7 +38,7 @@ interface Checked {
 export class MemberCheck {
   readonly #dialer: Pick<Dialer, 'dial'>;
   readonly #changed: (remote: Remote, isServing: boolean) => void;
-  readonly #checked = { plain: new WeakMap<Remote, Checked>(), tls: new WeakMap<Remote, Checked>() };
+  readonly #checked = { plain: new WeakMap<Remote, CheckState>(), tls: new WeakMap<Remote, CheckState>() };
   readonly #timeoutMs: number;
   #hello: Promise<Buffer> | undefined;
 
@@ -52,8 +52,8 @@ export class MemberCheck {
     const known = this.#checked[protocol];
     const checked = known.get(remote) ?? { isServing: true, atMs: Number.NEGATIVE_INFINITY, running: undefined };
     known.set(remote, checked);
-    if (performance.now() - checked.atMs >= (checked.isServing ? servingMs : awayMs))
-      checked.running ??= this.#ask(remote, protocol).then((isServing) => {
+    if (performance.now() - checked.atMs >= (checked.isServing ? servingMs : notServingMs))
+      checked.running ??= this.#probe(remote, protocol).then((isServing) => {
         if (isServing !== checked.isServing) this.#changed(remote, isServing);
         Object.assign(checked, { isServing, atMs: performance.now(), running: undefined });
       });
@@ -61,18 +61,18 @@ export class MemberCheck {
     return checked.isServing;
   }
 
-  async #ask({ endpoint, address }: Remote, protocol: Protocol): Promise<boolean> {
+  async #probe({ endpoint, address }: Remote, protocol: Protocol): Promise<boolean> {
     const timeoutMs = this.#timeoutMs;
     if (protocol === 'tls') this.#hello ??= clientHello();
     const request = protocol === 'tls' ? await this.#hello : `GET /version HTTP/1.1\r\nHost: ${address}\r\n\r\n`;
     return new Promise((resolve) => {
-      const late = setTimeout(resolve, timeoutMs, false).unref();
+      const timer = setTimeout(resolve, timeoutMs, false).unref();
       const send = (socket: Socket) => {
         socket.on('error', () => {}).setTimeout(timeoutMs, () => socket.destroy());
         for (const event of ['end', 'close']) socket.once(event, () => resolve(false));
-        socket.once('data', (answer: Buffer) => {
-          clearTimeout(late);
-          resolve(!isRefusal(answer));
+        socket.once('data', (reply: Buffer) => {
+          clearTimeout(timer);
+          resolve(!isRejection(reply));
           // The rest of the answer is read, because a reset would be logged.
           socket.end();
         });
@@ -84,8 +84,8 @@ export class MemberCheck {
   }
 }
 
-const isRefusal = (answer: Buffer): boolean =>
-  answer[0] === tlsAlert ? answer[6] === noApplicationProtocol : answer.toString('latin1', 0, 12) === 'HTTP/1.1 503';
+const isRejection = (reply: Buffer): boolean =>
+  reply[0] === tlsAlert ? reply[6] === noApplicationProtocol : reply.toString('latin1', 0, 12) === 'HTTP/1.1 503';
 
 function clientHello(): Promise<Buffer> {
   return new Promise((resolve) => {
@@ -104,13 +104,13 @@ function clientHello(): Promise<Buffer> {
 export function protocolOf(client: Socket, timeoutMs: number): Promise<Protocol | undefined> {
   return new Promise((resolve) => {
     const peek = () => {
-      clearTimeout(silent);
+      clearTimeout(timer);
       client.off('readable', peek).off('close', peek);
       const first: Buffer | null = client.read();
       if (first !== null) client.unshift(first);
       resolve(first === null ? undefined : first[0] === tlsHandshake ? 'tls' : 'plain');
     };
-    const silent = setTimeout(peek, timeoutMs);
+    const timer = setTimeout(peek, timeoutMs);
     client.on('readable', peek).on('close', peek);
   });
 }

@@ -21,13 +21,13 @@ export class OwnAddress {
     if (port !== this.port) return false;
     const target = parseIp(address === '' ? '0.0.0.0' : address);
     if (target === undefined) return false;
-    if (isWildcard(this.host)) return isUnspecified(target) || isLoopback(target) || isOfThisMachine(target);
+    if (isWildcard(this.host)) return isUnspecified(target) || isLoopback(target) || isLocalAddress(target);
     // A connection to the unspecified address goes to loopback.
     const reached = isUnspecified(target) ? parseIp(isIpv4(target) ? '127.0.0.1' : '::1') : target;
     return reached?.bits === parseIp(this.host)?.bits;
   }
 }
 
-function isOfThisMachine({ bits }: Ip): boolean {
+function isLocalAddress({ bits }: Ip): boolean {
   return localAddresses().some((address) => parseIp(address)?.bits === bits);
 }

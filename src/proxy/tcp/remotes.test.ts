@@ -6,7 +6,7 @@ import { type Endpoint, type Remote, Remotes } from './remotes.js';
 
 const at = (port: number, priority = 0, weight = 0): Endpoint => ({
   ...{ host: 'a', port, priority, weight },
-  needsProof: false,
+  mustVerify: false,
 });
 const none: ReadonlySet<Remote> = new Set();
 
@@ -20,7 +20,7 @@ const picks = (remotes: Remotes, count: number): (number | undefined)[] =>
   Array.from({ length: count }, () => remotes.pick(none)?.endpoint.port);
 
 function setAside(remotes: Remotes, ...ports: readonly number[]): void {
-  for (const remote of remotes.all) remote.isSetAside = ports.includes(remote.endpoint.port);
+  for (const remote of remotes.all) remote.isInactive = ports.includes(remote.endpoint.port);
 }
 
 test('without weights, endpoints take turns, except those set aside', () => {
@@ -43,7 +43,7 @@ test('any order of tries reaches every endpoint once', () => {
   forSeeds(200, (random) => {
     const endpoints = Array.from({ length: 1 + random.below(6) }, (_, i) => at(i, random.below(3), random.below(4)));
     const remotes = remotesAt(endpoints, (bound) => random.below(bound));
-    for (const remote of remotes.all) remote.isSetAside = random.oneIn(3);
+    for (const remote of remotes.all) remote.isInactive = random.oneIn(3);
     const tried = new Set<Remote>();
     for (let next = remotes.pick(tried); next !== undefined; next = remotes.pick(tried)) {
       ok(!tried.has(next));
@@ -71,9 +71,9 @@ test('weights are shares, and an endpoint without one gets some connections too'
 test('endpoints that stay keep their state, and new ones that need a proof begin without it', () => {
   const remotes = remotesAt([at(1), at(2)]);
   setAside(remotes, 1);
-  remotes.replace([at(3), { ...at(4), needsProof: true }, at(1)]);
+  remotes.replace([at(3), { ...at(4), mustVerify: true }, at(1)]);
   deepEqual(
-    remotes.all.map(({ address, isSetAside }) => [address, isSetAside]),
+    remotes.all.map(({ address, isInactive }) => [address, isInactive]),
     [
       ['a:3', false],
       ['a:4', true],

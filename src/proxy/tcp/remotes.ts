@@ -14,30 +14,30 @@ export interface Endpoint {
   /** The share of connections among endpoints of the same priority. */
   readonly weight: number;
   /** If true, the server must present a valid certificate for its host or domain before it is used. */
-  readonly needsProof: boolean;
+  readonly mustVerify: boolean;
 }
 
 export interface Remote {
   readonly endpoint: Endpoint;
   /** For example, `127.0.0.1:2379`. */
   readonly address: string;
-  isSetAside: boolean;
+  isInactive: boolean;
 }
 
 export const addressOf = ({ host, port }: Pick<Endpoint, 'host' | 'port'>): string =>
   `${host.includes(':') ? `[${host}]` : host}:${port}`;
 
 const sameEndpoint = (a: Endpoint, b: Endpoint): boolean =>
-  addressOf(a) === addressOf(b) && a.priority === b.priority && a.weight === b.weight && a.needsProof === b.needsProof;
+  addressOf(a) === addressOf(b) && a.priority === b.priority && a.weight === b.weight && a.mustVerify === b.mustVerify;
 
 export class Remotes {
   #all: readonly Remote[] = [];
-  #turns = 0;
-  readonly #below: (bound: number) => number;
+  #roundRobin = 0;
+  readonly #randomBelow: (bound: number) => number;
 
-  /** `below` returns a random integer in [0, bound). */
-  constructor(below: (bound: number) => number) {
-    this.#below = below;
+  /** `randomBelow` returns a random integer in [0, bound). */
+  constructor(randomBelow: (bound: number) => number) {
+    this.#randomBelow = randomBelow;
   }
 
   get all(): readonly Remote[] {
@@ -51,28 +51,28 @@ export class Remotes {
   replace(endpoints: readonly Endpoint[]): void {
     this.#all = endpoints.map((endpoint) => {
       const known = this.#all.find((remote) => sameEndpoint(remote.endpoint, endpoint));
-      return known ?? { endpoint, address: addressOf(endpoint), isSetAside: endpoint.needsProof };
+      return known ?? { endpoint, address: addressOf(endpoint), isInactive: endpoint.mustVerify };
     });
   }
 
   /** Returns the endpoint to try next, or undefined if all have been tried. */
   pick(tried: ReadonlySet<Remote>): Remote | undefined {
     const left = this.#all.filter((remote) => !tried.has(remote));
-    const active = left.filter(({ isSetAside }) => !isSetAside);
+    const active = left.filter(({ isInactive }) => !isInactive);
     const usable = active.length > 0 ? active : left;
     const first = Math.min(...usable.map(({ endpoint }) => endpoint.priority));
     return this.#pickOne(usable.filter(({ endpoint }) => endpoint.priority === first));
   }
 
-  #pickOne(equals: readonly Remote[]): Remote | undefined {
-    const sum = equals.reduce((total, { endpoint }) => total + endpoint.weight, 0);
-    if (sum === 0) return equals[this.#turns++ % equals.length];
+  #pickOne(candidates: readonly Remote[]): Remote | undefined {
+    const sum = candidates.reduce((total, { endpoint }) => total + endpoint.weight, 0);
+    if (sum === 0) return candidates[this.#roundRobin++ % candidates.length];
     // Endpoints with weight 0 come first and are picked only when the random number is 0, so they still get a few
     // connections.
-    const weightless = equals.filter(({ endpoint }) => endpoint.weight === 0);
-    let rest = this.#below(sum + (weightless.length > 0 ? 1 : 0));
-    if (weightless.length > 0 && rest-- === 0) return weightless[this.#turns++ % weightless.length];
-    return equals.find(({ endpoint }) => {
+    const weightless = candidates.filter(({ endpoint }) => endpoint.weight === 0);
+    let rest = this.#randomBelow(sum + (weightless.length > 0 ? 1 : 0));
+    if (weightless.length > 0 && rest-- === 0) return weightless[this.#roundRobin++ % weightless.length];
+    return candidates.find(({ endpoint }) => {
       rest -= endpoint.weight;
       return rest < 0;
     });

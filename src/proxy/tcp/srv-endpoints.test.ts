@@ -20,18 +20,18 @@ test('records are followed', async () => {
   const log = new RecordingLogger();
   const options = { domain: 'shop.test', srvName: '', log, dns };
   const places = new SrvEndpoints({ ...options, isInsecure: false });
-  const at = (host: string, priority = 0) => ({ host, port: 2379, priority, weight: 3, needsProof: true });
-  deepEqual(await places.look(), [at('a'), at('b')]);
+  const at = (host: string, priority = 0) => ({ host, port: 2379, priority, weight: 3, mustVerify: true });
+  deepEqual(await places.lookUp(), [at('a'), at('b')]);
   equal(log.find('failed to validate discovered endpoints')?.error, '"http://plain:2379" is insecure');
 
   records['_etcd-client-ssl._tcp.shop.test'] = [record('b'), record('a')];
-  equal(await places.look(), undefined, 'the order means nothing');
+  equal(await places.lookUp(), undefined, 'the order means nothing');
   records['_etcd-client-ssl._tcp.shop.test'] = [record('b', 1), record('c')];
-  deepEqual(await places.look(), [at('c'), at('b', 1)]);
+  deepEqual(await places.lookUp(), [at('c'), at('b', 1)]);
 
-  const insecure = await new SrvEndpoints({ ...options, isInsecure: true }).look();
+  const insecure = await new SrvEndpoints({ ...options, isInsecure: true }).lookUp();
   deepEqual(
-    insecure?.map(({ host, needsProof }) => [host, needsProof]),
+    insecure?.map(({ host, mustVerify }) => [host, mustVerify]),
     [
       ['c', false],
       ['b', false],
@@ -39,7 +39,7 @@ test('records are followed', async () => {
     ],
   );
   await rejects(
-    new SrvEndpoints({ ...options, domain: 'none.test', isInsecure: false }).look(),
+    new SrvEndpoints({ ...options, domain: 'none.test', isInsecure: false }).lookUp(),
     /^Error: dns lookup errors/,
   );
 });

@@ -1,6 +1,6 @@
 /** Resolves a cluster's endpoints from DNS SRV records, and refreshes them periodically. */
 
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import type { Logger } from '../../base/logger.js';
 import { timerDelayMs } from '../../base/timer-limit.js';
 import { srvEndpoints } from '../../client/srv-endpoints.js';
@@ -20,24 +20,24 @@ export interface SrvEndpointsOptions {
 
 export class SrvEndpoints {
   readonly #options: SrvEndpointsOptions;
-  #known = '';
+  #fingerprint = '';
 
   constructor(options: SrvEndpointsOptions) {
     this.#options = options;
   }
 
   /** Resolves to undefined if the records are the same as before. Rejects if there are none. */
-  async look(): Promise<readonly Endpoint[] | undefined> {
+  async lookUp(): Promise<readonly Endpoint[] | undefined> {
     const { domain, srvName, isInsecure, log, dns } = this.#options;
     const found = await srvEndpoints(domain, srvName, dns);
     const endpoints = found.map(({ url }) => url);
     // Sort the records, because a name server may return them in any order.
-    const known = found
+    const fingerprint = found
       .map((each) => Object.values(each).join())
       .sort()
       .join(' ');
-    if (known === this.#known) return undefined;
-    this.#known = known;
+    if (fingerprint === this.#fingerprint) return undefined;
+    this.#fingerprint = fingerprint;
     log.info('discovered cluster from SRV', { 'srv-server': domain, endpoints });
     const usable = isInsecure ? found : found.filter(({ url }) => url.startsWith('https:'));
     const insecure = endpoints.filter((url) => !usable.some((each) => each.url === url));
@@ -47,21 +47,21 @@ export class SrvEndpoints {
     }
     return usable.map(({ url, priority, weight }) => {
       const { host, port } = addressOfUrl(url);
-      return { host, port, priority, weight, needsProof: !isInsecure };
+      return { host, port, priority, weight, mustVerify: !isInsecure };
     });
   }
 
   /** Calls `changed` whenever the records have changed. The previous endpoints stay in use while a lookup fails. */
   follow(everyMs: number, changed: (endpoints: readonly Endpoint[]) => void): NodeJS.Timeout {
-    const look = async () => {
+    const refresh = async () => {
       try {
-        const endpoints = await this.look();
+        const endpoints = await this.lookUp();
         if (endpoints !== undefined && endpoints.length > 0) changed(endpoints);
       } catch (cause) {
         const { domain, log } = this.#options;
-        log.warn('failed to look up SRV records', { 'srv-server': domain, error: faultText(cause) });
+        log.warn('failed to look up SRV records', { 'srv-server': domain, error: errorText(cause) });
       }
     };
-    return setInterval(() => void look(), timerDelayMs(everyMs));
+    return setInterval(() => void refresh(), timerDelayMs(everyMs));
   }
 }

@@ -15,9 +15,9 @@ import { TcpGateway, type TcpGatewayOptions } from './tcp-gateway.js';
 
 const loopback = '127.0.0.1';
 const address = { host: loopback, port: 0, path: '', secure: false };
-const at = (port: number, needsProof = false): Endpoint => ({
+const at = (port: number, mustVerify = false): Endpoint => ({
   ...{ host: loopback, port, priority: 0, weight: 0 },
-  needsProof,
+  mustVerify,
 });
 
 /** A server that sends its name, and then what it gets. Returns its port. */

@@ -12,13 +12,13 @@ import type { Server, Socket } from 'node:net';
 import { performance } from 'node:perf_hooks';
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises';
 import { ClientCounters } from '../../base/counters.js';
-import { faultText } from '../../base/fault.js';
+import { errorText } from '../../base/fault.js';
 import { printDuration } from '../../base/go-text.js';
 import type { Logger } from '../../base/logger.js';
 import { timerDelayMs } from '../../base/timer-limit.js';
 import type { NetAddress } from '../../net/address.js';
 import { bind } from '../../net/bind.js';
-import { type Connections, shareDescriptors } from '../../net/connections.js';
+import { type ConnectionLimiter, createLimiters } from '../../net/connections.js';
 import type { SecureDialing } from '../../net/tls/secure-dialing.js';
 import { Dialer } from './dialer.js';
 import { Link } from './link.js';
@@ -46,8 +46,8 @@ export interface TcpGatewayOptions {
 const dialTimeoutMsDefault = 5000;
 const checkMsDefault = 500;
 /** At shutdown, a connection is closed after being idle for this long, or when the grace period ends. */
-const quietMsDefault = 200;
-const endMsMax = 5000;
+const idleMsDefault = 200;
+const graceMs = 5000;
 
 /**
  * Whether the client closed without sending data, as health probes do. It then gets no upstream connection. Otherwise
@@ -61,7 +61,7 @@ export class TcpGateway {
   readonly #dialer: Dialer;
   readonly #check: MemberCheck;
   readonly #options: TcpGatewayOptions;
-  readonly #connections: Connections;
+  readonly #connections: ConnectionLimiter;
   readonly #links = new Set<Link>();
   readonly #server: Server;
   readonly #retry: NodeJS.Timeout;
@@ -90,7 +90,7 @@ export class TcpGateway {
     });
     this.#options = options;
     this.#server = server;
-    this.#connections = shareDescriptors({
+    this.#connections = createLimiters({
       limit,
       // Each client connection also needs an upstream connection.
       files: () => this.#connections.count,
@@ -115,9 +115,9 @@ export class TcpGateway {
 
   /** Probes the inactive endpoints. */
   async retry(): Promise<void> {
-    const setAside = this.#remotes.all.filter((remote) => remote.isSetAside);
+    const inactive = this.#remotes.all.filter((remote) => remote.isInactive);
     await Promise.all(
-      setAside.map(async (remote) => {
+      inactive.map(async (remote) => {
         const cause = await this.#probe(remote);
         const msg = 'failed to activate endpoint (stay inactive for another interval)';
         if (cause !== undefined) this.#options.log.warn(msg, this.#fieldsOf(remote, cause));
@@ -126,12 +126,12 @@ export class TcpGateway {
   }
 
   /** Stops accepting connections, and closes the open ones, between requests where possible. */
-  async close(quietMs = quietMsDefault): Promise<void> {
+  async close(idleMs = idleMsDefault): Promise<void> {
     clearInterval(this.#retry);
     this.#server.close();
-    for (let restMs = endMsMax; restMs > 0 && this.#links.size > 0; restMs -= quietMs) {
-      for (const link of this.#links) link.endIfQuiet();
-      await sleep(quietMs);
+    for (let restMs = graceMs; restMs > 0 && this.#links.size > 0; restMs -= idleMs) {
+      for (const link of this.#links) link.endIfIdle();
+      await sleep(idleMs);
     }
     for (const link of this.#links) link.end();
   }
@@ -159,7 +159,7 @@ export class TcpGateway {
     for (let remote = this.#remotes.pick(tried); remote !== undefined; remote = this.#remotes.pick(tried)) {
       tried.add(remote);
       if (hasLeft(client)) return undefined;
-      if (remote.isSetAside && (await this.#probe(remote)) !== undefined) continue;
+      if (remote.isInactive && (await this.#probe(remote)) !== undefined) continue;
       const isSkipped = protocol !== undefined && !(await this.#check.serves(remote, protocol));
       if (isSkipped) skipped.push(remote);
       const server = isSkipped ? undefined : await this.#dial(remote, client);
@@ -176,15 +176,15 @@ export class TcpGateway {
     try {
       return hasLeft(client) ? undefined : await this.#dialer.dial(remote.endpoint, client);
     } catch (cause) {
-      if (!client.destroyed) this.#setAside(remote, cause);
+      if (!client.destroyed) this.#deactivate(remote, cause);
       return undefined;
     }
   }
 
-  #setAside(remote: Remote, cause: unknown): void {
+  #deactivate(remote: Remote, cause: unknown): void {
     // A concurrent connection may have marked it inactive already.
-    if (remote.isSetAside) return;
-    remote.isSetAside = true;
+    if (remote.isInactive) return;
+    remote.isInactive = true;
     this.#options.log.warn('deactivated endpoint', this.#fieldsOf(remote, cause));
   }
 
@@ -192,8 +192,8 @@ export class TcpGateway {
   async #probe(remote: Remote): Promise<unknown> {
     try {
       await this.#dialer.probe(remote.endpoint);
-      if (remote.isSetAside) this.#options.log.info('activated', { address: remote.address });
-      remote.isSetAside = false;
+      if (remote.isInactive) this.#options.log.info('activated', { address: remote.address });
+      remote.isInactive = false;
       return undefined;
     } catch (cause) {
       return cause;
@@ -201,6 +201,6 @@ export class TcpGateway {
   }
 
   #fieldsOf({ address }: Remote, cause: unknown) {
-    return { address, interval: printDuration(this.#options.retryDelayMs), error: faultText(cause) };
+    return { address, interval: printDuration(this.#options.retryDelayMs), error: errorText(cause) };
   }
 }

@@ -15,10 +15,10 @@ export function committedIndex(acked: number[]): number {
   const count = acked.length;
   if (count === 0) return Number.POSITIVE_INFINITY;
   for (let i = 1; i < count; i++) {
-    const held = acked[i] as number;
+    const index = acked[i] as number;
     let at = i - 1;
-    for (; at >= 0 && (acked[at] as number) > held; at--) acked[at + 1] = acked[at] as number;
-    acked[at + 1] = held;
+    for (; at >= 0 && (acked[at] as number) > index; at--) acked[at + 1] = acked[at] as number;
+    acked[at + 1] = index;
   }
   return acked[(count - 1) >> 1] as number;
 }

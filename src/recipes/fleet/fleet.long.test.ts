@@ -18,9 +18,9 @@ test('machines report again and again, until they say goodbye', async () => {
   const [{ id, state, isSilent }] = await joined;
   deepEqual([id, state, isSilent], ['a', 1, false]);
   await view.until(() => (view.get('a')?.state ?? 0) >= 5 || undefined);
-  const left = once(view, 'leave');
+  const controller = once(view, 'leave');
   await heartbeat.leave();
-  await left;
+  await controller;
   equal(await etcd.count({ prefix: 'reporting/' }), 0);
 });
 
@@ -73,9 +73,9 @@ test('a machine that will not return can be forgotten, and one that reports no s
   using view = machines.view();
   await view.ready;
   deepEqual([...view], [{ id: 'a', state: 'x', reportedAt: new Date(0), isSilent: true }]);
-  const left = once(view, 'leave');
+  const controller = once(view, 'leave');
   await machines.remove('a');
-  await left;
+  await controller;
 
   let isBroken = false;
   const state = () => {

@@ -2,7 +2,7 @@
 import { EventEmitter } from 'node:events';
 import { timerMsMax } from '../../base/timer-limit.js';
 import { abortable, type Comparison, type Limits, type Namespace } from '../../client/index.js';
-import { writing } from '../error-context.js';
+import { asWrite } from '../error-context.js';
 import { OrderedWrites } from '../ordered-writes.js';
 import type { Presence } from '../presence/presence.js';
 import { limitOf } from '../time-limit.js';
@@ -21,7 +21,7 @@ export interface Report<State> {
   readonly id?: string;
 }
 
-export interface HeartbeatParts<State> {
+export interface HeartbeatDeps<State> {
   readonly id: string;
   readonly reports: Namespace;
   /** The leased key that shows that the machine is alive between reports. */
@@ -34,20 +34,20 @@ export interface HeartbeatParts<State> {
 
 /** Sends this machine's periodic reports to a fleet. `Fleet.join` returns it. */
 export class Heartbeat<State> extends EventEmitter<HeartbeatEvents> implements AsyncDisposable {
-  readonly #parts: HeartbeatParts<State>;
+  readonly #deps: HeartbeatDeps<State>;
   readonly #writes: OrderedWrites;
   readonly #timer: NodeJS.Timeout;
   /** Resolves when all reports so far have completed. */
   #reported: Promise<unknown> = Promise.resolve();
 
-  constructor(parts: HeartbeatParts<State>) {
+  constructor(deps: HeartbeatDeps<State>) {
     super();
-    this.#parts = parts;
-    this.#writes = new OrderedWrites(parts.reports, parts.id);
-    this.#timer = setInterval(this.#beat, Math.min(parts.everyMs, timerMsMax));
-    parts.presence.on('returned', this.#beat);
+    this.#deps = deps;
+    this.#writes = new OrderedWrites(deps.reports, deps.id);
+    this.#timer = setInterval(this.#beat, Math.min(deps.everyMs, timerMsMax));
+    deps.presence.on('returned', this.#beat);
     const stop = () => clearInterval(this.#timer);
-    parts.presence.over.then(stop, stop);
+    deps.presence.over.then(stop, stop);
   }
 
   readonly #beat = (): void => {
@@ -58,11 +58,11 @@ export class Heartbeat<State> extends EventEmitter<HeartbeatEvents> implements A
   report(limits: Limits = {}): Promise<void> {
     const report = this.#report();
     this.#reported = Promise.allSettled([this.#reported, report]);
-    return writing(abortable(report, limitOf(this.#parts.reports, limits)));
+    return asWrite(abortable(report, limitOf(this.#deps.reports, limits)));
   }
 
   async #report(): Promise<void> {
-    const { id, isAlive, state } = this.#parts;
+    const { id, isAlive, state } = this.#deps;
     const report: Report<State> = { state: await state(), atMs: Date.now(), id };
     const value = JSON.stringify(report);
     // The condition keeps a late copy of the first report from bringing back a machine that has left.
@@ -74,12 +74,12 @@ export class Heartbeat<State> extends EventEmitter<HeartbeatEvents> implements A
    * and is listed as silent.
    */
   leave(limits: Limits = {}): Promise<void> {
-    return writing(abortable(this.#leave(), limitOf(this.#parts.reports, limits)));
+    return asWrite(abortable(this.#leave(), limitOf(this.#deps.reports, limits)));
   }
 
   async #leave(): Promise<void> {
     clearInterval(this.#timer);
-    const { id, reports, presence } = this.#parts;
+    const { id, reports, presence } = this.#deps;
     presence.off('returned', this.#beat);
     // Wait for pending reports, because one that arrives after the deletion would remain forever.
     await this.#reported;

@@ -2,7 +2,7 @@
 import { type Namespace, retry } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
 import { OrderedWrites } from '../ordered-writes.js';
-import { retryUntilRoom } from '../retry-until-room.js';
+import { retryOverQuota } from '../retry-until-room.js';
 
 export class Bookmark {
   readonly #keys: Namespace;
@@ -23,7 +23,7 @@ export class Bookmark {
 
   /** After an abort, the position is still saved if the cluster answers, but this rejects with the signal's reason. */
   async save(position: number, signal: AbortSignal): Promise<void> {
-    const saved = retryUntilRoom(() => this.#writes.put(String(position)), signal);
+    const saved = retryOverQuota(() => this.#writes.put(String(position)), signal);
     await awaitCleanup(saved, signal);
     signal.throwIfAborted();
     await saved;

@@ -9,7 +9,7 @@ import type { HistoryResetError, Namespace } from '../../client/index.js';
 import { publishedUsOf } from './message-key.js';
 
 /** The fields of a message that a cursor needs. */
-interface Stored {
+interface StoredMessage {
   readonly key: string;
   readonly createRevision: number;
 }
@@ -39,19 +39,19 @@ export class Cursor implements Disposable {
     return this.#resets.length > 0;
   }
 
-  pass({ key, createRevision }: Stored): void {
+  advance({ key, createRevision }: StoredMessage): void {
     this.position = createRevision;
     this.#seenUs = Math.max(this.#seenUs, publishedUsOf(key));
   }
 
   /** `list` returns the messages up to a position, the oldest first. */
-  async rewind(newest: number, list: (until: number) => Promise<readonly Stored[]>): Promise<void> {
+  async rewind(newest: number, list: (until: number) => Promise<readonly StoredMessage[]>): Promise<void> {
     // Messages published after the client detected the restore are new, regardless of their timestamps.
-    const noticed = this.#resets.map(({ revision }) => revision || newest);
-    const until = Math.min(this.position, newest, ...noticed);
+    const resetRevisions = this.#resets.map(({ revision }) => revision || newest);
+    const until = Math.min(this.position, newest, ...resetRevisions);
     const unseen = (await list(until)).find(({ key }) => publishedUsOf(key) > this.#seenUs);
     this.position = unseen === undefined ? until : unseen.createRevision - 1;
-    this.#resets.splice(0, noticed.length);
+    this.#resets.splice(0, resetRevisions.length);
   }
 
   [Symbol.dispose](): void {

@@ -38,7 +38,7 @@ export class Message<Value> {
   }
 }
 
-export interface Reading<Value> {
+export interface Subscription<Value> {
   /** The namespace in which transactions run. */
   readonly keys: Namespace;
   readonly messages: Collection<Value, Value>;
@@ -49,30 +49,30 @@ export interface Reading<Value> {
 }
 
 /** The number of messages to read per transaction, below the default limit of 128 operations. */
-const readTogether = 100;
+const readBatchSize = 100;
 
 /** Watches for messages from now on. */
-export const watchFor = <Value>({ messages, signal }: Reading<Value>): Watch<Value> =>
+export const watchFor = <Value>({ messages, signal }: Subscription<Value>): Watch<Value> =>
   messages.watch({ prefix: '' }, { only: 'put', signal, waitsForRoom: true });
 
 /** `watch` must already be running, so that new messages are delivered even if they expire before they are read. */
 export async function* messagesOf<Value>(
-  reading: Reading<Value>,
+  sub: Subscription<Value>,
   watch: Watch<Value>,
 ): AsyncGenerator<Message<Value>, void, undefined> {
-  const { cursor, bookmark, signal } = reading;
+  const { cursor, bookmark, signal } = sub;
   using _ = cursor;
-  for (let present = watch; ; present = watchFor(reading)) {
+  for (let current = watch; ; current = watchFor(sub)) {
     try {
-      const newest = (await present.ready) - 1;
+      const newest = (await current.ready) - 1;
       if (cursor.isStale) {
-        await cursor.rewind(newest, (until) => keysBetween(reading, 0, until));
+        await cursor.rewind(newest, (until) => keysBetween(sub, 0, until));
         await bookmark?.save(cursor.position, signal);
       }
-      for await (const pair of unread(reading, newest, present)) {
+      for await (const pair of unread(sub, newest, current)) {
         if (cursor.isStale) break;
         yield new Message(pair);
-        cursor.pass(pair);
+        cursor.advance(pair);
         if (cursor.isStale) break;
         // Save before delivering the next message, so that at most one is repeated after a crash.
         await bookmark?.save(cursor.position, signal);
@@ -82,20 +82,20 @@ export async function* messagesOf<Value>(
       // After a compaction or a restore, list the unread messages again. Only expired ones are lost.
       if (!(cause instanceof WatchCompactedError || cause instanceof HistoryResetError)) throw cause;
     } finally {
-      present.close();
+      current.close();
     }
   }
 }
 
-async function* unread<Value>(reading: Reading<Value>, newest: number, watch: Watch<Value>) {
-  const { cursor } = reading;
-  yield* withValues(reading, await keysBetween(reading, cursor.position, newest));
+async function* unread<Value>(sub: Subscription<Value>, newest: number, watch: Watch<Value>) {
+  const { cursor } = sub;
+  yield* withValues(sub, await keysBetween(sub, cursor.position, newest));
   for await (const { key, pair } of watch)
     if (pair !== undefined && isMessageKey(key) && pair.createRevision > cursor.position) yield pair;
 }
 
 /** The messages after one position and up to another, without their values. */
-async function keysBetween<Value>({ messages, signal }: Reading<Value>, after: number, until: number) {
+async function keysBetween<Value>({ messages, signal }: Subscription<Value>, after: number, until: number) {
   if (after >= until) return [];
   const between = { minCreateRevision: after + 1, maxCreateRevision: until } as const;
   const filter = { ...between, sortBy: 'createRevision', keysOnly: true, signal } as const;
@@ -105,11 +105,11 @@ async function keysBetween<Value>({ messages, signal }: Reading<Value>, after: n
 
 /** Reads only a few values at a time, because a topic may not fit in memory. */
 async function* withValues<Value>(
-  { keys, messages, signal }: Reading<Value>,
+  { keys, messages, signal }: Subscription<Value>,
   pairs: readonly Pair<Value>[],
 ): AsyncGenerator<Pair<Value>, void, undefined> {
-  for (let i = 0; i < pairs.length; i += readTogether) {
-    const reads = pairs.slice(i, i + readTogether).map(({ keyBytes }) => messages.at(keyBytes).get());
+  for (let i = 0; i < pairs.length; i += readBatchSize) {
+    const reads = pairs.slice(i, i + readBatchSize).map(({ keyBytes }) => messages.at(keyBytes).get());
     const { results } = await retry(
       () =>
         keys

@@ -10,7 +10,7 @@ const periodShare = 0.1;
 
 export class RotatingLease {
   readonly #leases: Leases;
-  readonly #keepSeconds: number;
+  readonly #retentionSeconds: number;
   /** The lease of the current period. */
   #id: Promise<bigint> | undefined;
   #endMs = 0;
@@ -19,7 +19,7 @@ export class RotatingLease {
     if (typeof keepSeconds !== 'number' || !(keepSeconds >= 0))
       throw new TypeError(`retentionSeconds must be a number of seconds, not ${keepSeconds}`);
     this.#leases = leases;
-    this.#keepSeconds = keepSeconds;
+    this.#retentionSeconds = keepSeconds;
   }
 
   /**
@@ -28,7 +28,7 @@ export class RotatingLease {
    */
   async use<Result>(put: (lease: bigint) => Promise<Result>, signal?: AbortSignal): Promise<Result> {
     for (;;) {
-      const id = await retry(() => abortable(this.#present(), signal), signal);
+      const id = await retry(() => abortable(this.#currentId(), signal), signal);
       try {
         return await put(id);
       } catch (cause) {
@@ -38,12 +38,12 @@ export class RotatingLease {
     }
   }
 
-  #present(): Promise<bigint> {
+  #currentId(): Promise<bigint> {
     const nowMs = performance.now();
     if (this.#id !== undefined && nowMs < this.#endMs) return this.#id;
-    const periodSeconds = this.#keepSeconds * periodShare;
+    const periodSeconds = this.#retentionSeconds * periodShare;
     this.#endMs = nowMs + periodSeconds * 1000;
-    const granted = this.#leases.grant(Math.ceil(this.#keepSeconds + periodSeconds)).then(({ id }) => id);
+    const granted = this.#leases.grant(Math.ceil(this.#retentionSeconds + periodSeconds)).then(({ id }) => id);
     granted.catch(() => {
       if (this.#id === granted) this.#id = undefined;
     });

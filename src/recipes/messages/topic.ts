@@ -6,7 +6,7 @@
  *
  * Messages expire with their leases, so no cleanup is needed.
  */
-import { anyOf } from '../../base/any-of.js';
+import { anySignal } from '../../base/any-of.js';
 import {
   AbortableIterator,
   abortable,
@@ -17,13 +17,13 @@ import {
   signalOf,
   type Watch,
 } from '../../client/index.js';
-import { writing } from '../error-context.js';
+import { asWrite } from '../error-context.js';
 import { checkedName } from '../names.js';
 import { limitOf } from '../time-limit.js';
 import { Bookmark } from './bookmark.js';
 import { Cursor } from './cursor.js';
 import { newMessageKey } from './message-key.js';
-import { type Message, messagesOf, type Reading, watchFor } from './messages.js';
+import { type Message, messagesOf, type Subscription, watchFor } from './messages.js';
 import { RotatingLease } from './rotating-lease.js';
 
 /** Options for `topic`. */
@@ -79,7 +79,7 @@ export class Topic<Value> {
     const signal = limitOf(this.#keys, limits);
     return this.#lease.use((lease) => {
       const key = newMessageKey(lease);
-      return writing(retry(() => this.#put(key, value, { lease, signal }), signal));
+      return asWrite(retry(() => this.#put(key, value, { lease, signal }), signal));
     }, signal);
   }
 
@@ -99,33 +99,33 @@ export class Topic<Value> {
    */
   async subscribe(options: SubscribeOptions = {}): Promise<AsyncGenerator<Message<Value>, void, undefined>> {
     const { name = options.as } = options;
-    const left = new AbortController();
-    const signal = anyOf(left.signal, options.signal);
-    const beginning = signalOf({ signal, timeoutMs: options.timeoutMs }) ?? signal;
+    const controller = new AbortController();
+    const signal = anySignal(controller.signal, options.signal);
+    const startSignal = signalOf({ signal, timeoutMs: options.timeoutMs }) ?? signal;
     const key = name === undefined ? undefined : `readers/${checkedName(name, 'the name of a subscriber')}`;
     const bookmark = key === undefined ? undefined : new Bookmark(this.#keys, key);
     signal.throwIfAborted();
     const cursor = new Cursor(this.#keys, signal);
-    const reading = { keys: this.#keys, messages: this.#messages, cursor, bookmark, signal };
+    const sub = { keys: this.#keys, messages: this.#messages, cursor, bookmark, signal };
     try {
-      const watch = await retry(() => this.#begin(reading, options.after, beginning), beginning);
-      return new AbortableIterator(left, messagesOf(reading, watch));
+      const watch = await retry(() => this.#start(sub, options.after, startSignal), startSignal);
+      return new AbortableIterator(controller, messagesOf(sub, watch));
     } catch (cause) {
-      left.abort();
+      controller.abort();
       throw cause;
     }
   }
 
   /** Positions the cursor, and returns a running watch. */
-  async #begin(reading: Reading<Value>, after: number | undefined, signal: AbortSignal): Promise<Watch<Value>> {
-    const { keys, cursor, bookmark } = reading;
-    const known = (await bookmark?.read(signal)) ?? after;
+  async #start(sub: Subscription<Value>, after: number | undefined, signal: AbortSignal): Promise<Watch<Value>> {
+    const { keys, cursor, bookmark } = sub;
+    const position = (await bookmark?.read(signal)) ?? after;
     // A position that the cluster has not reached is from before a restore, and would hide new messages.
     const { revision } = await keys.list('messages/', { keysOnly: true, signal });
-    const watch = watchFor(reading);
+    const watch = watchFor(sub);
     try {
       const newest = (await abortable(watch.ready, signal)) - 1;
-      cursor.position = known === undefined ? newest : Math.min(known, revision);
+      cursor.position = position === undefined ? newest : Math.min(position, revision);
       // Save the start position, so that the subscription resumes here if this process dies before its first message.
       await bookmark?.save(cursor.position, signal);
       return watch;

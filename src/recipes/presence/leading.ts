@@ -1,5 +1,5 @@
 /** Runs a callback in one elected process, with failover. */
-import { anyOf } from '../../base/any-of.js';
+import { anySignal } from '../../base/any-of.js';
 import {
   isClientClosed,
   type Leadership,
@@ -10,7 +10,7 @@ import {
 } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
 import { checkedName } from '../names.js';
-import { retryUntilRoom } from '../retry-until-room.js';
+import { retryOverQuota } from '../retry-until-room.js';
 
 /** Options for `whileLeading`. */
 export interface LeadingOptions {
@@ -51,7 +51,7 @@ export async function whileLeading(
     try {
       const limit = signalOf({ signal, timeoutMs });
       const campaign = () => etcd.election(election).campaign('', { ttlSeconds, signal: limit });
-      const leadership = await retryUntilRoom(campaign, limit);
+      const leadership = await retryOverQuota(campaign, limit);
       await leadOnce(leadership, signal, lead);
     } catch (cause) {
       if (signal.aborted || isClientClosed(cause)) return;
@@ -62,11 +62,11 @@ export async function whileLeading(
 }
 
 async function leadOnce(leadership: Leadership, signal: AbortSignal, lead: LeaderCallback): Promise<void> {
-  const over = anyOf(signal, leadership.signal);
+  const stopSignal = anySignal(signal, leadership.signal);
   try {
-    await lead(leadership, over);
+    await lead(leadership, stopSignal);
   } catch (cause) {
-    if (!over.aborted) throw cause;
+    if (!stopSignal.aborted) throw cause;
   } finally {
     // If resigning fails, the next candidate takes over when the lease expires.
     await awaitCleanup(leadership.resign(), signal);

@@ -16,18 +16,18 @@ const starters: Record<string, (etcd: Etcd, signal: AbortSignal) => Promise<unkn
   machine: (etcd, signal) => fleet(etcd, 'machine').join('a', () => 'fine', { signal }),
 };
 
-for (const [what, begin] of Object.entries(starters)) {
+for (const [what, start] of Object.entries(starters)) {
   test(`no ${what} appears after an abort`, async () => {
-    await rejects(begin(etcd, AbortSignal.abort(new Error('too late'))), /too late/);
+    await rejects(start(etcd, AbortSignal.abort(new Error('too late'))), /too late/);
 
     using relay = await Relay.to(member.clientUrl);
     await using behind = connect(relay.url, access);
     await behind.get('connected');
     relay.stick();
     const stop = new AbortController();
-    const begun = rejects(begin(behind, stop.signal), /told to stop/);
+    const started = rejects(start(behind, stop.signal), /told to stop/);
     stop.abort(new Error('told to stop'));
-    await begun;
+    await started;
     relay.resume();
     await behind.get('connected');
     equal(await etcd.count({ prefix: `${what}/` }), 0);

@@ -6,7 +6,7 @@
  */
 import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { anyOf } from '../../base/any-of.js';
+import { anySignal } from '../../base/any-of.js';
 import { exponentialMs } from '../../base/backoff.js';
 import {
   abortable,
@@ -19,7 +19,7 @@ import {
   signalOf,
   untilDeleted,
 } from '../../client/index.js';
-import { writing } from '../error-context.js';
+import { asWrite } from '../error-context.js';
 import { limitOf } from '../time-limit.js';
 
 /** Options for registering a process through a `Presence`, the key that shows that the process is alive. */
@@ -66,39 +66,39 @@ const pauseMsMax = 5_000;
  */
 export class Presence<Value> extends EventEmitter<PresenceEvents> implements AsyncDisposable {
   readonly #keys: Namespace;
-  readonly #terms: PresenceSpec<Value>;
+  readonly #spec: PresenceSpec<Value>;
   /** The value to publish. */
   #value: Value;
   /** Undefined while the key is lost. */
-  #stay: Incarnation | undefined;
-  readonly #left = new AbortController();
-  #over: Promise<void> = Promise.resolve();
+  #current: Incarnation | undefined;
+  readonly #leaving = new AbortController();
+  #done: Promise<void> = Promise.resolve();
 
-  private constructor(keys: Namespace, terms: PresenceSpec<Value>) {
+  private constructor(keys: Namespace, spec: PresenceSpec<Value>) {
     super();
     this.#keys = keys;
-    this.#terms = terms;
-    this.#value = terms.value;
+    this.#spec = spec;
+    this.#value = spec.value;
   }
 
   /**
    * Creates the key, and resolves when other clients can see it. While the cluster is unreachable, the call keeps
    * retrying. Rejects if the cluster refuses the write.
    */
-  static async begin<Value>(keys: Namespace, terms: PresenceSpec<Value>): Promise<Presence<Value>> {
-    const presence = new Presence(keys, terms);
-    const signal = signalOf(terms);
+  static async begin<Value>(keys: Namespace, spec: PresenceSpec<Value>): Promise<Presence<Value>> {
+    const presence = new Presence(keys, spec);
+    const signal = signalOf(spec);
     signal?.throwIfAborted();
-    const first = await retry(() => presence.#enter(signal), signal);
-    presence.#over = presence.#remain(first);
+    const first = await retry(() => presence.#register(signal), signal);
+    presence.#done = presence.#maintain(first);
     // `leave` reports this failure to its caller.
-    presence.#over.catch(() => {});
+    presence.#done.catch(() => {});
     return presence;
   }
 
   /** Whether the key is visible to other clients, as far as this process knows. */
   get isPresent(): boolean {
-    return this.#stay?.lease.isAlive ?? false;
+    return this.#current?.lease.isAlive ?? false;
   }
 
   /**
@@ -107,10 +107,10 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
    */
   async set(value: Value, limits: Limits = {}): Promise<void> {
     this.#value = value;
-    if (this.#stay === undefined) return;
-    const { lease } = this.#stay;
-    const ref = this.#keys.at(this.#terms.key);
-    const put = ref.put(this.#terms.encode(value), { lease });
+    if (this.#current === undefined) return;
+    const { lease } = this.#current;
+    const ref = this.#keys.at(this.#spec.key);
+    const put = ref.put(this.#spec.encode(value), { lease });
     await this.#keys.txn().if(ref.lease.equals(lease.id)).then(put).commit(limits);
   }
 
@@ -119,13 +119,13 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
    * @internal
    */
   get over(): Promise<void> {
-    return this.#over;
+    return this.#done;
   }
 
   /** Deletes the key. If this rejects, the key remains visible until its lease ends. */
   leave(limits: Limits = {}): Promise<void> {
-    this.#left.abort();
-    return writing(abortable(this.#over, limitOf(this.#keys, limits)));
+    this.#leaving.abort();
+    return asWrite(abortable(this.#done, limitOf(this.#keys, limits)));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -133,20 +133,20 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   }
 
   /** Makes one attempt to register. If `signal` aborts, the key is not left behind. */
-  async #enter(signal?: AbortSignal): Promise<Incarnation> {
-    const { key, encode } = this.#terms;
-    const lease = await this.#freshLease(signal ?? this.#left.signal);
+  async #register(signal?: AbortSignal): Promise<Incarnation> {
+    const { key, encode } = this.#spec;
+    const lease = await this.#freshLease(signal ?? this.#leaving.signal);
     const value = this.#value;
     try {
       const ref = this.#keys.at(key);
       const put = ref.put(encode(value), { lease });
       // Read the creation revision back, because the key may be left over from a dead process.
       const { results, revision } = await this.#keys.txn().then(put, ref.get()).commit({ signal });
-      this.#stay = { lease, createRevision: results[1]?.createRevision ?? revision, revision };
+      this.#current = { lease, createRevision: results[1]?.createRevision ?? revision, revision };
       if (value !== this.#value) await this.set(this.#value, { signal });
-      return this.#stay;
+      return this.#current;
     } catch (cause) {
-      this.#stay = undefined;
+      this.#current = undefined;
       lease.revoke().catch(() => {});
       throw cause;
     }
@@ -158,7 +158,7 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
    */
   async #freshLease(signal: AbortSignal): Promise<Lease> {
     for (;;) {
-      const lease = await this.#keys.lease(this.#terms.ttlSeconds ?? defaultTtlSeconds, { signal });
+      const lease = await this.#keys.lease(this.#spec.ttlSeconds ?? defaultTtlSeconds, { signal });
       if (lease.isAlive) return lease;
       lease.revoke().catch(() => {});
     }
@@ -167,27 +167,27 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   /**
    * Emits an event. A listener's exception becomes an unhandled rejection, so that it cannot prevent re-registration.
    */
-  async #tell(emit: () => void): Promise<void> {
+  async #emitSafely(emit: () => void): Promise<void> {
     emit();
   }
 
   /** Keeps the key registered until the process leaves. */
-  async #remain(first: Incarnation): Promise<void> {
-    for (let stay: Incarnation | undefined = first; stay !== undefined; stay = await this.#return()) {
-      if (stay !== first) void this.#tell(() => this.emit('returned'));
-      const cause = await this.#loss(stay);
-      this.#stay = undefined;
+  async #maintain(first: Incarnation): Promise<void> {
+    for (let current: Incarnation | undefined = first; current !== undefined; current = await this.#reregister()) {
+      if (current !== first) void this.#emitSafely(() => this.emit('returned'));
+      const cause = await this.#untilLost(current);
+      this.#current = undefined;
       if (isClosing(cause)) return;
-      if (this.#left.signal.aborted) return stay.lease.revoke();
-      stay.lease.revoke().catch(() => {});
-      void this.#tell(() => this.emit('lost', cause));
+      if (this.#leaving.signal.aborted) return current.lease.revoke();
+      current.lease.revoke().catch(() => {});
+      void this.#emitSafely(() => this.emit('lost', cause));
     }
   }
 
   /** Resolves to the reason when the key is lost or the process leaves. */
-  async #loss({ lease, createRevision, revision }: Incarnation): Promise<unknown> {
-    const { key } = this.#terms;
-    const signal = anyOf(lease.signal, this.#left.signal);
+  async #untilLost({ lease, createRevision, revision }: Incarnation): Promise<unknown> {
+    const { key } = this.#spec;
+    const signal = anySignal(lease.signal, this.#leaving.signal);
     try {
       await untilDeleted(this.#keys, { key, createRevision, revision }, signal);
       return new Error(`'${key}' was deleted by another client`);
@@ -197,14 +197,14 @@ export class Presence<Value> extends EventEmitter<PresenceEvents> implements Asy
   }
 
   /** Registers again, retrying until it succeeds. Resolves to undefined if the process leaves first. */
-  async #return(): Promise<Incarnation | undefined> {
-    const { signal } = this.#left;
+  async #reregister(): Promise<Incarnation | undefined> {
+    const { signal } = this.#leaving;
     for (let failures = 0; !signal.aborted; failures++) {
       try {
-        return await this.#enter();
+        return await this.#register();
       } catch (cause) {
         if (signal.aborted || isClosing(cause)) return undefined;
-        void this.#tell(() => this.emit('failed', cause));
+        void this.#emitSafely(() => this.emit('failed', cause));
       }
       // Add jitter, so that processes that were disconnected together do not retry together.
       const pauseMs = exponentialMs(pauseMsMin, failures, pauseMsMax) * (0.5 + Math.random());

@@ -1,6 +1,6 @@
 /** A live view of registered processes, with events when they join, change or leave. */
 import { EventEmitter, once, setMaxListeners } from 'node:events';
-import { anyOf } from '../../base/any-of.js';
+import { anySignal } from '../../base/any-of.js';
 import type { Change, Limits, Mirror, Namespace } from '../../client/index.js';
 import { limitOf } from '../time-limit.js';
 
@@ -29,7 +29,7 @@ export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> impl
   readonly #items = new Map<string, Item>();
   readonly #keys: Namespace;
   readonly #mirror: Mirror;
-  readonly #over = new AbortController();
+  readonly #closed = new AbortController();
   /** Resolves when the initial load is complete. */
   readonly ready: Promise<void>;
 
@@ -38,15 +38,15 @@ export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> impl
     this.#keys = keys;
     this.#mirror = keys.mirror({ prefix: '' }, { signal, timeoutMs });
     // Any number of callers may wait for an item.
-    setMaxListeners(0, this, this.#mirror, this.#over.signal);
+    setMaxListeners(0, this, this.#mirror, this.#closed.signal);
     this.#mirror.on('change', (change) => this.learn(change));
     this.#mirror.on('error', (cause) => {
-      this.#over.abort(cause);
+      this.#closed.abort(cause);
       this.emit('error', cause);
     });
-    this.#mirror.on('close', () => this.#over.abort(signal?.aborted ? signal.reason : closed()));
+    this.#mirror.on('close', () => this.#closed.abort(signal?.aborted ? signal.reason : closedError()));
     this.ready = this.#mirror.ready;
-    this.ready.catch((cause: unknown) => this.#over.abort(cause));
+    this.ready.catch((cause: unknown) => this.#closed.abort(cause));
   }
 
   /** Calls `update` for each item that a change concerns. */
@@ -83,18 +83,18 @@ export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> impl
 
   /** Calls `find` now and after every change to the roster, and resolves to the first result that is not undefined. */
   async until<Found>(find: () => Found | undefined, limits: Limits | AbortSignal = {}): Promise<Found> {
-    const ended = anyOf(this.#over.signal, limits instanceof AbortSignal ? limits : limitOf(this.#keys, limits));
+    const signal = anySignal(this.#closed.signal, limits instanceof AbortSignal ? limits : limitOf(this.#keys, limits));
     for (;;) {
-      ended.throwIfAborted();
+      signal.throwIfAborted();
       const found = find();
       if (found !== undefined) return found;
-      await once(this.#mirror, 'change', { signal: ended }).catch(() => {});
+      await once(this.#mirror, 'change', { signal }).catch(() => {});
     }
   }
 
   /** Stops updating. The roster keeps its contents. */
   close(): void {
-    this.#over.abort(closed());
+    this.#closed.abort(closedError());
     this.#mirror.close();
   }
 
@@ -103,4 +103,4 @@ export abstract class Roster<Item> extends EventEmitter<RosterEvents<Item>> impl
   }
 }
 
-const closed = () => new Error('the view was closed');
+const closedError = () => new Error('the view was closed');

@@ -14,8 +14,8 @@ export function dueAfter(delayMs: number): number {
   return dueMs;
 }
 
-const restMsMin = 1_000;
-const restMsMax = 60_000;
+const redeliveryMsMin = 1_000;
+const redeliveryMsMax = 60_000;
 
 /** The redelivery delay for an unfinished item, which lets other items proceed. */
-export const restMs = (attempt: number): number => exponentialMs(restMsMin, attempt - 1, restMsMax);
+export const redeliveryMs = (attempt: number): number => exponentialMs(redeliveryMsMin, attempt - 1, redeliveryMsMax);

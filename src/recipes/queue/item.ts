@@ -12,12 +12,12 @@ import {
   type Pair,
   type WaitQueueEntry,
 } from '../../client/index.js';
-import { writing } from '../error-context.js';
+import { asWrite } from '../error-context.js';
 import { checkReleaseOptions } from '../mistyped-options.js';
 import { limitOf } from '../time-limit.js';
 import { dueAfter } from './delay.js';
 
-export interface Taken {
+export interface Claim {
   readonly entry: WaitQueueEntry;
   readonly pair: Pair;
   readonly attempt: number;
@@ -37,25 +37,25 @@ export interface ReleaseOptions extends CallOptions {
  * result.
  */
 class Settlement {
-  ending: ItemOutcome = {};
+  outcome: ItemOutcome = {};
   readonly #keys: Namespace;
   readonly #entry: WaitQueueEntry;
-  readonly #settle: (ending: ItemOutcome) => Promise<void>;
+  readonly #settle: (outcome: ItemOutcome) => Promise<void>;
   #settled: Promise<void> | undefined;
 
-  constructor(keys: Namespace, entry: WaitQueueEntry, settle: (ending: ItemOutcome) => Promise<void>) {
+  constructor(keys: Namespace, entry: WaitQueueEntry, settle: (outcome: ItemOutcome) => Promise<void>) {
     this.#keys = keys;
     this.#entry = entry;
     this.#settle = settle;
   }
 
   wait(limits: Limits = {}): Promise<void> {
-    this.#settled ??= this.#settle(this.ending).catch((cause: unknown) => {
+    this.#settled ??= this.#settle(this.outcome).catch((cause: unknown) => {
       // A release that the cluster has refused can be repeated.
-      if (!('also' in this.ending) && this.#entry.lease.isAlive) this.#settled = undefined;
+      if (!('also' in this.outcome) && this.#entry.lease.isAlive) this.#settled = undefined;
       throw cause;
     });
-    return writing(abortable(this.#settled, limitOf(this.#keys, limits)));
+    return asWrite(abortable(this.#settled, limitOf(this.#keys, limits)));
   }
 }
 
@@ -74,9 +74,9 @@ export class Item<Value = Uint8Array> extends LockHandle {
   #isDoneUnconfirmed = false;
 
   constructor(
-    { entry, pair, attempt }: Taken,
+    { entry, pair, attempt }: Claim,
     { keys, codec }: { readonly keys: Namespace; readonly codec: Codec<never, Value> },
-    settle: (ending: ItemOutcome) => Promise<void>,
+    settle: (outcome: ItemOutcome) => Promise<void>,
   ) {
     const settlement = new Settlement(keys, entry, settle);
     super({ entry, leave: (limits) => settlement.wait(limits) });
@@ -127,7 +127,7 @@ export class Item<Value = Uint8Array> extends LockHandle {
       if (this.signal.aborted) throw this.signal.reason;
       const operations = limits === undefined ? also : also.slice(0, -1);
       if (!operations.every(isOperation)) throw new TypeError('done takes operations, such as etcd.at(key).put(value)');
-      this.#settlement.ending = { also: operations };
+      this.#settlement.outcome = { also: operations };
       this.#isDoneUnconfirmed = true;
       await super.release(limits);
     }
@@ -143,7 +143,7 @@ export class Item<Value = Uint8Array> extends LockHandle {
   override async release({ delayMs, ...options }: ReleaseOptions = {}): Promise<void> {
     checkReleaseOptions(options);
     const dueMs = delayMs === undefined ? undefined : dueAfter(delayMs);
-    if (!this.signal.aborted) this.#settlement.ending = { dueMs };
+    if (!this.signal.aborted) this.#settlement.outcome = { dueMs };
     await super.release(options);
   }
 }

@@ -23,32 +23,32 @@ import {
   retry,
   WaitQueueEntry,
 } from '../../client/index.js';
-import { writing } from '../error-context.js';
-import { numbered } from '../names.js';
-import { retryUntilRoom } from '../retry-until-room.js';
-import { dueAfter, restMs } from './delay.js';
-import { type ItemOutcome, itemLost, type Taken } from './item.js';
+import { asWrite } from '../error-context.js';
+import { numericRange } from '../names.js';
+import { retryOverQuota } from '../retry-until-room.js';
+import { dueAfter, redeliveryMs } from './delay.js';
+import { type Claim, type ItemOutcome, itemLost } from './item.js';
 
 export const priorityMin = -50_000;
 export const priorityMax = 49_999;
 /** The number of items to add or move per transaction. The default limit is 128 operations, and a move takes two. */
-export const togetherMax = 60;
+export const batchSizeMax = 60;
 /** Stays below the default request limit of 1.5 MiB. A single item may be larger if the cluster allows it. */
-const togetherBytesMax = 1 << 20;
+const batchBytesMax = 1 << 20;
 
 /** Returns how many of the first values fit into one transaction. It is at least one. */
-export function fitting(values: readonly (string | Uint8Array)[]): number {
+export function batchSizeOf(values: readonly (string | Uint8Array)[]): number {
   let bytes = 0;
   const tooMany = values.findIndex((value, i) => {
     bytes += Buffer.byteLength(value);
-    return i === togetherMax || (i > 0 && bytes > togetherBytesMax);
+    return i === batchSizeMax || (i > 0 && bytes > batchBytesMax);
   });
   return tooMany < 0 ? values.length : tooMany;
 }
 
-const itemShape = String.raw`\d{5}/\d{16}/\d{3}-[^/]+`;
+const itemPattern = String.raw`\d{5}/\d{16}/\d{3}-[^/]+`;
 /** Matches an item's key after the queue name. Other keys belong to nested queues, such as `jobs/ready`. */
-const keyShape = new RegExp(String.raw`^(?:ready|taken|worker|later/\d{15})/${itemShape}$`);
+const keyPattern = new RegExp(String.raw`^(?:ready|taken|worker|later/\d{15})/${itemPattern}$`);
 
 const digits = (value: number, length: number) => String(value).padStart(length, '0');
 
@@ -88,10 +88,10 @@ export class QueueLayout {
   }
 
   /** Whether a key under the queue's name is one of its items. */
-  readonly isOwn = (key: string): boolean => keyShape.test(key.slice(this.#name.length + 1));
+  readonly isOwn = (key: string): boolean => keyPattern.test(key.slice(this.#name.length + 1));
 
   /** Returns the key of an unclaimed item. */
-  #open(item: string, dueMs: number | undefined): string {
+  #unclaimedKey(item: string, dueMs: number | undefined): string {
     return dueMs === undefined ? this.ready(item) : this.later(dueMs, item);
   }
 
@@ -113,7 +113,7 @@ export class QueueLayout {
   /** Adds items atomically. With `dueMs`, they are not delivered before that time. */
   async add(items: ReadonlyMap<string, string | Uint8Array>, dueMs: number | undefined, signal?: AbortSignal) {
     const keys = this.#keys;
-    const keyOf = (item: string) => this.#open(item, dueMs);
+    const keyOf = (item: string) => this.#unclaimedKey(item, dueMs);
     const [first = ''] = items.keys();
     // A retry after a lost response must not add the items again, even if a worker has already taken them.
     const isNew = [keyOf(first), this.ready(first), this.taken(first)].map((key) => keys.at(key).version.equals(0));
@@ -122,22 +122,22 @@ export class QueueLayout {
       .txn()
       .if(...isNew)
       .then(...puts);
-    await writing(retry(() => txn.commit({ signal }), signal));
+    await asWrite(retry(() => txn.commit({ signal }), signal));
   }
 
   /** Claims an item. Resolves to undefined if another worker took it first. */
-  async take(pair: Pair, lease: Lease): Promise<Taken | undefined> {
+  async take(pair: Pair, lease: Lease): Promise<Claim | undefined> {
     const { signal } = lease;
     const item = this.itemOf(pair.key);
     const worker = this.#keys.at(this.worker(item));
-    const earlier = this.#attempts(item).get();
+    const attempts = this.#attempts(item).get();
     const id = randomUUID();
     const txn = this.#keys
       .txn()
       .if(this.#keys.at(pair.key).modRevision.equals(pair.modRevision))
-      .then(earlier, worker.put(id, { lease }), ...this.#move(pair, this.taken(item)))
-      .else(earlier, worker.get());
-    const done = await retryUntilRoom(() => txn.commit({ signal }), signal);
+      .then(attempts, worker.put(id, { lease }), ...this.#move(pair, this.taken(item)))
+      .else(attempts, worker.get());
+    const done = await retryOverQuota(() => txn.commit({ signal }), signal);
     // An earlier attempt may have succeeded, and its response been lost.
     const found = done.succeeded ? undefined : done.results[1];
     if (!done.succeeded && found?.text() !== id) return undefined;
@@ -145,29 +145,29 @@ export class QueueLayout {
     return { entry, pair, attempt: 1 + (done.results[0]?.version ?? 0) };
   }
 
-  async settle(taken: Taken, ending: ItemOutcome): Promise<void> {
+  async settle(claim: Claim, outcome: ItemOutcome): Promise<void> {
     try {
-      await this.#settle(taken, ending);
+      await this.#settle(claim, outcome);
     } catch (cause) {
       // Release the item if the cluster rejected the caller's operations, for example because they are too large.
-      if ('also' in ending && cause instanceof EtcdError)
-        await this.#settle(taken, { dueMs: dueAfter(restMs(taken.attempt)) }).catch(() => {});
+      if ('also' in outcome && cause instanceof EtcdError)
+        await this.#settle(claim, { dueMs: dueAfter(redeliveryMs(claim.attempt)) }).catch(() => {});
       throw cause;
     }
   }
 
-  async #settle({ entry, pair }: Taken, ending: ItemOutcome): Promise<void> {
+  async #settle({ entry, pair }: Claim, outcome: ItemOutcome): Promise<void> {
     const { lease, exists, key } = entry;
     const item = this.itemOf(key);
     const attempts = this.#attempts(item);
     const next =
-      'also' in ending
-        ? [attempts.delete(), ...ending.also]
-        : [attempts.put(''), this.#keys.at(this.#open(item, ending.dueMs)).put(pair.valueBytes)];
+      'also' in outcome
+        ? [attempts.delete(), ...outcome.also]
+        : [attempts.put(''), this.#keys.at(this.#unclaimedKey(item, outcome.dueMs)).put(pair.valueBytes)];
     const txn = this.#keys
       .txn()
       .if(exists)
-      // Delete the item before its worker key, so that `untilNews` does not mistake it for an orphan.
+      // Delete the item before its worker key, so that `untilAvailable` does not mistake it for an orphan.
       .then(this.#keys.at(this.taken(item)).delete(), this.#keys.at(key).delete(), ...next);
     let commits = 0;
     const commit = () => {
@@ -175,32 +175,32 @@ export class QueueLayout {
       return txn.commit();
     };
     // The caller's own operations may never fit.
-    const { succeeded } = await ('also' in ending ? retry : retryUntilRoom)(commit, lease.signal);
+    const { succeeded } = await ('also' in outcome ? retry : retryOverQuota)(commit, lease.signal);
     if (succeeded) return;
     // No other client settles the item while our lease exists, so an earlier attempt must have succeeded.
-    const isOurs = commits > 1 && (await this.#exists(lease));
+    const isOurs = commits > 1 && (await this.#leaseExists(lease));
     if (!isOurs) throw itemLost(key);
   }
 
   /** Checks with the cluster that the lease exists, because another client may have revoked it. */
-  async #exists(lease: Lease): Promise<boolean> {
+  async #leaseExists(lease: Lease): Promise<boolean> {
     const { remainingSeconds } = await retry(() => this.#keys.leases.status(lease.id), lease.signal);
     return remainingSeconds !== undefined;
   }
 
   /** Moves due items to `ready`. Does nothing if another worker has already moved them. */
   async moveDue(all: readonly Pair[], signal: AbortSignal): Promise<void> {
-    const due = all.slice(0, fitting(all.map(({ valueBytes }) => valueBytes)));
+    const due = all.slice(0, batchSizeOf(all.map(({ valueBytes }) => valueBytes)));
     const txn = this.#keys
       .txn()
       .if(...due.map(({ key, modRevision }) => this.#keys.at(key).modRevision.equals(modRevision)))
       .then(...due.flatMap((pair) => this.#move(pair, this.ready(this.itemOf(pair.key)))));
-    await retryUntilRoom(() => txn.commit({ signal }), signal);
+    await retryOverQuota(() => txn.commit({ signal }), signal);
   }
 
   /** Moves items whose workers are gone back to `ready`. Resolves to false if there were none. */
   async moveOrphans(signal: AbortSignal): Promise<boolean> {
-    const keysOf = (section: string) => this.#keys.at(numbered(section)).list({ keysOnly: true });
+    const keysOf = (section: string) => this.#keys.at(numericRange(section)).list({ keysOnly: true });
     const txn = this.#keys.txn().then(keysOf(this.taken()), keysOf(this.worker()));
     const done = await retry(() => txn.commit({ signal }), signal);
     check(done.succeeded, 'a transaction without conditions succeeds');
@@ -219,7 +219,7 @@ export class QueueLayout {
       .txn()
       .if(this.#keys.at(key).modRevision.equals(pair.modRevision), this.#keys.at(this.worker(item)).version.equals(0))
       .then(this.#attempts(item).put(''), ...this.#move(pair, this.ready(item)));
-    await retryUntilRoom(() => txn.commit({ signal }), signal);
+    await retryOverQuota(() => txn.commit({ signal }), signal);
   }
 
   #move({ key, valueBytes }: Pair, to: string) {

@@ -12,8 +12,8 @@ import {
   signalOf,
   WatchCompactedError,
 } from '../../client/index.js';
-import { firstOwn, numbered, type Range } from '../names.js';
-import { type QueueLayout, togetherMax } from './layout.js';
+import { firstOwnKeys, numericRange, type Range } from '../names.js';
+import { batchSizeMax, type QueueLayout } from './layout.js';
 
 /** While a quota refuses its watch, the queue is scanned this often. Other consumers wait in line behind this one. */
 const pollMs = 500;
@@ -53,43 +53,43 @@ export class QueueMonitor {
     this.#layout = layout;
   }
 
-  async lookAhead(window: Window, limit: number, signal: AbortSignal): Promise<Scan> {
-    const { pairs, revision } = await firstOwn(this.#keys, window, { isOwn: this.#layout.isOwn, limit, signal });
+  async scanWindow(window: Window, limit: number, signal: AbortSignal): Promise<Scan> {
+    const { pairs, revision } = await firstOwnKeys(this.#keys, window, { isOwn: this.#layout.isOwn, limit, signal });
     return { ready: pairs, revision };
   }
 
   /** Scans for items that could precede `end`. Without `end`, scans the whole queue and picks a new window. */
-  async lookAround(limit: number, nowMs: number, signal: AbortSignal, end?: string): Promise<FullScan> {
+  async scanAll(limit: number, nowMs: number, signal: AbortSignal, end?: string): Promise<FullScan> {
     const [keys, layout] = [this.#keys, this.#layout];
-    const ready = { ...numbered(layout.ready()), ...(end !== undefined && { to: end }) };
-    const due = { ...numbered(layout.later()), to: layout.later(nowMs + 1) };
-    const sample = (section: string) => keys.at(numbered(section)).list({ limit: sampleKeys, keysOnly: true });
+    const ready = { ...numericRange(layout.ready()), ...(end !== undefined && { to: end }) };
+    const due = { ...numericRange(layout.later()), to: layout.later(nowMs + 1) };
+    const sample = (section: string) => keys.at(numericRange(section)).list({ limit: sampleKeys, keysOnly: true });
     const txn = keys
       .txn()
       .then(
         keys.at(ready).list({ limit }),
         keys.at(ready).list({ limit: windowItems, keysOnly: true }),
-        keys.at(due).list({ limit: togetherMax }),
+        keys.at(due).list({ limit: batchSizeMax }),
         sample(layout.taken()),
         sample(layout.worker()),
       );
     const done = await retry(() => txn.commit({ signal }), signal);
     check(done.succeeded, 'a transaction without conditions succeeds');
-    const [first, next, soon, taken, workers] = done.results;
+    const [first, next, delayed, taken, workers] = done.results;
     const pairs = next.pairs.filter(({ key }) => layout.isOwn(key));
     const [from, to] = [pairs[0]?.key, end ?? pairs.at(-1)?.key];
     return {
-      ready: await this.#own(first, ready, signal),
+      ready: await this.#ownPairs(first, ready, signal),
       revision: done.revision,
       window: from === undefined || to === undefined || from === to ? undefined : { from, to },
-      due: await this.#own(soon, due, signal),
+      due: await this.#ownPairs(delayed, due, signal),
       mayHaveOrphans: taken.count !== workers.count || !this.#areOwn(taken) || !this.#areOwn(workers),
     };
   }
 
   /** The number of items that are ready. */
   async size(options: CallOptions): Promise<number> {
-    const ready = numbered(this.#layout.ready());
+    const ready = numericRange(this.#layout.ready());
     const signal = signalOf(options);
     const sample = await this.#keys.list(ready, { ...options, limit: sampleKeys, keysOnly: true });
     if (this.#areOwn(sample)) return sample.count;
@@ -106,14 +106,14 @@ export class QueueMonitor {
   /**
    * Returns this queue's pairs from a listing. Rereads the range if keys of a nested queue may have crowded them out.
    */
-  async #own(listing: Listing<Uint8Array>, range: Range, signal: AbortSignal): Promise<readonly Pair[]> {
+  async #ownPairs(listing: Listing<Uint8Array>, range: Range, signal: AbortSignal): Promise<readonly Pair[]> {
     if (this.#areOwn(listing)) return listing.pairs;
     const options = { isOwn: this.#layout.isOwn, limit: listing.pairs.length, signal };
-    return (await firstOwn(this.#keys, range, options)).pairs;
+    return (await firstOwnKeys(this.#keys, range, options)).pairs;
   }
 
   /** Resolves when an item may have become available since `revision`. */
-  async untilNews(revision: number, signal: AbortSignal): Promise<void> {
+  async untilAvailable(revision: number, signal: AbortSignal): Promise<void> {
     const dueMs = await this.#nextDue(signal);
     // This range spans the sections from `later` to `worker`. It excludes irrelevant keys, such as those of idle
     // workers.
@@ -147,7 +147,7 @@ export class QueueMonitor {
   /** When the next item is due. */
   async #nextDue(signal: AbortSignal): Promise<number> {
     const options = { isOwn: this.#layout.isOwn, limit: 1, keysOnly: true, signal };
-    const { pairs } = await firstOwn(this.#keys, numbered(this.#layout.later()), options);
+    const { pairs } = await firstOwnKeys(this.#keys, numericRange(this.#layout.later()), options);
     const [dueMs] = pairs[0]?.key.slice(this.#layout.later().length).split('/') ?? [];
     return dueMs === undefined ? Number.POSITIVE_INFINITY : Number(dueMs);
   }

@@ -253,16 +253,16 @@ test('delayed items come when they are due, and not before', async () => {
 });
 
 test('a queue starts when it is told, when it has its size, or when a certain item is there', async () => {
-  const told = queue(etcd, 'manual', { startsWhen: 'manual' });
+  const manual = queue(etcd, 'manual', { startsWhen: 'manual' });
   const sized = queue(etcd, 'sized', { startsWhen: { size: 3 } });
   const complete = queue(etcd, 'complete', { startsWhen: { item: 'end' } });
-  const working = [work(told, 1), work(sized, 3), work(complete, 2)];
-  await told.add('a');
+  const working = [work(manual, 1), work(sized, 3), work(complete, 2)];
+  await manual.add('a');
   await sized.addAll(['a', 'b']);
   await complete.add('a');
   for (const name of ['manual', 'sized', 'complete']) await untilThere(etcd, `${name}/idle/`, 1);
-  deepEqual(await Promise.all([told.size(), sized.size(), complete.size()]), [1, 2, 1]);
-  await told.start();
+  deepEqual(await Promise.all([manual.size(), sized.size(), complete.size()]), [1, 2, 1]);
+  await manual.start();
   await sized.add('c');
   await complete.add('end');
   deepEqual(await Promise.all(working), [['a'], ['a', 'b', 'c'], ['a', 'end']]);

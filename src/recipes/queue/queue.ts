@@ -1,5 +1,5 @@
 /** Queues of work that is not lost when a worker dies. */
-import { anyOf } from '../../base/any-of.js';
+import { anySignal } from '../../base/any-of.js';
 import { plainBytes, utf8 } from '../../base/bytes.js';
 import {
   AbortableIterator,
@@ -14,12 +14,12 @@ import {
   signalOf,
 } from '../../client/index.js';
 import { awaitCleanup } from '../cleanup.js';
-import { withErrorContext, writing } from '../error-context.js';
+import { asWrite, withErrorContext } from '../error-context.js';
 import { checkAddOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
-import { dueAfter, restMs } from './delay.js';
+import { dueAfter, redeliveryMs } from './delay.js';
 import type { Item } from './item.js';
-import { fitting, priorityMax, priorityMin, QueueLayout } from './layout.js';
+import { batchSizeOf, priorityMax, priorityMin, QueueLayout } from './layout.js';
 import { QueueMonitor } from './monitor.js';
 import { type StartCondition, StartGate } from './start-gate.js';
 import { Worker, type WorkerContext } from './worker.js';
@@ -55,13 +55,13 @@ export type JsonQueueOptions<Written, Read = Written> = QueueOptions &
  * `value`.
  */
 export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
-  readonly #place: WorkerContext<Read>;
+  readonly #context: WorkerContext<Read>;
   readonly #codec: Codec<Written, Read>;
 
   constructor(keys: Namespace, name: string, codec: Codec<Written, Read>, { startsWhen }: QueueOptions) {
     const layout = new QueueLayout(keys, name);
     const monitor = new QueueMonitor(keys, layout);
-    this.#place = { keys, name, codec, layout, monitor, start: new StartGate(keys, name, layout, startsWhen) };
+    this.#context = { keys, name, codec, layout, monitor, start: new StartGate(keys, name, layout, startsWhen) };
     this.#codec = codec;
   }
 
@@ -84,7 +84,7 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
       throw new TypeError('addAll takes a list of items, not a string: use add for a single item');
     const { priority = 0, delayMs } = options;
     const signal = signalOf(options);
-    const { keys, name, layout } = this.#place;
+    const { keys, name, layout } = this.#context;
     if (!Number.isInteger(priority) || priority < priorityMin || priority > priorityMax)
       throw new RangeError(
         `queue '${name}': the priority must be a whole number from ${priorityMin} to ${priorityMax}, not ${priority}`,
@@ -92,17 +92,17 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
     const dueMs = delayMs === undefined ? undefined : dueAfter(delayMs);
     // Encode all values first, so that nothing is added if one is invalid.
     const all = Array.from(values, (value) => this.#codec.encode(value));
-    const addSome = async (rest: typeof all) => {
+    const addBatch = async (rest: typeof all) => {
       // Order items by the current revision, which every earlier addition has raised. This needs no clock or counter.
       const { revision } = await retry(() => keys.list(`${name}/`, { keysOnly: true, signal }), signal);
-      const count = fitting(rest);
+      const count = batchSizeOf(rest);
       const items = rest.slice(0, count).map((value, i) => [layout.itemAt(priority, revision, i), value] as const);
       await layout.add(new Map(items), dueMs, signal);
       return count;
     };
     for (let added = 0; added < all.length; ) {
       const progress = added === 0 ? '' : `, after the first ${added} of ${all.length} items were added`;
-      added += await withErrorContext(`queue '${name}'${progress}`, addSome(all.slice(added)));
+      added += await withErrorContext(`queue '${name}'${progress}`, addBatch(all.slice(added)));
     }
   }
 
@@ -121,9 +121,9 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
   async take(options: LockOptions = {}): Promise<Item<Read>> {
     const signal = signalOf(options);
     for (;;) {
-      const worker = await this.#explained(Worker.begin(this.#place, { ...options, signal }));
+      const worker = await this.#withName(Worker.create(this.#context, { ...options, signal }));
       try {
-        return await this.#explained(worker.take());
+        return await this.#withName(worker.take());
       } catch (cause) {
         if (options.lease !== undefined || !worker.hasLostLease(cause)) throw cause;
       } finally {
@@ -148,14 +148,17 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
    * passed since you called `items`.
    */
   items(options: LockOptions = {}): AsyncGenerator<Item<Read>, void, undefined> {
-    const left = new AbortController();
-    return new AbortableIterator(left, this.#items({ ...options, signal: anyOf(left.signal, signalOf(options)) }));
+    const abort = new AbortController();
+    return new AbortableIterator(
+      abort,
+      this.#items({ ...options, signal: anySignal(abort.signal, signalOf(options)) }),
+    );
   }
 
   async *#items(options: LockOptions): AsyncGenerator<Item<Read>, void, undefined> {
     const { signal } = options;
     for (;;) {
-      const worker = await this.#explained(Worker.begin(this.#place, options));
+      const worker = await this.#withName(Worker.create(this.#context, options));
       try {
         yield* this.#itemsOf(worker, signal);
       } catch (cause) {
@@ -169,11 +172,11 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
 
   async *#itemsOf(worker: Worker<Read>, signal: AbortSignal | undefined): AsyncGenerator<Item<Read>, void, undefined> {
     for (;;) {
-      const item = await this.#explained(worker.take());
+      const item = await this.#withName(worker.take());
       let delayMs: number | undefined;
       try {
         yield item;
-        delayMs = restMs(item.attempt);
+        delayMs = redeliveryMs(item.attempt);
       } finally {
         // Ignore errors, because an explicit `done` or `release` has already reported its own.
         await awaitCleanup(item.release({ delayMs }), signal);
@@ -183,16 +186,16 @@ export class Queue<Written = string | Uint8Array, Read = Uint8Array> {
 
   /** Lets workers begin to take items from a queue that is being held back by the option `startsWhen`. */
   start(limits: Limits = {}): Promise<void> {
-    return this.#explained(writing(this.#place.start.open(signalOf(limits))));
+    return this.#withName(asWrite(this.#context.start.open(signalOf(limits))));
   }
 
   /** Returns the number of waiting items, excluding those that are delayed or in progress. */
   size(options: CallOptions = {}): Promise<number> {
-    return this.#explained(this.#place.monitor.size(options));
+    return this.#withName(this.#context.monitor.size(options));
   }
 
-  #explained<Result>(call: Promise<Result>): Promise<Result> {
-    return withErrorContext(`queue '${this.#place.name}'`, call);
+  #withName<Result>(call: Promise<Result>): Promise<Result> {
+    return withErrorContext(`queue '${this.#context.name}'`, call);
   }
 }
 

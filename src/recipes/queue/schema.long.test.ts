@@ -37,13 +37,13 @@ test('one invalid value keeps all of a call out', async () => {
 
 test('a loop goes on after items that another program has added wrongly', async () => {
   await queue(etcd, 'mixed').addAll(['{', '{}', '{"to":"ada"}']);
-  const faults = [SyntaxError, InvalidValueError];
+  const errors = [SyntaxError, InvalidValueError];
   for await (const item of queue(etcd, 'mixed', { schema }).items()) {
-    const fault = faults.shift();
-    if (fault === undefined) equal(item.value.to, 'ada');
-    else throws(() => item.value, fault);
+    const error = errors.shift();
+    if (error === undefined) equal(item.value.to, 'ada');
+    else throws(() => item.value, error);
     await item.done();
-    if (fault === undefined) break;
+    if (error === undefined) break;
   }
 });
 

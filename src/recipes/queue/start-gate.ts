@@ -1,6 +1,6 @@
 /** Holds back the items of a queue until its start condition is met. */
 import { type Namespace, QuotaExceededError, retry } from '../../client/index.js';
-import { retryUntilRoom } from '../retry-until-room.js';
+import { retryOverQuota } from '../retry-until-room.js';
 import type { QueueLayout } from './layout.js';
 
 /** @deprecated Use `'manual'`. */
@@ -54,7 +54,7 @@ export class StartGate {
    */
   async waitUntilOpen(signal: AbortSignal): Promise<void> {
     while (!(await this.isOpen(signal)))
-      if (await this.#isReached(signal)) await retryUntilRoom(() => this.open(signal), signal);
+      if (await this.#isReached(signal)) await retryOverQuota(() => this.open(signal), signal);
   }
 
   /** Resolves to true when the condition holds, or to false when somebody else has started the queue. */

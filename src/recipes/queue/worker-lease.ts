@@ -7,30 +7,31 @@ import { defaultTtlSeconds, type Lease, type LockOptions, type Namespace, retry 
 export class WorkerLease {
   readonly lease: Lease;
   readonly #isOwn: boolean;
-  #users = 1;
+  #references = 1;
 
   private constructor(lease: Lease, isOwn: boolean) {
     this.lease = lease;
     this.#isOwn = isOwn;
   }
 
-  static async begin(etcd: Namespace, { lease, ttlSeconds, signal }: LockOptions): Promise<WorkerLease> {
+  static async create(etcd: Namespace, { lease, ttlSeconds, signal }: LockOptions): Promise<WorkerLease> {
     if (lease !== undefined) return new WorkerLease(lease, false);
     return new WorkerLease(await retry(() => etcd.lease(ttlSeconds ?? defaultTtlSeconds, { signal }), signal), true);
   }
 
   /** Adds a reference to the lease. Returns an idempotent function that releases it. */
-  join(): () => Promise<void> {
-    this.#users++;
-    let left: Promise<void> | undefined;
+  retain(): () => Promise<void> {
+    this.#references++;
+    let released: Promise<void> | undefined;
     return () => {
-      left ??= this.leave();
-      return left;
+      released ??= this.release();
+      return released;
     };
   }
 
-  async leave(): Promise<void> {
+  async release(): Promise<void> {
     // Ignore a failed revocation, because the lease is unused and will expire.
-    if (--this.#users === 0 && this.#isOwn) await this.lease.finishBeforeClose(this.lease.revoke()).catch(() => {});
+    if (--this.#references === 0 && this.#isOwn)
+      await this.lease.finishBeforeClose(this.lease.revoke()).catch(() => {});
   }
 }

@@ -1,6 +1,6 @@
 /** Takes items from a queue one at a time, using one lease. */
 import { randomInt, randomUUID } from 'node:crypto';
-import { anyOf } from '../../base/any-of.js';
+import { anySignal } from '../../base/any-of.js';
 import { childOf } from '../../base/lock-keys.js';
 import {
   abortable,
@@ -13,7 +13,7 @@ import {
   QuotaExceededError,
   WaitQueue,
 } from '../../client/index.js';
-import { Item, type Taken } from './item.js';
+import { type Claim, Item } from './item.js';
 import type { QueueLayout } from './layout.js';
 import type { QueueMonitor, Window } from './monitor.js';
 import type { StartGate } from './start-gate.js';
@@ -30,33 +30,33 @@ export interface WorkerContext<Value> {
 }
 
 /** Under contention, a worker picks from up to this many items. */
-const choiceMax = 32;
+const candidatesMax = 32;
 /** The interval between full scans. Until the next one, a busy worker may miss returned or higher-priority items. */
-const overlookedMs = 1_000;
+const fullScanIntervalMs = 1_000;
 /** The largest fraction of time to spend on full scans. */
-const lookingShare = 1 / 20;
+const fullScanShare = 1 / 20;
 
 export class Worker<Value> {
-  readonly #place: WorkerContext<Value>;
+  readonly #context: WorkerContext<Value>;
   readonly #workerLease: WorkerLease;
   /** Shared by all items, because Node leaks a little memory for each signal derived from a long-lived one. */
-  readonly #ended: AbortSignal;
+  readonly #signal: AbortSignal;
   /** Whether the queue has started. Caching this is safe, because a restore also ends this worker's lease. */
   #hasStarted = false;
   #window: Window | undefined;
   /** When the next full scan is due. */
-  #lookMs = 0;
+  #nextFullScanMs = 0;
   /** The number of items to pick from. It is 1 without contention, and grows as this worker loses races. */
-  #choice = 1;
+  #candidates = 1;
 
-  private constructor(place: WorkerContext<Value>, workerLease: WorkerLease, signal: AbortSignal | undefined) {
-    this.#place = place;
+  private constructor(context: WorkerContext<Value>, workerLease: WorkerLease, signal: AbortSignal | undefined) {
+    this.#context = context;
     this.#workerLease = workerLease;
-    this.#ended = anyOf(workerLease.lease.signal, signal);
+    this.#signal = anySignal(workerLease.lease.signal, signal);
   }
 
-  static async begin<Value>(place: WorkerContext<Value>, options: LockOptions): Promise<Worker<Value>> {
-    return new Worker(place, await WorkerLease.begin(place.keys, options), options.signal);
+  static async create<Value>(context: WorkerContext<Value>, options: LockOptions): Promise<Worker<Value>> {
+    return new Worker(context, await WorkerLease.create(context.keys, options), options.signal);
   }
 
   /** Whether a call has failed because the lease has ended. The cluster may know that before this process does. */
@@ -68,26 +68,26 @@ export class Worker<Value> {
 
   /** Stops the worker. Its lease is kept until its last item is settled. */
   leave(): Promise<void> {
-    return this.#workerLease.leave();
+    return this.#workerLease.release();
   }
 
   /** Waits for an item if there is none. */
   async take(): Promise<Item<Value>> {
-    const { start } = this.#place;
-    const ended = this.#ended;
-    ended.throwIfAborted();
-    this.#hasStarted ||= await start.isOpen(ended);
-    const found = this.#hasStarted ? await this.#takeFirst(ended) : undefined;
-    return found instanceof Item ? found : this.#waitInLine(ended);
+    const { start } = this.#context;
+    const signal = this.#signal;
+    signal.throwIfAborted();
+    this.#hasStarted ||= await start.isOpen(signal);
+    const found = this.#hasStarted ? await this.#takeFirst(signal) : undefined;
+    return found instanceof Item ? found : this.#waitAndTake(signal);
   }
 
   /** Waits behind the other idle workers, so that only the first of them watches the queue. */
-  async #waitInLine(signal: AbortSignal): Promise<Item<Value>> {
-    const { keys, name, monitor, start } = this.#place;
+  async #waitAndTake(signal: AbortSignal): Promise<Item<Value>> {
+    const { keys, name, monitor, start } = this.#context;
     const { lease } = this.#workerLease;
     const idle = `${name}/idle`;
-    const line = new WaitQueue(keys, idle, { key: `${idle}/${randomUUID()}`, filter: childOf(`${idle}/`) });
-    const turn = await line.wait('', { lease, signal }).catch((cause: unknown) => {
+    const waitQueue = new WaitQueue(keys, idle, { key: `${idle}/${randomUUID()}`, filter: childOf(`${idle}/`) });
+    const acquired = await waitQueue.wait('', { lease, signal }).catch((cause: unknown) => {
       // Without room for a place in the line, the worker watches the queue by itself.
       if (!(cause instanceof QuotaExceededError)) throw cause;
     });
@@ -97,17 +97,17 @@ export class Worker<Value> {
       for (;;) {
         const found = await this.#takeFirst(signal);
         if (found instanceof Item) return found;
-        await monitor.untilNews(found, signal);
+        await monitor.untilAvailable(found, signal);
       }
     } finally {
-      turn?.leave().catch(() => {});
+      acquired?.leave().catch(() => {});
     }
   }
 
   /** Takes an item without waiting. If the queue is empty, resolves to the revision of that read. */
   async #takeFirst(signal: AbortSignal): Promise<Item<Value> | number> {
     for (;;) {
-      const { ready, revision } = (await this.#lookAhead(signal)) ?? (await this.#lookAround(signal));
+      const { ready, revision } = (await this.#scanWindow(signal)) ?? (await this.#scanAll(signal));
       if (ready.length === 0) return revision;
       const item = await this.#take(ready[randomInt(ready.length)] as Pair, signal);
       if (item !== undefined) return item;
@@ -115,38 +115,39 @@ export class Worker<Value> {
   }
 
   /** Scans only the current window. Resolves to undefined if a full scan is needed. */
-  async #lookAhead(signal: AbortSignal) {
-    if (this.#window === undefined || performance.now() > this.#lookMs) return undefined;
-    const ahead = await this.#place.monitor.lookAhead(this.#window, this.#choice, signal);
-    if (ahead.ready.length > 0) return ahead;
+  async #scanWindow(signal: AbortSignal) {
+    if (this.#window === undefined || performance.now() > this.#nextFullScanMs) return undefined;
+    const scan = await this.#context.monitor.scanWindow(this.#window, this.#candidates, signal);
+    if (scan.ready.length > 0) return scan;
     this.#window = undefined;
     return undefined;
   }
 
-  async #lookAround(signal: AbortSignal) {
-    const { layout, monitor } = this.#place;
+  async #scanAll(signal: AbortSignal) {
+    const { layout, monitor } = this.#context;
     for (;;) {
-      const beganMs = performance.now();
+      const startedMs = performance.now();
       const end = this.#window?.to;
-      const look = await monitor.lookAround(this.#choice, Date.now(), signal, end);
-      const tookMs = performance.now() - beganMs;
-      this.#lookMs = beganMs + Math.max(overlookedMs, tookMs / lookingShare);
-      this.#window = look.window;
-      if (look.mayHaveOrphans && (await layout.moveOrphans(signal))) continue;
-      if (look.due.length > 0) await layout.moveDue(look.due, signal);
-      else if (look.ready.length > 0 || end === undefined) return look;
+      const scan = await monitor.scanAll(this.#candidates, Date.now(), signal, end);
+      const tookMs = performance.now() - startedMs;
+      this.#nextFullScanMs = startedMs + Math.max(fullScanIntervalMs, tookMs / fullScanShare);
+      this.#window = scan.window;
+      if (scan.mayHaveOrphans && (await layout.moveOrphans(signal))) continue;
+      if (scan.due.length > 0) await layout.moveDue(scan.due, signal);
+      else if (scan.ready.length > 0 || end === undefined) return scan;
     }
   }
 
   async #take(pair: Pair, signal: AbortSignal): Promise<Item<Value> | undefined> {
-    const { layout } = this.#place;
+    const { layout } = this.#context;
     const workerLease = this.#workerLease;
     // Release an item that was claimed after the caller aborted, because the lease may be long-lived.
-    const giveBack = (unwanted: Taken | undefined) => unwanted && layout.settle(unwanted, {});
-    const taken = await abortable(layout.take(pair, workerLease.lease), signal, giveBack);
-    this.#choice = taken === undefined ? Math.min(this.#choice * 2, choiceMax) : Math.max(this.#choice - 1, 1);
+    const release = (claim: Claim | undefined) => claim && layout.settle(claim, {});
+    const taken = await abortable(layout.take(pair, workerLease.lease), signal, release);
+    this.#candidates =
+      taken === undefined ? Math.min(this.#candidates * 2, candidatesMax) : Math.max(this.#candidates - 1, 1);
     if (taken === undefined) return undefined;
-    const leave = workerLease.join();
-    return new Item(taken, this.#place, (ending) => layout.settle(taken, ending).finally(leave));
+    const leave = workerLease.retain();
+    return new Item(taken, this.#context, (outcome) => layout.settle(taken, outcome).finally(leave));
   }
 }

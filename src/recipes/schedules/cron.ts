@@ -53,7 +53,7 @@ export class Cron {
   readonly #months: ReadonlySet<number>;
   readonly #weekdays: ReadonlySet<number>;
   /** True if both day fields are restricted, so that either may match. */
-  readonly #isEither: boolean;
+  readonly #matchesEitherDay: boolean;
 
   /** Throws if the expression or the time zone is invalid, or the expression never matches a date. */
   constructor(expression: string, timeZone = 'UTC') {
@@ -66,7 +66,7 @@ export class Cron {
     this.#days = days ?? none;
     this.#months = months ?? none;
     this.#weekdays = weekdays ?? none;
-    this.#isEither = !parts[2]?.startsWith('*') && !parts[4]?.startsWith('*');
+    this.#matchesEitherDay = !parts[2]?.startsWith('*') && !parts[4]?.startsWith('*');
     if (this.next(0) === Number.POSITIVE_INFINITY) throw new TypeError(`'${expression}' never matches a date`);
   }
 
@@ -86,7 +86,7 @@ export class Cron {
     if (!this.#months.has(date.getUTCMonth() + 1)) return false;
     const isDay = this.#days.has(date.getUTCDate());
     const isWeekday = this.#weekdays.has(date.getUTCDay());
-    return this.#isEither ? isDay || isWeekday : isDay && isWeekday;
+    return this.#matchesEitherDay ? isDay || isWeekday : isDay && isWeekday;
   }
 
   #nextOn(dayStartMs: number, fromMs: number, afterMs: number): number {
@@ -107,7 +107,7 @@ export class Cron {
   }
 
   #timesOf(localMs: number): readonly number[] {
-    const { times, skipped } = this.#clock.when(localMs);
+    const { times, skipped } = this.#clock.instantsOf(localMs);
     const isHourly = this.#hours.size === 24;
     if (skipped !== undefined) return isHourly ? [] : [skipped];
     return isHourly ? times : times.slice(0, 1);
@@ -144,12 +144,12 @@ function valuesOf(field: Field, text: string): ReadonlySet<number> {
 
 /** NaN if the text is not a value of the field. */
 function numberOf({ min, max, words = [] }: Field, text: string): number {
-  const word = words.findIndex((word) => [word, short(word)].includes(text.toUpperCase()));
+  const word = words.findIndex((word) => [word, abbreviate(word)].includes(text.toUpperCase()));
   const value = word >= 0 ? min + word : /^\d+$/.test(text) ? Number(text) : Number.NaN;
   return value >= min && value <= max ? value : Number.NaN;
 }
 
-const short = (word: string) => word.slice(0, 3);
+const abbreviate = (word: string) => word.slice(0, 3);
 
 const rangeOf = ({ min, max, words }: Field) =>
-  `use ${min} to ${max}${words === undefined ? '' : `, or ${words.map(short).join(', ')}`}, or * for all`;
+  `use ${min} to ${max}${words === undefined ? '' : `, or ${words.map(abbreviate).join(', ')}`}, or * for all`;

@@ -25,7 +25,7 @@ export class LocalClock {
    * Returns the instants that have this local time: two if daylight saving repeats it, and none if it is skipped. In
    * that case, `skipped` is when it would have occurred.
    */
-  when(localMs: number): { readonly times: readonly number[]; readonly skipped?: number } {
+  instantsOf(localMs: number): { readonly times: readonly number[]; readonly skipped?: number } {
     const before = this.offsetMs(localMs - dayMs);
     const after = this.offsetMs(localMs + dayMs);
     if (before === after) return { times: [localMs - before] };

@@ -84,8 +84,8 @@ test('missed times are run once, or skipped', async () => {
     const later = schedule(etcd, `${missed}-later`, often, log.by('later'));
     await once(log, 'later');
     await Promise.all([minutely.stop(), later.stop()]);
-    const late = log.runs.filter(({ by, dueMs }) => by === 'minutely' && dueMs < startMs);
-    equal(late.length, missed === 'run' ? 1 : 0);
+    const timeout = log.runs.filter(({ by, dueMs }) => by === 'minutely' && dueMs < startMs);
+    equal(timeout.length, missed === 'run' ? 1 : 0);
   }
 });
 

@@ -8,12 +8,12 @@ import { EventEmitter } from 'node:events';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { checkOneOf } from '../../base/option-checks.js';
 import { abortable, type Leadership, type Limits, LockEndedError, type Namespace, retry } from '../../client/index.js';
-import { writing } from '../error-context.js';
+import { asWrite } from '../error-context.js';
 import { checkScheduleOptions } from '../mistyped-options.js';
 import { checkedName } from '../names.js';
 import { OrderedWrites } from '../ordered-writes.js';
 import { whileLeading } from '../presence/leading.js';
-import { retryUntilRoom } from '../retry-until-room.js';
+import { retryOverQuota } from '../retry-until-room.js';
 import { limitOf } from '../time-limit.js';
 import { Cron } from './cron.js';
 
@@ -62,9 +62,9 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
   readonly #lastWrites: OrderedWrites;
   readonly #next: (afterMs: number) => number;
   readonly #work: (run: ScheduledRun) => unknown;
-  readonly #skips: boolean;
+  readonly #skipsMissed: boolean;
   readonly #stopped = new AbortController();
-  readonly #over: Promise<void>;
+  readonly #done: Promise<void>;
 
   constructor(keys: Namespace, when: ScheduleSpec, work: (run: ScheduledRun) => unknown, options: ScheduleOptions) {
     super();
@@ -75,10 +75,10 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
     this.#lastWrites = new OrderedWrites(keys, 'last');
     this.#next = timesOf(when, options.timeZone);
     this.#work = work;
-    this.#skips = options.missed === 'skip';
+    this.#skipsMissed = options.missed === 'skip';
     const { signal } = this.#stopped;
-    const terms = { ttlSeconds: options.ttlSeconds, signal };
-    this.#over = whileLeading(keys, 'leader', terms, (leadership, over) => this.#lead(leadership, over)).catch(
+    const election = { ttlSeconds: options.ttlSeconds, signal };
+    this.#done = whileLeading(keys, 'leader', election, (leadership, signal) => this.#lead(leadership, signal)).catch(
       (cause: unknown) => {
         this.emit('error', cause);
       },
@@ -91,25 +91,25 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
    */
   stop(limits: Limits = {}): Promise<void> {
     this.#stopped.abort();
-    return writing(abortable(this.#over, limitOf(this.#keys, limits)));
+    return asWrite(abortable(this.#done, limitOf(this.#keys, limits)));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.stop();
   }
 
-  async #lead(leadership: Leadership, over: AbortSignal): Promise<void> {
-    let lastMs = await this.#last(leadership, over);
+  async #lead(leadership: Leadership, signal: AbortSignal): Promise<void> {
+    let lastMs = await this.#loadLast(leadership, signal);
     for (;;) {
-      const dueMs = this.#next(this.#skips ? Math.max(lastMs, Date.now()) : lastMs);
-      await waitUntil(dueMs, over);
+      const dueMs = this.#next(this.#skipsMissed ? Math.max(lastMs, Date.now()) : lastMs);
+      await waitUntil(dueMs, signal);
       // After a pause of the process, this timer can fire before the one that ends the lease.
       leadership.signal.throwIfAborted();
       // One run covers all missed times.
       const doneMs = Math.max(dueMs, Date.now());
-      if (this.#skips) await this.#remember(doneMs, leadership);
+      if (this.#skipsMissed) await this.#saveLast(doneMs, leadership);
       await this.#run({ due: new Date(dueMs), signal: leadership.signal });
-      if (!this.#skips) await this.#remember(doneMs, leadership);
+      if (!this.#skipsMissed) await this.#saveLast(doneMs, leadership);
       lastMs = doneMs;
     }
   }
@@ -123,18 +123,18 @@ export class Schedule extends EventEmitter<ScheduleEvents> implements AsyncDispo
   }
 
   /** Returns the time up to which runs have been handled. For a new schedule, that is now. */
-  async #last(leadership: Leadership, signal: AbortSignal): Promise<number> {
+  async #loadLast(leadership: Leadership, signal: AbortSignal): Promise<number> {
     const pair = await retry(() => this.#keys.get('last', { signal }), signal);
     if (pair !== undefined) return Date.parse(pair.text());
     const nowMs = Date.now();
-    await this.#remember(nowMs, leadership);
+    await this.#saveLast(nowMs, leadership);
     return nowMs;
   }
 
   /** Rejects if another process may have taken over. */
-  async #remember(lastMs: number, { held, key, signal }: Leadership): Promise<void> {
+  async #saveLast(lastMs: number, { held, key, signal }: Leadership): Promise<void> {
     const put = () => this.#lastWrites.put(new Date(lastMs).toISOString(), [held], { signal });
-    const succeeded = await retryUntilRoom(put, signal);
+    const succeeded = await retryOverQuota(put, signal);
     signal.throwIfAborted();
     if (!succeeded) throw new LockEndedError('lost', `'${key}' was deleted`);
   }
@@ -154,8 +154,8 @@ function timesOf(when: ScheduleSpec, timeZone: string | undefined): (afterMs: nu
 }
 
 async function waitUntil(timeMs: number, signal: AbortSignal): Promise<void> {
-  for (let leftMs = timeMs - Date.now(); leftMs > 0; leftMs = timeMs - Date.now())
-    await sleep(Math.min(leftMs, waitMsMax), undefined, { signal });
+  for (let remainingMs = timeMs - Date.now(); remainingMs > 0; remainingMs = timeMs - Date.now())
+    await sleep(Math.min(remainingMs, waitMsMax), undefined, { signal });
   signal.throwIfAborted();
 }
 

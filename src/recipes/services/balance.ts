@@ -28,10 +28,10 @@ export function random(): Balance {
  * made through `use` are counted.
  */
 export function leastCalls(): Balance {
-  const turn = roundRobin();
+  const breakTie = roundRobin();
   return (instances) => {
     const fewest = instances.reduce((least, { calls }) => Math.min(least, calls), Number.POSITIVE_INFINITY);
-    return turn(instances.filter(({ calls }) => calls === fewest));
+    return breakTie(instances.filter(({ calls }) => calls === fewest));
   };
 }
 

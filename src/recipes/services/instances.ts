@@ -76,7 +76,7 @@ export class Instances<Metadata = unknown> extends Roster<Instance<Metadata>> {
     const failed = new Set<Instance<Metadata>>();
     for (let instance = await this.waitFor(options); ; ) {
       try {
-        return await counted(instance, work);
+        return await runCounted(instance, work);
       } catch (cause) {
         failed.add(instance);
         const next = retryIf?.(cause) ? this.pick({ except: failed }) : undefined;
@@ -87,7 +87,7 @@ export class Instances<Metadata = unknown> extends Roster<Instance<Metadata>> {
   }
 }
 
-async function counted<Metadata, Result>(
+async function runCounted<Metadata, Result>(
   instance: LiveInstance<Metadata>,
   work: (instance: Instance<Metadata>) => Promise<Result> | Result,
 ): Promise<Result> {

@@ -24,10 +24,10 @@ class LateGrant extends Channel {
     request: Init<Request>,
     options?: CallOptions,
   ): Promise<Response> {
-    const isLate = method.path === leaseService.leaseGrant.path && this.grants++ === 0;
+    const isTimeout = method.path === leaseService.leaseGrant.path && this.grants++ === 0;
     const response = await super.call(method, request, options);
     const endMs = performance.now() + 1000;
-    while (isLate && performance.now() < endMs) await sleep(endMs - performance.now());
+    while (isTimeout && performance.now() < endMs) await sleep(endMs - performance.now());
     return response;
   }
 }
@@ -123,11 +123,11 @@ test('an instance returns although a listener throws, and the process hears of t
     throw new Error('of a listener');
   });
   const returned = once(registration, 'returned');
-  const faults = await unhandledDuring(async () => {
+  const errors = await unhandledDuring(async () => {
     await etcd.delete('thrown/a:1');
     await returned;
   });
-  deepEqual(faults, ['Error: of a listener']);
+  deepEqual(errors, ['Error: of a listener']);
   await registration.leave();
 });
 
@@ -168,9 +168,9 @@ test('a view that has ended with its client, its signal or by itself keeps nobod
   const client = connect(member.clientUrl, access);
   const others = service(client, 'nobody').instances();
   await others.ready;
-  const left = rejects(others.waitFor(), /the view was closed/);
+  const controller = rejects(others.waitFor(), /the view was closed/);
   await client.close();
-  await left;
+  await controller;
 });
 
 test('work that fails is done by another instance, if the caller allows it', async () => {

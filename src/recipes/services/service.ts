@@ -32,9 +32,9 @@ export class Service<Metadata = unknown> {
   register(address: string, options: RegisterOptions<Metadata> = {}): Promise<Registration<Metadata>> {
     if (checkedName(address, 'an address') === '')
       throw new TypeError(`an instance of '${this.#name}' needs an address`);
-    const { metadata, ...terms } = options;
+    const { metadata, ...rest } = options;
     const encode = (metadata: Metadata | undefined) => endpointText(address, metadata);
-    return Presence.begin(this.#keys, { ...terms, key: address, value: metadata, encode });
+    return Presence.begin(this.#keys, { ...rest, key: address, value: metadata, encode });
   }
 
   /** Returns a live view of the instances. */

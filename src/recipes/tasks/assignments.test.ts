@@ -6,19 +6,19 @@ import { Assignments } from './assignments.js';
 
 test('the idlest worker gets the oldest task, and tasks of lost workers come first', () => {
   const plan = new Assignments();
-  for (const task of ['a', 'b', 'c', 'd']) plan.wait(task);
+  for (const task of ['a', 'b', 'c', 'd']) plan.enqueue(task);
   equal(plan.next(), undefined);
-  plan.offer('small', 1);
-  plan.offer('large', 2);
+  plan.setSlots('small', 1);
+  plan.setSlots('large', 2);
   const given = [plan.next(), plan.next(), plan.next(), plan.next()];
   deepEqual(
     given.map((each) => each && `${each.task} ${each.worker}`),
     ['a small', 'b large', 'c large', undefined],
   );
-  plan.offer('large', 0);
+  plan.setSlots('large', 0);
   plan.release('b', true);
   plan.release('c', true);
-  plan.offer('other', 1);
+  plan.setSlots('other', 1);
   deepEqual(plan.next(), { task: 'b', worker: 'other' });
 });
 
@@ -34,11 +34,11 @@ test('the plan agrees with plain lists, whatever happens', () => {
       const worker = `w${random.below(3)}`;
       switch (random.below(5)) {
         case 0:
-          plan.wait(task);
+          plan.enqueue(task);
           open.add(task);
           break;
         case 1:
-          plan.end(task);
+          plan.remove(task);
           plan.release(task);
           open.delete(task);
           claims.delete(task);
@@ -48,7 +48,7 @@ test('the plan agrees with plain lists, whatever happens', () => {
           break;
         case 3:
           slots.set(worker, random.below(4));
-          plan.offer(worker, slots.get(worker) ?? 0);
+          plan.setSlots(worker, slots.get(worker) ?? 0);
           break;
         default: {
           const free = [...slots].filter(([name, count]) => held(name) < count);

@@ -17,45 +17,45 @@ export class Assignments {
   /** Unassigned tasks, oldest first. */
   readonly #waiting = new Set<string>();
   /** Unassigned tasks whose worker was lost. They go first, because they have waited longest. */
-  readonly #returned = new Set<string>();
+  readonly #requeued = new Set<string>();
   readonly #workers = new Map<string, Workload>();
   /** Maps each assigned task to its worker. */
   readonly #claims = new Map<string, string>();
 
-  wait(task: string): void {
+  enqueue(task: string): void {
     if (!this.#claims.has(task)) this.#waiting.add(task);
   }
 
   /** Removes a task that is done or cancelled. */
-  end(task: string): void {
+  remove(task: string): void {
     this.#waiting.delete(task);
-    this.#returned.delete(task);
+    this.#requeued.delete(task);
   }
 
   claim({ task, worker }: Assignment): void {
     this.release(task);
-    this.end(task);
+    this.remove(task);
     this.#claims.set(task, worker);
     this.#workloadOf(worker).tasks.add(task);
   }
 
-  /** Removes a task's claim. If `isLeft`, the task is unfinished and is queued again. */
-  release(task: string, isLeft = false): void {
+  /** Removes a task's claim. If `requeue`, the task is unfinished and is queued again. */
+  release(task: string, requeue = false): void {
     const worker = this.#claims.get(task);
     this.#claims.delete(task);
-    if (isLeft) this.#returned.add(task);
+    if (requeue) this.#requeued.add(task);
     if (worker === undefined) return;
     this.#workloadOf(worker).tasks.delete(task);
-    this.#forgetIfGone(worker);
+    this.#removeIfUnused(worker);
   }
 
   /** Sets a worker's concurrency. With 0, it gets no more tasks. */
-  offer(worker: string, slots: number): void {
+  setSlots(worker: string, slots: number): void {
     this.#workloadOf(worker).slots = slots;
-    this.#forgetIfGone(worker);
+    this.#removeIfUnused(worker);
   }
 
-  #forgetIfGone(worker: string): void {
+  #removeIfUnused(worker: string): void {
     const { slots, tasks } = this.#workloadOf(worker);
     if (slots === 0 && tasks.size === 0) this.#workers.delete(worker);
   }
@@ -71,24 +71,24 @@ export class Assignments {
 
   /** Makes the next assignment. Returns undefined if no task is waiting, or all workers are busy. */
   next(): Assignment | undefined {
-    const [task] = this.#returned.size > 0 ? this.#returned : this.#waiting;
-    const worker = task === undefined ? undefined : this.#idlest();
+    const [task] = this.#requeued.size > 0 ? this.#requeued : this.#waiting;
+    const worker = task === undefined ? undefined : this.#leastLoaded();
     if (task === undefined || worker === undefined) return undefined;
     const assignment = { task, worker };
     this.claim(assignment);
     return assignment;
   }
 
-  #idlest(): string | undefined {
-    let idlest: string | undefined;
+  #leastLoaded(): string | undefined {
+    let best: string | undefined;
     let least = 1;
     for (const [worker, { slots, tasks }] of this.#workers) {
       const load = slots === 0 ? 1 : tasks.size / slots;
       if (load >= least) continue;
-      idlest = worker;
+      best = worker;
       least = load;
       if (load === 0) break;
     }
-    return idlest;
+    return best;
   }
 }

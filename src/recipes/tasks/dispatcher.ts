@@ -9,7 +9,7 @@ import { type Assignment, Assignments } from './assignments.js';
 import { inboxKey, taskRefs } from './task-keys.js';
 
 /** The maximum number of transactions in flight. */
-const sendingMax = 64;
+const inFlightMax = 64;
 /**
  * Short, because a member that still follows a dead leader responds late. Claims are conditional, so retrying is safe.
  */
@@ -20,42 +20,42 @@ const pauseMs = 100;
 export class Dispatcher {
   readonly #keys: Namespace;
   readonly #signal: AbortSignal;
-  readonly #board: Mirror;
+  readonly #mirror: Mirror;
   readonly #plan = new Assignments();
   /** The revisions of accepted claims that the mirror has yet to reach. If it lists the keys again, it may skip a claim. */
   readonly #claimedAt = new Map<string, number>();
-  #sending = 0;
+  #inFlight = 0;
 
   /** The dispatcher runs until the signal aborts. */
   constructor(keys: Namespace, signal: AbortSignal) {
     this.#keys = keys;
     this.#signal = signal;
-    this.#board = keys.namespace('board/').mirror({ prefix: '' }, { signal });
-    this.#board.on('change', (change) => this.#learn(change));
+    this.#mirror = keys.namespace('board/').mirror({ prefix: '' }, { signal });
+    this.#mirror.on('change', (change) => this.#onChange(change));
   }
 
   /** Rejects when the signal is aborted, or if the tasks cannot be read. */
   async run(): Promise<never> {
-    await this.#board.ready;
-    const [cause] = await once(this.#board, 'error', { signal: this.#signal });
+    await this.#mirror.ready;
+    const [cause] = await once(this.#mirror, 'error', { signal: this.#signal });
     throw cause;
   }
 
-  #learn({ key, pair }: Change): void {
+  #onChange({ key, pair }: Change): void {
     const slash = key.indexOf('/');
     const name = key.slice(slash + 1);
     switch (key.slice(0, slash)) {
       case 'tasks':
-        if (pair === undefined) this.#plan.end(name);
-        else this.#plan.wait(name);
+        if (pair === undefined) this.#plan.remove(name);
+        else this.#plan.enqueue(name);
         break;
       case 'claims':
-        if (pair === undefined) this.#plan.release(name, this.#board.has(`tasks/${name}`));
+        if (pair === undefined) this.#plan.release(name, this.#mirror.has(`tasks/${name}`));
         else this.#plan.claim({ task: name, worker: pair.text() });
         break;
       case 'workers':
         // A key with a further slash belongs to a nested task pool.
-        if (!name.includes('/')) this.#plan.offer(name, Number(pair?.text() ?? 0));
+        if (!name.includes('/')) this.#plan.setSlots(name, Number(pair?.text() ?? 0));
         break;
     }
     // Defer assigning until the whole batch of changes has been processed.
@@ -64,14 +64,14 @@ export class Dispatcher {
 
   #assign(): void {
     for (const [task, revision] of this.#claimedAt) {
-      if (revision > this.#board.revision) continue;
+      if (revision > this.#mirror.revision) continue;
       this.#claimedAt.delete(task);
       this.#releaseIfUnclaimed(task);
     }
-    while (this.#sending < sendingMax && !this.#signal.aborted) {
+    while (this.#inFlight < inFlightMax && !this.#signal.aborted) {
       const assignment = this.#plan.next();
       if (assignment === undefined) return;
-      this.#sending++;
+      this.#inFlight++;
       void this.#send(assignment);
     }
   }
@@ -79,7 +79,7 @@ export class Dispatcher {
   async #send(assignment: Assignment): Promise<void> {
     const { task } = assignment;
     const revision = await this.#claim(assignment).catch(() => undefined);
-    this.#sending--;
+    this.#inFlight--;
     if (revision === undefined) {
       await sleep(pauseMs, undefined, { signal: this.#signal }).catch(() => {});
       this.#releaseIfUnclaimed(task);
@@ -88,19 +88,19 @@ export class Dispatcher {
   }
 
   #releaseIfUnclaimed(task: string): void {
-    if (!this.#board.has(`claims/${task}`)) this.#plan.release(task, this.#board.has(`tasks/${task}`));
+    if (!this.#mirror.has(`claims/${task}`)) this.#plan.release(task, this.#mirror.has(`tasks/${task}`));
   }
 
   /** Resolves to the claim's revision, or to undefined if the task or the worker is gone, or somebody else has the task. */
   async #claim({ task: id, worker }: Assignment): Promise<number | undefined> {
-    const lease = this.#board.get(`workers/${worker}`)?.lease;
+    const lease = this.#mirror.get(`workers/${worker}`)?.lease;
     if (lease === undefined) return undefined;
     const { task, claim, tries } = taskRefs(this.#keys, id);
-    const offer = this.#keys.at(`board/workers/${worker}`);
+    const slots = this.#keys.at(`board/workers/${worker}`);
     const inbox = this.#keys.at(inboxKey(worker, id));
     const txn = this.#keys
       .txn()
-      .if(task.version.greaterThan(0), claim.version.equals(0), offer.lease.equals(lease), offer.value.notEquals('0'))
+      .if(task.version.greaterThan(0), claim.version.equals(0), slots.lease.equals(lease), slots.value.notEquals('0'))
       .then(claim.put(worker, { lease }), inbox.put('', { lease }), tries.put(''));
     const { succeeded, revision } = await txn.commit({ signal: this.#signal, timeoutMs });
     return succeeded ? revision : undefined;

@@ -57,6 +57,6 @@ export function endTask(
   lease: bigint,
 ): readonly Operation<unknown>[] {
   const { task, claim, tries, progress, result } = taskRefs(keys, id);
-  const left = worker === undefined ? [task, tries] : [task, tries, claim, progress, keys.at(inboxKey(worker, id))];
-  return [result.put(outcome, { lease }), ...left.map((ref) => ref.delete())];
+  const obsolete = worker === undefined ? [task, tries] : [task, tries, claim, progress, keys.at(inboxKey(worker, id))];
+  return [result.put(outcome, { lease }), ...obsolete.map((ref) => ref.delete())];
 }

@@ -2,7 +2,7 @@
 import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
 import type { RotatingLease } from '../messages/rotating-lease.js';
 import { limitOf } from '../time-limit.js';
-import { endTasks } from './end-tasks.js';
+import { forceEndTask } from './end-tasks.js';
 import { failure, type Outcome, taskRefs } from './task-keys.js';
 
 /**
@@ -76,6 +76,6 @@ export class Task<Result, Progress> {
   async cancel(limits: Limits = {}): Promise<void> {
     const signal = limitOf(this.#keys, limits);
     const outcome = failure('it was cancelled');
-    await this.#resultLease.use((lease) => endTasks(this.#keys, { id: this.id, outcome, lease }, signal), signal);
+    await this.#resultLease.use((lease) => forceEndTask(this.#keys, { id: this.id, outcome, lease }, signal), signal);
   }
 }

@@ -86,18 +86,18 @@ test('tasks of a worker that is cut off go to others, and its late results are n
   using relay = await Relay.to(member.clientUrl);
   await using behind = connect(relay.url, { ...access, dialTimeoutMs: 200 });
   const slow = (etcd: Etcd) => tasks<number, string>(etcd, 'cut-off');
-  const begun = new EventEmitter();
+  const started = new EventEmitter();
   let stopped = 0;
   const lost = await slow(behind).work(
     async ({ id, signal }) => {
-      begun.emit(id);
+      started.emit(id);
       if (!signal.aborted) await once(signal, 'abort');
       stopped++;
       return 'late';
     },
     { concurrency: 10, ttlSeconds: briefSeconds },
   );
-  const areWorkedOn = upTo(10).map((i) => once(begun, `${i}`));
+  const areWorkedOn = upTo(10).map((i) => once(started, `${i}`));
   const submitted = await Promise.all(upTo(10).map((i) => slow(etcd).submit(i, { id: `${i}` })));
   await Promise.all(areWorkedOn);
   relay.stick();
@@ -174,12 +174,12 @@ test('a result that is too large for etcd is a failure', async () => {
 
 test('a cancelled task is not done, and one that is being worked on stops', async () => {
   const long = tasks<string, string>(etcd, 'long');
-  const begun: string[] = [];
+  const started: string[] = [];
   const waiting = await long.submit('never');
   await waiting.cancel();
   await rejects(waiting.result(), /cancelled/);
   await using _worker = await long.work(async ({ input, signal, report }) => {
-    begun.push(input);
+    started.push(input);
     await report('begun');
     if (!signal.aborted) await once(signal, 'abort');
     return 'too late';
@@ -187,7 +187,7 @@ test('a cancelled task is not done, and one that is being worked on stops', asyn
   const running = await long.submit('stopped');
   await rejects(running.result({ onProgress: () => void running.cancel() }), /cancelled/);
   await running.cancel();
-  deepEqual(begun, ['stopped']);
+  deepEqual(started, ['stopped']);
 });
 
 test('the same id is one task', async () => {
@@ -229,11 +229,11 @@ test('a worker that leaves finishes a task of which it has yet to hear', async (
   await tasks(etcd, 'parting').submit(1);
   await untilThere(etcd, 'parting/inboxes/', 1);
   isDeaf = false;
-  const left = worker.leave();
+  const controller = worker.leave();
   // The event arrives when the watch resumes.
-  await Promise.race([left, sleep(500)]);
+  await Promise.race([controller, sleep(500)]);
   relay.cut();
-  await left;
+  await controller;
   equal(await etcd.count({ prefix: 'parting/board/tasks/' }), 0);
 });
 

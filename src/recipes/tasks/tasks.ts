@@ -2,7 +2,7 @@
 import { randomUUID } from 'node:crypto';
 import { hostname } from 'node:os';
 import { type Limits, type Namespace, retry, signalOf } from '../../client/index.js';
-import { writing } from '../error-context.js';
+import { asWrite } from '../error-context.js';
 import { RotatingLease } from '../messages/rotating-lease.js';
 import { checkedName } from '../names.js';
 import { whileLeading } from '../presence/leading.js';
@@ -65,7 +65,7 @@ export class Tasks<Input, Result, Progress> {
       .txn()
       .if(...isNew)
       .then(task.put(encodeInput(input)));
-    await writing(retry(() => txn.commit({ signal }), signal));
+    await asWrite(retry(() => txn.commit({ signal }), signal));
     return this.task(id);
   }
 
@@ -90,10 +90,10 @@ export class Tasks<Input, Result, Progress> {
       throw new RangeError(`concurrency must be a whole number of at least 1, not ${slots}`);
     const keys = this.#keys;
     const name = `${checkedName(host, 'the name of a worker').replaceAll('/', '-')}-${randomUUID().slice(0, 8)}`;
-    const offer = { key: `board/workers/${name}`, value: slots, encode: String, ttlSeconds, signal, timeoutMs };
-    const presence = await Presence.begin(keys, offer);
+    const spec = { key: `board/workers/${name}`, value: slots, encode: String, ttlSeconds, signal, timeoutMs };
+    const presence = await Presence.begin(keys, spec);
     const dispatch = (signal: AbortSignal) =>
-      whileLeading(keys, 'dispatcher', { ttlSeconds, signal }, (_, over) => new Dispatcher(keys, over).run());
+      whileLeading(keys, 'dispatcher', { ttlSeconds, signal }, (_, stop) => new Dispatcher(keys, stop).run());
     return new Worker({ keys, name, presence, resultLease: this.#resultLease, attemptsMax, work, dispatch });
   }
 }

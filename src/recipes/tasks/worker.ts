@@ -1,6 +1,6 @@
 /** Runs the tasks that are assigned to this process. */
 import { EventEmitter } from 'node:events';
-import { anyOf } from '../../base/any-of.js';
+import { anySignal } from '../../base/any-of.js';
 import {
   abortable,
   isClientClosed,
@@ -12,12 +12,12 @@ import {
   retry,
   signalOf,
 } from '../../client/index.js';
-import { writing } from '../error-context.js';
+import { asWrite } from '../error-context.js';
 import type { RotatingLease } from '../messages/rotating-lease.js';
 import type { Presence } from '../presence/presence.js';
-import { retryUntilRoom } from '../retry-until-room.js';
+import { retryOverQuota } from '../retry-until-room.js';
 import { limitOf } from '../time-limit.js';
-import { endTasks } from './end-tasks.js';
+import { forceEndTask } from './end-tasks.js';
 import { endTask, failure, inputOf, type Outcome, taskRefs } from './task-keys.js';
 
 /** A task as its handler sees it. */
@@ -44,7 +44,7 @@ export interface WorkerEvents {
   error: [cause: unknown];
 }
 
-export interface WorkerParts<Input, Result, Progress> {
+export interface WorkerDeps<Input, Result, Progress> {
   readonly keys: Namespace;
   readonly name: string;
   /** The worker's registration, whose value is its concurrency. */
@@ -65,27 +65,27 @@ interface HandlerResult {
 const failed = (error: string): HandlerResult => ({ outcome: failure(error), hasFailed: true });
 
 /** How long a worker that leaves waits to hear of its last tasks. */
-const lastTasksMsMax = 10_000;
+const drainTimeoutMs = 10_000;
 
 interface Running {
   readonly stop: AbortController;
-  readonly over: Promise<void>;
+  readonly done: Promise<void>;
 }
 
 /** A worker that runs tasks in this process, as returned by `Tasks.work`. */
 export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> implements AsyncDisposable {
-  readonly #parts: WorkerParts<Input, Result, Progress>;
+  readonly #deps: WorkerDeps<Input, Result, Progress>;
   readonly #inbox: Mirror;
   readonly #running = new Map<string, Running>();
   /** Pending writes of results, by task ID. */
   readonly #storing = new Map<string, Promise<void>>();
-  readonly #gone = new AbortController();
+  readonly #stopped = new AbortController();
   #leaving: Promise<void> | undefined;
 
-  constructor(parts: WorkerParts<Input, Result, Progress>) {
+  constructor(deps: WorkerDeps<Input, Result, Progress>) {
     super();
-    this.#parts = parts;
-    this.#inbox = parts.keys.namespace(`inboxes/${parts.name}/`).mirror({ prefix: '' });
+    this.#deps = deps;
+    this.#inbox = deps.keys.namespace(`inboxes/${deps.name}/`).mirror({ prefix: '' });
     this.#inbox.on('change', ({ key: id, pair }) => {
       this.#stop(id);
       if (pair !== undefined) this.#start(id, pair);
@@ -93,22 +93,22 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
     const fail = (cause: unknown) => this.#fail(cause);
     this.#inbox.on('error', fail);
     this.#inbox.ready.catch(fail);
-    parts.dispatch(this.#gone.signal).catch(fail);
+    deps.dispatch(this.#stopped.signal).catch(fail);
     // Stop all tasks when the registration is lost, because they will be reassigned.
-    parts.presence.on('lost', () => {
+    deps.presence.on('lost', () => {
       for (const id of this.#running.keys()) this.#stop(id);
     });
   }
 
   /** The name under which this worker is registered. */
   get name(): string {
-    return this.#parts.name;
+    return this.#deps.name;
   }
 
   /** Stops accepting tasks, finishes those in progress, and deregisters the worker. */
   leave(limits: Limits = {}): Promise<void> {
     this.#leaving ??= this.#leave();
-    return writing(abortable(this.#leaving, limitOf(this.#parts.keys, limits)));
+    return asWrite(abortable(this.#leaving, limitOf(this.#deps.keys, limits)));
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -118,36 +118,36 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
   async #leave(): Promise<void> {
     // If this fails, tasks assigned in the meantime are reassigned after this worker leaves.
     await this.#stopAccepting().catch(() => {});
-    while (this.#running.size > 0) await Promise.all([...this.#running.values()].map(({ over }) => over));
-    this.#gone.abort();
+    while (this.#running.size > 0) await Promise.all([...this.#running.values()].map(({ done }) => done));
+    this.#stopped.abort();
     this.#inbox.close();
-    await this.#parts.presence.leave();
+    await this.#deps.presence.leave();
   }
 
   /** Resolves when all tasks that were assigned have started. One that is left behind would lose an attempt. */
   async #stopAccepting(): Promise<void> {
-    const { keys, name, presence } = this.#parts;
+    const { keys, name, presence } = this.#deps;
     await presence.set(0);
     if (!presence.isPresent) return;
     const newest = { sortBy: 'createRevision', order: 'descending', limit: 1 } as const;
     const [last] = (await keys.list({ prefix: `inboxes/${name}/` }, newest)).pairs;
-    await this.#inbox.reached(last?.createRevision ?? 0, { timeoutMs: lastTasksMsMax });
+    await this.#inbox.reached(last?.createRevision ?? 0, { timeoutMs: drainTimeoutMs });
   }
 
   #fail(cause: unknown): void {
-    if (!this.#gone.signal.aborted && !isClientClosed(cause)) this.emit('error', cause);
+    if (!this.#stopped.signal.aborted && !isClientClosed(cause)) this.emit('error', cause);
   }
 
   #start(id: string, claim: Pair): void {
     const stop = new AbortController();
-    const over = this.#complete(id, claim, stop.signal)
+    const done = this.#complete(id, claim, stop.signal)
       .catch((cause) => {
         if (!stop.signal.aborted) this.#fail(cause);
       })
       .then(() => {
         if (this.#running.get(id)?.stop === stop) this.#running.delete(id);
       });
-    this.#running.set(id, { stop, over });
+    this.#running.set(id, { stop, done });
   }
 
   /** Aborts a task that was reassigned or cancelled. */
@@ -157,37 +157,37 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
   }
 
   async #complete(id: string, claimed: Pair, signal: AbortSignal): Promise<void> {
-    const { keys } = this.#parts;
+    const { keys } = this.#deps;
     const { task, tries, claim, progress } = taskRefs(keys, id);
     // This worker may still be storing the result of an earlier attempt at the same task.
     await this.#storing.get(id);
-    const look = keys.txn().then(task.get(), tries.get(), progress.get());
-    const { results } = await retry(() => look.commit({ signal }), signal);
+    const read = keys.txn().then(task.get(), tries.get(), progress.get());
+    const { results } = await retry(() => read.commit({ signal }), signal);
     const [pair, { version: attempt } = { version: 1 }] = results;
     if (pair === undefined) return;
     let reports = results[2]?.version ?? 0;
     const report = async (value: Progress, limits: Limits = {}) => {
-      const ended = anyOf(signal, signalOf(limits));
+      const stop = anySignal(signal, signalOf(limits));
       // The key's version counts the reports, so a late copy of one cannot replace the next.
       const txn = keys
         .txn()
         .if(claim.createRevision.equals(claimed.createRevision), progress.version.lessThan(++reports));
       const put = progress.put(JSON.stringify(value), { lease: claimed.lease });
-      await writing(retry(() => txn.then(put).commit({ signal: ended }), ended)).catch((cause: unknown) => {
+      await asWrite(retry(() => txn.then(put).commit({ signal: stop }), stop)).catch((cause: unknown) => {
         // A report is not worth failing its task for.
         if (!(cause instanceof QuotaExceededError)) throw cause;
       });
     };
-    const made = await this.#make({ id, input: inputOf<Input>(pair), attempt, signal, report });
+    const result = await this.#runHandler({ id, input: inputOf<Input>(pair), attempt, signal, report });
     if (signal.aborted) return;
-    const store = (made: HandlerResult, repeat: typeof retryUntilRoom) =>
-      this.#store(made, pair.createRevision, { id, claimed: claimed.createRevision }, repeat);
+    const store = (result: HandlerResult, retryWith: typeof retryOverQuota) =>
+      this.#store(result, pair.createRevision, { id, claimed: claimed.createRevision }, retryWith);
     // A result or an error may never fit. The task then fails with a short message, which waits for room.
-    const storing = store(made, retry).catch((cause: Error) =>
-      store(failed(`its result cannot be stored: ${cause.message}`), retryUntilRoom),
+    const storing = store(result, retry).catch((cause: Error) =>
+      store(failed(`its result cannot be stored: ${cause.message}`), retryOverQuota),
     );
-    const over = storing.catch(() => {}).then(() => void this.#storing.delete(id));
-    this.#storing.set(id, over);
+    const done = storing.catch(() => {}).then(() => void this.#storing.delete(id));
+    this.#storing.set(id, done);
     await storing;
   }
 
@@ -197,25 +197,25 @@ export class Worker<Input, Result, Progress> extends EventEmitter<WorkerEvents> 
    */
   #store(
     { outcome, hasFailed }: HandlerResult,
-    submitted: number,
+    createRevision: number,
     { id, claimed }: { id: string; claimed: number },
-    repeat: typeof retryUntilRoom,
+    retryWith: typeof retryOverQuota,
   ) {
-    const { keys, name: worker, resultLease } = this.#parts;
-    const { signal } = this.#gone;
+    const { keys, name: worker, resultLease } = this.#deps;
+    const { signal } = this.#stopped;
     return resultLease.use(async (lease) => {
       const isOurs = taskRefs(keys, id).claim.createRevision.equals(claimed);
       const txn = keys
         .txn()
         .if(isOurs)
         .then(...endTask(keys, { id, worker }, outcome, lease));
-      const { succeeded } = await repeat(() => txn.commit({ signal }), signal);
-      if (!succeeded && !hasFailed) await endTasks(keys, { id, submitted, outcome, lease }, signal);
+      const { succeeded } = await retryWith(() => txn.commit({ signal }), signal);
+      if (!succeeded && !hasFailed) await forceEndTask(keys, { id, createRevision, outcome, lease }, signal);
     }, signal);
   }
 
-  async #make(task: AssignedTask<Input, Progress>): Promise<HandlerResult> {
-    const { work, attemptsMax } = this.#parts;
+  async #runHandler(task: AssignedTask<Input, Progress>): Promise<HandlerResult> {
+    const { work, attemptsMax } = this.#deps;
     if (task.attempt > attemptsMax) return failed(`${attemptsMax} workers died or were disconnected while running it`);
     try {
       return { outcome: JSON.stringify({ value: await work(task) } satisfies Outcome), hasFailed: false };

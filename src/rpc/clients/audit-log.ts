@@ -92,10 +92,10 @@ export class AuditLog {
   }
 
   /** Notes what the request in `bytes[start, end)` asks for, if it is audited. */
-  follow(call: Call, bytes: Bytes, start: number, end: number): void {
+  observe(call: Call, bytes: Bytes, start: number, end: number): void {
     const method = audited.get(call.path);
     if (method === undefined) return;
-    const entry = new Entry(this, call, method.name);
+    const entry = new AuditEntry(this, call, method.name);
     const request = kvRequestOf(method.name);
     if (request === undefined) {
       reader.open(bytes, start, end);
@@ -118,7 +118,7 @@ function kvRequestOf(method: string) {
   return method === 'Txn' ? new TxnRequest() : undefined;
 }
 
-class Entry implements CallObserver {
+class AuditEntry implements CallObserver {
   details = '';
   keys = '';
   keysOnFailure = '';
@@ -155,25 +155,25 @@ class Entry implements CallObserver {
 
   ended(code: GrpcCode, error: string): void {
     const { call, method } = this;
-    const isDone = code === grpcCode.ok || this.#revision > 0;
-    if (method === 'Authenticate' && (isDone || code === grpcCode.failedPrecondition)) return;
+    const isOk = code === grpcCode.ok || this.#revision > 0;
+    if (method === 'Authenticate' && (isOk || code === grpcCode.failedPrecondition)) return;
     if (rejections.includes(code) && this.keys.length + this.keysOnFailure.length > rejectedKeysLengthMax)
       this.keys = this.keysOnFailure = '';
     const revision = this.#revision > 0 ? `,"revision":${this.#revision}` : '';
-    const result = isDone ? '"ok"' : quoted(error || 'canceled');
+    const result = isOk ? '"ok"' : quoted(error || 'canceled');
     this.log.write(
       call.usage?.name ?? '',
       call.peer,
       method,
-      `${this.#keysText(isDone)}${this.details},"result":${result}${revision}`,
+      `${this.#keysText(isOk)}${this.details},"result":${result}${revision}`,
     );
   }
 
   /** Without a response, nobody knows which branch of a transaction ran, if any. */
-  #keysText(isDone: boolean): string {
+  #keysText(isOk: boolean): string {
     const { method, keys, keysOnFailure } = this;
     if (method !== 'Txn') return keys && `,"keys":[${keys}]`;
-    if (!isDone) return `,"keys":[${[keys, keysOnFailure].filter(Boolean).join()}]`;
+    if (!isOk) return `,"keys":[${[keys, keysOnFailure].filter(Boolean).join()}]`;
     return `,"keys":[${this.#hasSucceeded ? keys : keysOnFailure}],"succeeded":${this.#hasSucceeded}`;
   }
 }
@@ -222,11 +222,11 @@ const textNames = ['user', 'role', 'name', 'key', 'end', 'version'];
 
 /** Bytes that are not UTF-8 also come in Base64. */
 export function textMember(name: string, bytes: Bytes): string {
-  const isCut = bytes.length > textBytesMax;
-  const kept = isCut ? bytes.subarray(0, textBytesMax) : bytes;
-  const decoded = text(kept);
-  const exact = decoded.includes('\ufffd') ? `,"${name}Base64":"${base64Encode(kept)}"` : '';
-  return `,"${name}":${quoted(decoded)}${exact}${isCut ? `,"${name}Length":${bytes.length}` : ''}`;
+  const isTruncated = bytes.length > textBytesMax;
+  const prefix = isTruncated ? bytes.subarray(0, textBytesMax) : bytes;
+  const decoded = text(prefix);
+  const exact = decoded.includes('\ufffd') ? `,"${name}Base64":"${base64Encode(prefix)}"` : '';
+  return `,"${name}":${quoted(decoded)}${exact}${isTruncated ? `,"${name}Length":${bytes.length}` : ''}`;
 }
 
 const quoted = (value: string): string => (needsNoEscapes(value) ? `"${value}"` : visibleJson(JSON.stringify(value)));

@@ -6,7 +6,7 @@ import { test } from 'node:test';
 import { TaskQueue } from '../../base/task-queue.js';
 import { Usage, UsageTable } from '../../base/usage.js';
 import { RecordingCall } from '../../server/fixtures/recording-call.js';
-import { testVerdicts } from '../../server/fixtures/test-admission.js';
+import { testDecisions } from '../../server/fixtures/test-admission.js';
 import { FairShares } from './fair-shares.js';
 import type { Lane } from './request-queue.js';
 
@@ -16,10 +16,10 @@ function member() {
   const shares = new FairShares({
     requestTimeoutMs: 7000,
     busyMs: () => nowMs,
-    verdicts: testVerdicts(),
+    decisions: testDecisions(),
     writeBytesMax: 8 << 20,
   });
-  const begun: RecordingCall[] = [];
+  const started: RecordingCall[] = [];
   const send = (usage: Usage, count: number, lane: Lane = 'read', bytes = 10, connection = {}) =>
     Array.from({ length: count }, () => {
       const call = Object.assign(new RecordingCall({ kind: 'unary', message() {} }), { usage, connection });
@@ -27,16 +27,16 @@ function member() {
         Object.defineProperty(call, name, { get: () => 'isFull' in connection && connection.isFull });
       const begin = () => {
         nowMs += 0.3;
-        begun.push(call);
+        started.push(call);
         call.end();
       };
-      if (shares.arrived(usage, lane, nowMs)) {
+      if (shares.admit(usage, lane, nowMs)) {
         begin();
         shares.charge(usage, lane, nowMs - 0.3, 0);
       } else shares.delay(call, lane, bytes, begin);
       return call;
     });
-  return { shares, send, begun, loud: new Usage('loud'), quiet: new Usage('quiet') };
+  return { shares, send, started, loud: new Usage('loud'), quiet: new Usage('quiet') };
 }
 
 const statusesOf = (calls: RecordingCall[]) => [...new Set(calls.map(({ status }) => status?.text ?? 'waits'))];
@@ -55,12 +55,12 @@ test("a lone client's reads wait beyond the budget, but are neither rejected nor
 });
 
 test("a read passes those that wait on its client's other connections", () => {
-  const { shares, send, begun, loud } = member();
+  const { shares, send, started, loud } = member();
   send(loud, 100);
   const [get] = send(loud, 1);
-  begun.length = 0;
+  started.length = 0;
   shares.step();
-  deepEqual([begun.length, (begun as unknown[]).indexOf(get)], [4, 1]);
+  deepEqual([started.length, (started as unknown[]).indexOf(get)], [4, 1]);
 });
 
 test('beside another client, a stalled connection loses its reads before other connections of its client do', () => {
@@ -96,13 +96,13 @@ test("a lone client's reads wait while their connection has unread responses, an
 });
 
 test('a flood waits and keeps its order, and another client passes it', () => {
-  const { shares, send, begun, loud, quiet } = member();
+  const { shares, send, started, loud, quiet } = member();
   send(quiet, 1);
   shares.endTurn();
   const flood = send(loud, 100);
   deepEqual([statusesOf(flood), statusesOf(send(quiet, 1))], [['', 'waits'], ['']]);
   while (shares.hasWork) shares.step();
-  const order = begun.map((call) => (flood as unknown[]).indexOf(call)).filter((i) => i >= 0);
+  const order = started.map((call) => (flood as unknown[]).indexOf(call)).filter((i) => i >= 0);
   deepEqual(order, [...flood.keys()]);
 });
 

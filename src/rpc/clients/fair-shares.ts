@@ -16,11 +16,11 @@
 
 import type { Usage } from '../../base/usage.js';
 import { fullPlan } from '../../member/config/memory-plan.js';
-import type { RefusalReason, Verdicts } from '../../member/proposals/admission.js';
+import type { AdmissionDecisions, RejectionReason } from '../../member/proposals/admission.js';
 import { callBytes } from '../../member/proposals/writes-in-flight.js';
 import type { Call } from '../../wire/grpc/service.js';
-import { refuse } from '../answers.js';
-import { type Delayed, type Lane, RequestQueue } from './request-queue.js';
+import { reject } from '../answers.js';
+import { type Lane, type QueuedRequest, RequestQueue } from './request-queue.js';
 
 export const lanes: Readonly<Record<string, Lane>> = {
   '/etcdserverpb.KV/Range': 'read',
@@ -45,26 +45,26 @@ const windowBytes = 8 << 20;
 /** Even a small member holds the burst of several thousand callers. */
 const queuesBytesMin = 16 << 20;
 /** What a write still costs after its method has returned: its part of the batch, and its response. */
-const laterMs = { request: 0.01, byte: 2e-6 };
+const asyncCostMs = { request: 0.01, byte: 2e-6 };
 
-export interface FairSharesParts {
+export interface FairSharesDeps {
   readonly requestTimeoutMs: number;
   /** `World.busyMs`. */
   readonly busyMs: () => number;
   readonly writeBytesMax: number;
-  readonly verdicts: Verdicts;
+  readonly decisions: AdmissionDecisions;
 }
 
 export class FairShares {
   readonly busyMs: () => number;
-  readonly #parts: FairSharesParts;
+  readonly #deps: FairSharesDeps;
   readonly #byClient: Readonly<Record<Lane, Map<Usage, RequestQueue>>> = {
     read: new Map(),
     write: new Map(),
     lease: new Map(),
   };
   /** The same queues, none of them empty. The first one is next. */
-  readonly #rotation = new Set<RequestQueue>();
+  readonly #roundRobin = new Set<RequestQueue>();
   #bytes = 0;
   #turn = 0;
   #spentMs = 0;
@@ -73,9 +73,9 @@ export class FairShares {
   /** When a client other than `#lastClient` last sent a request. */
   #otherMs = Number.NEGATIVE_INFINITY;
 
-  constructor(parts: FairSharesParts) {
-    this.#parts = parts;
-    this.busyMs = parts.busyMs;
+  constructor(deps: FairSharesDeps) {
+    this.#deps = deps;
+    this.busyMs = deps.busyMs;
   }
 
   get #isContended(): boolean {
@@ -83,17 +83,17 @@ export class FairShares {
   }
 
   /** Returns true if the request may begin now. Then `charge` must follow, and otherwise `delay`. */
-  arrived(usage: Usage, lane: Lane | undefined, atMs: number): boolean {
+  admit(usage: Usage, lane: Lane | undefined, atMs: number): boolean {
     if (usage !== this.#lastClient) {
       this.#lastClient = usage;
       this.#otherMs = this.#lastMs;
     }
     this.#lastMs = atMs;
-    return lane === undefined || this.#mayBegin(usage, lane);
+    return lane === undefined || this.#mayStart(usage, lane);
   }
 
-  #mayBegin(usage: Usage, lane: Lane): boolean {
-    if (this.#rotation.size > 0 && this.#byClient[lane].has(usage)) return false;
+  #mayStart(usage: Usage, lane: Lane): boolean {
+    if (this.#roundRobin.size > 0 && this.#byClient[lane].has(usage)) return false;
     const isTimed = lane === 'read' || this.#isContended;
     return (!isTimed || usage.turn !== this.#turn || this.#spentMs < budgetMs) && this.#hasWindow(usage, lane);
   }
@@ -102,18 +102,19 @@ export class FairShares {
     // A small member has no memory for a queue beside all those writes.
     if (!this.#isContended) return lane !== 'write' || writeBytes < fullPlan.writeBytes;
     if (lane === 'read') return true;
-    return (lane === 'write' ? writeBytes : leaseBytes) < Math.min(windowBytes, this.#parts.writeBytesMax / 4);
+    return (lane === 'write' ? writeBytes : leaseBytes) < Math.min(windowBytes, this.#deps.writeBytesMax / 4);
   }
 
   /** `pendingBytes` is the size of the request if it is not answered yet, and otherwise 0. */
-  charge(usage: Usage, lane: Lane | undefined, beganMs: number, pendingBytes: number): void {
-    const workMs = this.#count(usage, lane, beganMs, pendingBytes);
+  charge(usage: Usage, lane: Lane | undefined, startedMs: number, pendingBytes: number): void {
+    const workMs = this.#count(usage, lane, startedMs, pendingBytes);
     if (lane === 'read' || this.#isContended) this.#spentMs += workMs;
   }
 
-  #count(usage: Usage, lane: Lane | undefined, beganMs: number, pendingBytes: number): number {
+  #count(usage: Usage, lane: Lane | undefined, startedMs: number, pendingBytes: number): number {
     const isEstimated = pendingBytes > 0 && lane !== 'read';
-    const workMs = this.busyMs() - beganMs + (isEstimated ? laterMs.request + pendingBytes * laterMs.byte : 0);
+    const workMs =
+      this.busyMs() - startedMs + (isEstimated ? asyncCostMs.request + pendingBytes * asyncCostMs.byte : 0);
     usage.workMs += workMs;
     usage.turn = this.#turn;
     return workMs;
@@ -123,49 +124,49 @@ export class FairShares {
   continueRead(call: Call, read: () => void): void {
     const { usage } = call;
     if (usage === undefined) return read();
-    if (!this.#mayBegin(usage, 'read')) return this.delay(call, 'read', 0, read);
-    const beganMs = this.busyMs();
+    if (!this.#mayStart(usage, 'read')) return this.delay(call, 'read', 0, read);
+    const startedMs = this.busyMs();
     read();
-    this.charge(usage, 'read', beganMs, 0);
+    this.charge(usage, 'read', startedMs, 0);
   }
 
-  delay(call: Call, lane: Lane, bytes: number, begin: () => void): void {
-    this.enqueue(call, lane, bytes, begin);
+  delay(call: Call, lane: Lane, bytes: number, start: () => void): void {
+    this.enqueue(call, lane, bytes, start);
     // A lone client's reads wait for the thread, not for its share.
     if (call.usage === undefined || call.ended || (lane === 'read' && !this.#isContended)) return;
     call.usage.delayed++;
-    this.#parts.verdicts.record('clientShare', call.usage);
+    this.#deps.decisions.record('clientShare', call.usage);
   }
 
   /** Like `delay`, for a request whose wait is already counted under another reason. */
-  enqueue(call: Call, lane: Lane, bytes: number, begin: () => void): void {
+  enqueue(call: Call, lane: Lane, bytes: number, start: () => void): void {
     const { usage } = call;
-    if (usage === undefined) return begin();
+    if (usage === undefined) return start();
     if (this.#isFullFor(this.#byClient[lane].get(usage))) {
-      if (lane === 'read' && !this.#isContended) return begin();
-      if (!this.#dropBlocked(this.#byClient[lane].get(usage))) return this.#refuse(call, 'queueFull');
+      if (lane === 'read' && !this.#isContended) return start();
+      if (!this.#rejectBlocked(this.#byClient[lane].get(usage))) return this.#reject(call, 'queueFull');
     }
     let queue = this.#byClient[lane].get(usage);
     if (queue === undefined) {
       queue = new RequestQueue(usage, lane);
       this.#byClient[lane].set(usage, queue);
-      this.#rotation.add(queue);
+      this.#roundRobin.add(queue);
     }
-    queue.add(call, bytes, begin);
+    queue.add(call, bytes, start);
     this.#bytes += bytes + callBytes;
   }
 
   #isFullFor(queue: RequestQueue | undefined): boolean {
-    const bytesMax = Math.max(this.#parts.writeBytesMax, queuesBytesMin);
-    const isAboveShare = queue !== undefined && queue.bytes >= bytesMax / this.#rotation.size;
+    const bytesMax = Math.max(this.#deps.writeBytesMax, queuesBytesMin);
+    const isAboveShare = queue !== undefined && queue.bytes >= bytesMax / this.#roundRobin.size;
     return this.#bytes >= (isAboveShare ? bytesMax : 2 * bytesMax);
   }
 
   /** Rejects reads of connections whose client does not read, until a request fits. Returns whether one does. */
-  #dropBlocked(queue: RequestQueue | undefined): boolean {
+  #rejectBlocked(queue: RequestQueue | undefined): boolean {
     for (let first = queue?.first; first !== undefined && queue?.isBlocked(first); first = queue.first) {
       this.#remove(queue, first);
-      this.#refuse(first.call, 'unreadResponses');
+      this.#reject(first.call, 'unreadResponses');
       if (!this.#isFullFor(queue)) return true;
     }
     return false;
@@ -173,12 +174,12 @@ export class FairShares {
 
   /** Whether `step` would begin a request. */
   get hasWork(): boolean {
-    if (this.#rotation.size === 0) return false;
-    for (const queue of this.#rotation) if (this.#nextOf(queue) !== undefined) return true;
+    if (this.#roundRobin.size === 0) return false;
+    for (const queue of this.#roundRobin) if (this.#nextOf(queue) !== undefined) return true;
     return false;
   }
 
-  #nextOf(queue: RequestQueue): Delayed | undefined {
+  #nextOf(queue: RequestQueue): QueuedRequest | undefined {
     return this.#hasWindow(queue.usage, queue.lane) ? queue.next : undefined;
   }
 
@@ -190,47 +191,47 @@ export class FairShares {
   /** Begins one slice of waiting requests. */
   step(): void {
     let spentMs = 0;
-    for (const queue of this.#rotation) {
+    for (const queue of this.#roundRobin) {
       if (spentMs >= budgetMs) return;
       const next = this.#nextOf(queue);
       if (next === undefined) continue;
       this.#remove(queue, next);
       queue.rotate(next.call);
-      if (this.#rotation.delete(queue)) this.#rotation.add(queue);
-      const { call, bytes, begin } = next;
-      if (queue.lane === 'write' && call.isBackedUp === true) this.#refuse(call, 'unreadResponses');
+      if (this.#roundRobin.delete(queue)) this.#roundRobin.add(queue);
+      const { call, bytes, start } = next;
+      if (queue.lane === 'write' && call.isBackedUp === true) this.#reject(call, 'unreadResponses');
       if (call.ended) continue;
-      const beganMs = this.busyMs();
-      begin();
-      spentMs += this.#count(queue.usage, queue.lane, beganMs, call.ended ? 0 : bytes);
+      const startedMs = this.busyMs();
+      start();
+      spentMs += this.#count(queue.usage, queue.lane, startedMs, call.ended ? 0 : bytes);
     }
   }
 
-  #remove(queue: RequestQueue, delayed: Delayed): void {
+  #remove(queue: RequestQueue, delayed: QueuedRequest): void {
     queue.remove(delayed);
     this.#bytes -= delayed.bytes + callBytes;
     if (queue.bytes > 0) return;
-    this.#rotation.delete(queue);
+    this.#roundRobin.delete(queue);
     this.#byClient[queue.lane].delete(queue.usage);
   }
 
   tick(nowMs: number): void {
-    const beforeMs = nowMs - this.#parts.requestTimeoutMs;
-    for (const queue of this.#rotation) if (queue.lane !== 'read') this.#refuseOlder(queue, beforeMs, 'queueTimeout');
+    const beforeMs = nowMs - this.#deps.requestTimeoutMs;
+    for (const queue of this.#roundRobin) if (queue.lane !== 'read') this.#rejectOlder(queue, beforeMs, 'queueTimeout');
   }
 
   stop(): void {
-    for (const queue of this.#rotation) this.#refuseOlder(queue, Number.POSITIVE_INFINITY, 'stopped');
+    for (const queue of this.#roundRobin) this.#rejectOlder(queue, Number.POSITIVE_INFINITY, 'stopped');
   }
 
-  #refuseOlder(queue: RequestQueue, beforeMs: number, reason: RefusalReason | 'stopped'): void {
+  #rejectOlder(queue: RequestQueue, beforeMs: number, reason: RejectionReason | 'stopped'): void {
     for (let { first } = queue; first !== undefined && first.sinceMs < beforeMs; { first } = queue) {
       this.#remove(queue, first);
-      if (!first.call.ended) this.#refuse(first.call, reason);
+      if (!first.call.ended) this.#reject(first.call, reason);
     }
   }
 
-  #refuse(call: Call, reason: RefusalReason | 'stopped'): void {
-    refuse(call, reason === 'stopped' ? reason : this.#parts.verdicts.refuse(reason, call.usage));
+  #reject(call: Call, reason: RejectionReason | 'stopped'): void {
+    reject(call, reason === 'stopped' ? reason : this.#deps.decisions.reject(reason, call.usage));
   }
 }

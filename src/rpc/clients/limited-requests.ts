@@ -19,12 +19,12 @@ export interface RequestLimits {
 }
 
 /** A `counted` request stores no key, and counts only for its user's rate. So does an invalid one. */
-type Limited = RequestOp | 'counted' | 'exempt';
+type RequestClass = RequestOp | 'counted' | 'exempt';
 
 /** Stands for the lease that the member grants to a caller who names none. */
-const newLease = 2n ** 63n - 1n;
+const placeholderLease = 2n ** 63n - 1n;
 
-export function limitedRequest(path: string, bytes: Bytes, limits: RequestLimits): Limited {
+export function classifyRequest(path: string, bytes: Bytes, limits: RequestLimits): RequestClass {
   switch (path) {
     case '/etcdserverpb.KV/Range':
       return isForWatch(bytes) ? 'exempt' : 'counted';
@@ -40,10 +40,10 @@ export function limitedRequest(path: string, bytes: Bytes, limits: RequestLimits
     }
     case '/etcdserverpb.KV/Put': {
       const put = new PutRequest();
-      return isDecoded(put, bytes, limits) && validatePut(put) === undefined ? put : 'counted';
+      return tryDecode(put, bytes, limits) && validatePut(put) === undefined ? put : 'counted';
     }
     case '/etcdserverpb.KV/Txn':
-      return txnIn(bytes, limits);
+      return classifyTxn(bytes, limits);
     case '/v3lockpb.Lock/Lock':
     case '/v3electionpb.Election/Campaign': {
       const decoded = decodeGenerated(
@@ -54,8 +54,8 @@ export function limitedRequest(path: string, bytes: Bytes, limits: RequestLimits
       );
       if (!decoded.ok) return 'counted';
       const { name, lease, value } = { value: noBytes, ...decoded.message };
-      const key = keyUnder(prefixOf(name), (lease || newLease) as LeaseId);
-      return guardedPut([], { key, value, lease: lease || newLease }, limits);
+      const key = keyUnder(prefixOf(name), (lease || placeholderLease) as LeaseId);
+      return guardedPut([], { key, value, lease: lease || placeholderLease }, limits);
     }
     case '/v3electionpb.Election/Proclaim': {
       const decoded = decodeGenerated(ProclaimRequestSchema, bytes, 0, bytes.length);
@@ -68,7 +68,7 @@ export function limitedRequest(path: string, bytes: Bytes, limits: RequestLimits
   }
 }
 
-const isDecoded = (into: PutRequest | TxnRequest, bytes: Bytes, { maxRequestBytes }: RequestLimits): boolean =>
+const tryDecode = (into: PutRequest | TxnRequest, bytes: Bytes, { maxRequestBytes }: RequestLimits): boolean =>
   bytes.length <= maxRequestBytes && into.decode(bytes, 0, bytes.length) === decodeFailure.none;
 
 const range = new RangeRequest();
@@ -80,9 +80,9 @@ const isForWatch = (bytes: Bytes): boolean =>
   range.limit === 1 &&
   range.revision === 0;
 
-function txnIn(bytes: Bytes, limits: RequestLimits): Limited {
+function classifyTxn(bytes: Bytes, limits: RequestLimits): RequestClass {
   const txn = new TxnRequest();
-  if (!isDecoded(txn, bytes, limits) || validateTxn(txn, limits.maxTxnOps) !== undefined) return 'counted';
+  if (!tryDecode(txn, bytes, limits) || validateTxn(txn, limits.maxTxnOps) !== undefined) return 'counted';
   if (hasOperation(txn, ({ kind }) => kind === 'put')) return txn;
   return hasOperation(txn, ({ kind }) => kind === 'deleteRange') ? 'exempt' : 'counted';
 }
@@ -91,9 +91,9 @@ function guardedPut(
   compare: ReturnType<typeof createdAt>[],
   value: { readonly key: Bytes; readonly value: Bytes; readonly lease: bigint },
   limits: RequestLimits,
-): Limited {
+): RequestClass {
   const txn = create(TxnRequestSchema, { compare, success: [{ request: { case: 'requestPut', value } }] });
-  return txnIn(toBinary(TxnRequestSchema, txn), limits);
+  return classifyTxn(toBinary(TxnRequestSchema, txn), limits);
 }
 
 /** Looks into both branches of a transaction, at any depth. */

@@ -39,11 +39,12 @@ export class Meter {
   identify(credentials: Credentials, certificateName?: string): Usage {
     const identified = this.#guard.identify(credentials);
     const caller = typeof identified === 'string' ? callerOf(credentials, '', 0) : identified;
-    if (caller.usage?.isListed !== true) caller.usage = this.#lookUp(caller, certificateName ?? credentials.commonName);
+    if (caller.usage?.isTracked !== true)
+      caller.usage = this.#lookUp(caller, certificateName ?? credentials.commonName);
     return caller.usage;
   }
 
-  #lookUp({ username, from, isPresumed }: Caller, commonName: string | undefined): Usage {
+  #lookUp({ username, address: from, isPresumed }: Caller, commonName: string | undefined): Usage {
     if (username !== '' && !isPresumed) return this.ofUser(username);
     return this.clients.of(commonName ? `cert:${commonName.slice(0, nameLengthMax)}` : `ip:${hostOfPeer(from)}`);
   }
@@ -58,9 +59,9 @@ export class Meter {
     usage.requests++;
     usage.receivedBytes += end - start;
     const weight = this.sampleWeight();
-    const key = weight > 0 ? keyIn(call.path, bytes, start, end) : undefined;
+    const key = weight > 0 ? extractKey(call.path, bytes, start, end) : undefined;
     if (key !== undefined) this.countKey(key, weight, end - start);
-    this.audit?.follow(call, bytes, start, end);
+    this.audit?.observe(call, bytes, start, end);
     return usage;
   }
 
@@ -102,7 +103,7 @@ const keyPaths: Readonly<Record<string, readonly (readonly number[])[]>> = {
   '/etcdserverpb.Watch/Watch': [[field1], [field1]],
 };
 
-function keyIn(path: string, bytes: Bytes, start: number, end: number): Bytes | undefined {
+function extractKey(path: string, bytes: Bytes, start: number, end: number): Bytes | undefined {
   const steps = keyPaths[path];
   if (steps === undefined) return undefined;
   reader.open(bytes, start, end);

@@ -15,7 +15,7 @@ import type { Guard } from '../../auth/guard.js';
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { quotaText } from '../../diagnosis/quotas.js';
 import { backgroundContext } from '../../member/ports/member-api.js';
-import type { Verdicts } from '../../member/proposals/admission.js';
+import type { AdmissionDecisions } from '../../member/proposals/admission.js';
 import { callBytes } from '../../member/proposals/writes-in-flight.js';
 import type { Quotas, TenantLimit } from '../../quotas/quotas.js';
 import { budgets, type Tenant } from '../../quotas/tenant.js';
@@ -23,9 +23,9 @@ import type { WriteGrowth } from '../../quotas/write-growth.js';
 import { errors } from '../../wire/errors.js';
 import type { Call } from '../../wire/grpc/service.js';
 import type { RequestOp } from '../../wire/messages/txn-request.js';
-import { type Answers, refuse, refuseUnproposed } from '../answers.js';
+import { type Responder, reject, rejectUnproposed } from '../answers.js';
 import { CallContext } from '../call-context.js';
-import { hasOperation, limitedRequest, type RequestLimits } from './limited-requests.js';
+import { classifyRequest, hasOperation, type RequestLimits } from './limited-requests.js';
 import { userOf } from './user-limits.js';
 
 const waitMsMax = 500;
@@ -33,15 +33,15 @@ const waitMsMax = 500;
 /** Continues with a request that has waited. */
 export type Resume = (call: Call, bytes: Bytes) => void;
 
-export interface QuotaGateParts extends RequestLimits {
+export interface QuotaGateDeps extends RequestLimits {
   readonly quotas: Quotas;
-  readonly answers: Answers;
-  readonly verdicts: Verdicts;
+  readonly responder: Responder;
+  readonly decisions: AdmissionDecisions;
   /** The memory for waiting requests. Small writes may use up to twice as much, and refusals only half. */
   readonly waitingBytesMax: number;
 }
 
-interface Waiting {
+interface DelayedCall {
   readonly call: Call;
   readonly untilMs: number;
   readonly heldBytes: number;
@@ -49,90 +49,90 @@ interface Waiting {
 }
 
 export class QuotaGate {
-  readonly #parts: QuotaGateParts;
-  #waiting: Waiting[] = [];
+  readonly #deps: QuotaGateDeps;
+  #waiting: DelayedCall[] = [];
   #heldBytes = 0;
-  /** The keys that plain puts have used their reserve for since `#forgottenMs`. One busy key must not spend it all. */
+  /** The keys that plain puts have used their reserve for since `#clearedMs`. One busy key must not spend it all. */
   readonly #putKeys = new Set<string>();
-  #forgottenMs = 0;
-  #wroteMs = -Infinity;
+  #clearedMs = 0;
+  #lastWriteMs = -Infinity;
   /** Since when this member has waited to hear that it is up to date. */
-  #checkBeganMs = Infinity;
+  #checkStartedMs = Infinity;
   #isChecking = false;
 
-  constructor(parts: QuotaGateParts) {
-    this.#parts = parts;
+  constructor(deps: QuotaGateDeps) {
+    this.#deps = deps;
   }
 
   /** Returns true if the request may begin now. Otherwise it is refused, or is later passed to `resume`. */
   admits(call: Call, bytes: Bytes, resume: Resume, hasCaughtUp = false): boolean {
-    const { quotas, answers } = this.#parts;
-    const request = quotas.rules.length === 0 ? 'exempt' : limitedRequest(call.path, bytes, this.#parts);
+    const { quotas, responder } = this.#deps;
+    const request = quotas.rules.length === 0 ? 'exempt' : classifyRequest(call.path, bytes, this.#deps);
     if (request === 'exempt' || (request === 'counted' && !quotas.hasUserRules)) return true;
-    const { guard, member } = answers;
+    const { guard, member } = responder;
     const caller = guard.identify(call);
     if (typeof caller === 'string') return true;
-    const isJudged =
-      request !== 'counted' && (guard.isOpen || !hasOperation(request, (op) => isForbidden(op, guard, caller)));
-    const growth = isJudged ? quotas.growthOf(request) : undefined;
-    const full = growth && quotas.exceededSize(growth);
-    if (full !== undefined) {
-      const hasRoom = this.#hasRoom(growth?.isSmall ? 1.5 : 1);
-      if (hasCaughtUp || member.readsNow || !hasRoom) this.#refusal(call, 'tenantSize', full)();
+    const checksPrefixes =
+      request !== 'counted' && (guard.allowsAll || !hasOperation(request, (op) => isForbidden(op, guard, caller)));
+    const growth = checksPrefixes ? quotas.growthOf(request) : undefined;
+    const overSize = growth && quotas.exceededSize(growth);
+    if (overSize !== undefined) {
+      const hasCapacity = this.#hasCapacity(growth?.isSmall ? 1.5 : 1);
+      if (hasCaughtUp || member.canReadLocally || !hasCapacity) this.#prepareRejection(call, 'tenantSize', overSize)();
       else this.#catchUp(call, bytes.slice(), resume);
       return false;
     }
-    if (growth !== undefined) this.#wroteMs = member.nowMs();
-    const lags = !hasCaughtUp && this.#wroteMs - this.#checkBeganMs >= waitMsMax;
+    if (growth !== undefined) this.#lastWriteMs = member.nowMs();
+    const lags = !hasCaughtUp && this.#lastWriteMs - this.#checkStartedMs >= waitMsMax;
     if (growth !== undefined && lags && quotas.limitsSize(growth)) {
-      if (this.#hasRoom(growth.isSmall ? 1.5 : 1)) this.#catchUp(call, bytes.slice(), resume);
-      else refuse(call, this.#parts.verdicts.refuse('queueFull', call.usage));
+      if (this.#hasCapacity(growth.isSmall ? 1.5 : 1)) this.#catchUp(call, bytes.slice(), resume);
+      else reject(call, this.#deps.decisions.reject('queueFull', call.usage));
       return false;
     }
     const user = quotas.hasUserRules ? userOf(quotas, guard, call, caller) : undefined;
     if (growth?.isExempt(user)) return true;
-    const paced = quotas.pace(user, growth, this.#hasRoom(1) ? waitMsMax : 0);
-    if (paced === 0) return true;
-    if (typeof paced === 'number') this.#delay(call, bytes.slice(), paced, resume);
+    const throttled = quotas.throttle(user, growth, this.#hasCapacity(1) ? waitMsMax : 0);
+    if (throttled === 0) return true;
+    if (typeof throttled === 'number') this.#delay(call, bytes.slice(), throttled, resume);
     else if (growth !== undefined && this.#usesReserve(user, growth))
       this.#delay(call, bytes.slice(), waitMsMax, resume);
-    else this.#refuseSlowly(call, paced);
+    else this.#rejectSlowly(call, throttled);
     return false;
   }
 
-  #hasRoom(share: number): boolean {
-    return this.#heldBytes < share * this.#parts.waitingBytesMax;
+  #hasCapacity(share: number): boolean {
+    return this.#heldBytes < share * this.#deps.waitingBytesMax;
   }
 
   /** Checks in the background, so that the writes on a healthy member wait for nothing. */
   #checkLag(nowMs: number): void {
     // The checks go on after the last write, because one that overtook it would say nothing about it.
-    if (this.#isChecking || (nowMs - this.#wroteMs > 2 * waitMsMax && this.#checkBeganMs === Infinity)) return;
+    if (this.#isChecking || (nowMs - this.#lastWriteMs > 2 * waitMsMax && this.#checkStartedMs === Infinity)) return;
     this.#isChecking = true;
-    this.#checkBeganMs = Math.min(this.#checkBeganMs, nowMs);
-    const ended = (isConfirmed: boolean) => {
+    this.#checkStartedMs = Math.min(this.#checkStartedMs, nowMs);
+    const onDone = (isConfirmed: boolean) => {
       this.#isChecking = false;
-      if (isConfirmed) this.#checkBeganMs = Infinity;
+      if (isConfirmed) this.#checkStartedMs = Infinity;
     };
-    const { member } = this.#parts.answers;
-    member.readIndex({ context: backgroundContext, confirmed: () => ended(true), failed: () => ended(false) });
+    const { member } = this.#deps.responder;
+    member.readIndex({ context: backgroundContext, confirmed: () => onDone(true), failed: () => onDone(false) });
   }
 
   /** The client may just have created the key, or made room, through another member. */
-  #catchUp(call: Call, kept: Bytes, resume: Resume): void {
-    const { answers } = this.#parts;
-    if (answers.refusedWithoutLeader(call)) return;
-    const heldBytes = kept.length + callBytes;
+  #catchUp(call: Call, copy: Bytes, resume: Resume): void {
+    const { responder } = this.#deps;
+    if (responder.rejectIfNoLeader(call)) return;
+    const heldBytes = copy.length + callBytes;
     this.#heldBytes += heldBytes;
-    answers.member.readIndex({
+    responder.member.readIndex({
       context: new CallContext(call),
       confirmed: () => {
         this.#heldBytes -= heldBytes;
-        if (this.admits(call, kept, resume, true)) resume(call, kept);
+        if (this.admits(call, copy, resume, true)) resume(call, copy);
       },
       failed: (error) => {
         this.#heldBytes -= heldBytes;
-        refuseUnproposed(call, error);
+        rejectUnproposed(call, error);
       },
     });
   }
@@ -140,31 +140,31 @@ export class QuotaGate {
   /** Charges an update to its reserve. Returns false if it has none, or if that is spent. */
   #usesReserve(user: Tenant | undefined, growth: WriteGrowth): boolean {
     const { reserve, firstKey } = growth;
-    if (reserve === undefined || !this.#hasRoom(2)) return false;
+    if (reserve === undefined || !this.#hasCapacity(2)) return false;
     const name = reserve === budgets.smallPut ? String.fromCharCode(...firstKey) : undefined;
     if (name !== undefined && this.#putKeys.has(name)) return false;
-    if (typeof this.#parts.quotas.pace(user, growth, waitMsMax, reserve) !== 'number') return false;
+    if (typeof this.#deps.quotas.throttle(user, growth, waitMsMax, reserve) !== 'number') return false;
     if (name !== undefined) this.#putKeys.add(name);
     return true;
   }
 
-  #delay(call: Call, kept: Bytes, waitMs: number, resume: Resume): void {
-    this.#parts.verdicts.record('tenantWait', call.usage);
+  #delay(call: Call, copy: Bytes, waitMs: number, resume: Resume): void {
+    this.#deps.decisions.record('tenantWait', call.usage);
     if (call.usage !== undefined) call.usage.delayed++;
-    this.#wait(call, kept.length, waitMs, () => resume(call, kept));
+    this.#wait(call, copy.length, waitMs, () => resume(call, copy));
   }
 
   /** The wait slows down a client that retries at once. */
-  #refuseSlowly(call: Call, exceeded: TenantLimit): void {
-    const send = this.#refusal(call, 'tenantRate', exceeded);
-    if (this.#hasRoom(0.5)) this.#wait(call, 0, waitMsMax, send);
+  #rejectSlowly(call: Call, exceeded: TenantLimit): void {
+    const send = this.#prepareRejection(call, 'tenantRate', exceeded);
+    if (this.#hasCapacity(0.5)) this.#wait(call, 0, waitMsMax, send);
     else send();
   }
 
   /** Records a refusal, and returns the function that sends it. */
-  #refusal(call: Call, reason: 'tenantSize' | 'tenantRate', exceeded: TenantLimit): () => void {
-    const { quotas, verdicts } = this.#parts;
-    const { code, text } = errors[verdicts.refuse(reason, call.usage)];
+  #prepareRejection(call: Call, reason: 'tenantSize' | 'tenantRate', exceeded: TenantLimit): () => void {
+    const { quotas, decisions } = this.#deps;
+    const { code, text } = errors[decisions.reject(reason, call.usage)];
     quotas.recordExcess(exceeded);
     if (call.usage !== undefined) call.usage.refused++;
     const message = `${text}: ${quotaText(quotas.rowOf(exceeded))}`;
@@ -174,15 +174,15 @@ export class QuotaGate {
   #wait(call: Call, bytes: number, waitMs: number, proceed: () => void): void {
     const heldBytes = bytes + callBytes;
     this.#heldBytes += heldBytes;
-    this.#waiting.push({ call, heldBytes, proceed, untilMs: this.#parts.answers.member.nowMs() + waitMs });
+    this.#waiting.push({ call, heldBytes, proceed, untilMs: this.#deps.responder.member.nowMs() + waitMs });
   }
 
   tick(nowMs: number): void {
-    this.#parts.quotas.tick(nowMs);
+    this.#deps.quotas.tick(nowMs);
     this.#checkLag(nowMs);
-    if (nowMs - this.#forgottenMs >= waitMsMax / 2) {
+    if (nowMs - this.#clearedMs >= waitMsMax / 2) {
       this.#putKeys.clear();
-      this.#forgottenMs = nowMs;
+      this.#clearedMs = nowMs;
     }
     const due = this.#waiting.filter(({ untilMs }) => untilMs <= nowMs);
     this.#waiting = this.#waiting.filter(({ untilMs }) => untilMs > nowMs);
@@ -193,7 +193,7 @@ export class QuotaGate {
   }
 
   stop(): void {
-    for (const { call } of this.#waiting.splice(0)) refuse(call, 'stopped');
+    for (const { call } of this.#waiting.splice(0)) reject(call, 'stopped');
   }
 }
 

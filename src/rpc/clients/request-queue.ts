@@ -9,17 +9,17 @@ import type { Call } from '../../wire/grpc/service.js';
 /** A client has a queue for each, so that its reads and leases do not wait for its writes. */
 export type Lane = 'read' | 'write' | 'lease';
 
-export interface Delayed {
+export interface QueuedRequest {
   readonly call: Call;
   readonly bytes: number;
   readonly sinceMs: number;
-  readonly begin: () => void;
-  next: Delayed | undefined;
+  readonly start: () => void;
+  next: QueuedRequest | undefined;
 }
 
 interface List {
-  first: Delayed;
-  last: Delayed;
+  first: QueuedRequest;
+  last: QueuedRequest;
 }
 
 export class RequestQueue {
@@ -34,38 +34,38 @@ export class RequestQueue {
   ) {}
 
   /** The request that has its turn. A read waits while its connection has unread responses. */
-  get next(): Delayed | undefined {
+  get next(): QueuedRequest | undefined {
     for (const { first } of this.#lists.values()) if (!this.isBlocked(first)) return first;
     return undefined;
   }
 
   /** The oldest request. For reads, the oldest one of the connection that has waited longest. */
-  get first(): Delayed | undefined {
+  get first(): QueuedRequest | undefined {
     return this.#lists.values().next().value?.first;
   }
 
-  isBlocked({ call }: Delayed): boolean {
+  isBlocked({ call }: QueuedRequest): boolean {
     return this.lane === 'read' && !call.ended && call.waitsForReader === true;
   }
 
-  add(call: Call, bytes: number, begin: () => void): void {
-    const delayed = { call, bytes, sinceMs: call.receivedMs, begin, next: undefined };
+  add(call: Call, bytes: number, start: () => void): void {
+    const request = { call, bytes, sinceMs: call.receivedMs, start, next: undefined };
     const key = this.#keyOf(call);
     const list = this.#lists.get(key);
-    if (list === undefined) this.#lists.set(key, { first: delayed, last: delayed });
-    else list.last = list.last.next = delayed;
+    if (list === undefined) this.#lists.set(key, { first: request, last: request });
+    else list.last = list.last.next = request;
     this.bytes += bytes + callBytes;
   }
 
-  /** `delayed` must be `first` or `next`. */
-  remove(delayed: Delayed): void {
-    const key = this.#keyOf(delayed.call);
+  /** `request` must be `first` or `next`. */
+  remove(request: QueuedRequest): void {
+    const key = this.#keyOf(request.call);
     const list = this.#lists.get(key);
-    this.bytes -= delayed.bytes + callBytes;
-    if (list === undefined || delayed.next === undefined) return void this.#lists.delete(key);
-    list.first = delayed.next;
+    this.bytes -= request.bytes + callBytes;
+    if (list === undefined || request.next === undefined) return void this.#lists.delete(key);
+    list.first = request.next;
     // A dead entry in V8's old generation would keep all later ones alive.
-    delayed.next = undefined;
+    request.next = undefined;
   }
 
   /** Lets the other connections go before that of `call`. */

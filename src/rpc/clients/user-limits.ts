@@ -8,18 +8,18 @@ import type { LeaseId } from '../../base/ids.js';
 import { quotaText } from '../../diagnosis/quotas.js';
 import type { LeaseStore } from '../../lease/store.js';
 import type { ProposalWaiter } from '../../member/ports/member-api.js';
-import type { Verdicts } from '../../member/proposals/admission.js';
+import type { AdmissionDecisions } from '../../member/proposals/admission.js';
 import { LeaseOwners } from '../../quotas/lease-owners.js';
 import type { Quotas } from '../../quotas/quotas.js';
 import type { User } from '../../quotas/tenant.js';
 import { errors } from '../../wire/errors.js';
 import type { Call } from '../../wire/grpc/service.js';
 
-export interface UserLimitsParts {
+export interface UserLimitsDeps {
   readonly quotas: Quotas;
   readonly guard: Guard;
   readonly leases: LeaseStore;
-  readonly verdicts: Verdicts;
+  readonly decisions: AdmissionDecisions;
 }
 
 /** Without authentication, a client is known by the name in its certificate. */
@@ -29,8 +29,8 @@ export function userOf(
   call: { readonly certificateName?: string | undefined; readonly commonName?: string | undefined },
   caller: Caller,
 ): User | undefined {
-  const name = guard.isOpen ? (call.certificateName ?? call.commonName) : caller.username;
-  return name ? quotas.user(name, guard.isOpen ? name === 'root' : guard.root(caller) === undefined) : undefined;
+  const name = guard.allowsAll ? (call.certificateName ?? call.commonName) : caller.username;
+  return name ? quotas.user(name, guard.allowsAll ? name === 'root' : guard.root(caller) === undefined) : undefined;
 }
 
 /**
@@ -49,7 +49,7 @@ export class WatchCount {
   }
 
   /** Whether one more watch would leave the user's count as it is. */
-  hasRoomFor(user: User): boolean {
+  hasFreeSlot(user: User): boolean {
     return this.#user === user && this.#watches === 0;
   }
 
@@ -63,24 +63,28 @@ export class WatchCount {
 
 export class UserLimits {
   readonly owners: LeaseOwners;
-  readonly #parts: UserLimitsParts;
+  readonly #deps: UserLimitsDeps;
 
-  constructor(parts: UserLimitsParts) {
-    const owners = new LeaseOwners((id) => parts.leases.slotOf(id));
-    parts.leases.follow({ granted() {}, revoked: (slot) => owners.revoked(slot), restored: () => owners.restored() });
+  constructor(deps: UserLimitsDeps) {
+    const owners = new LeaseOwners((id) => deps.leases.slotOf(id));
+    deps.leases.addListener({
+      granted() {},
+      revoked: (slot) => owners.revoked(slot),
+      restored: () => owners.restored(),
+    });
     this.owners = owners;
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   /** Returns the waiter with which to propose the grant, or undefined if the call was refused. */
   admitGrant(call: Call, id: LeaseId, waiter: ProposalWaiter): ProposalWaiter | undefined {
-    const { quotas, guard, leases } = this.#parts;
+    const { quotas, guard, leases } = this.#deps;
     const user = userOf(quotas, guard, call, waiter.context.caller);
     if (user === undefined) return waiter;
     // A client that repeats a grant must learn that its lease exists.
     const isNew = !leases.has(id);
-    const refusal = isNew ? this.#refusal(call, user, 'leases') : undefined;
-    if (refusal !== undefined) return void call.fail(errors.quotaExceeded.code, refusal);
+    const reason = isNew ? this.#checkLimit(call, user, 'leases') : undefined;
+    if (reason !== undefined) return void call.fail(errors.quotaExceeded.code, reason);
     user.grants++;
     return {
       context: waiter.context,
@@ -97,19 +101,19 @@ export class UserLimits {
   }
 
   /** Returns the text of the error if the call may not have one more watch. Either way, the call counts from now on. */
-  watchRefusal(call: Call, caller: Caller, count: WatchCount): string | undefined {
-    const user = userOf(this.#parts.quotas, this.#parts.guard, call, caller);
-    const refusal = user === undefined || count.hasRoomFor(user) ? undefined : this.#refusal(call, user, 'watches');
+  checkWatchLimit(call: Call, caller: Caller, count: WatchCount): string | undefined {
+    const user = userOf(this.#deps.quotas, this.#deps.guard, call, caller);
+    const reason = user === undefined || count.hasFreeSlot(user) ? undefined : this.#checkLimit(call, user, 'watches');
     count.moveTo(user);
-    return refusal;
+    return reason;
   }
 
-  #refusal({ usage }: Call, user: User, limit: 'leases' | 'watches'): string | undefined {
-    const { quotas, verdicts } = this.#parts;
+  #checkLimit({ usage }: Call, user: User, limit: 'leases' | 'watches'): string | undefined {
+    const { quotas, decisions } = this.#deps;
     const exceeded = quotas.exceededCount(user, limit);
     if (exceeded === undefined) return undefined;
     quotas.recordExcess(exceeded);
     if (usage !== undefined) usage.refused++;
-    return `${errors[verdicts.refuse('tenantSize', usage)].text}: ${quotaText(quotas.rowOf(exceeded))}`;
+    return `${errors[decisions.reject('tenantSize', usage)].text}: ${quotaText(quotas.rowOf(exceeded))}`;
   }
 }

@@ -15,14 +15,14 @@ export interface Application extends Client {
 export type Workload = (applications: Applications) => void;
 
 /** What a caller knows about a write. */
-export type Outcome = 'applied' | 'unknown' | 'refused';
+export type Outcome = 'applied' | 'unknown' | 'rejected';
 
 /** What the faults so far allow a client to expect. */
 export interface Conditions {
   /** `single`: one faulty member at a time. `slow`: all answers are slow. `mixed`: anything. */
   readonly kind: 'single' | 'slow' | 'mixed';
   /** The last time at which a fault began, the cluster lacked a healthy leader, or a member served badly. */
-  unsettledMs: number;
+  lastUnstableMs: number;
   /** The longest time without a healthy leader. */
   leaderlessMsMax: number;
   faults: number;
@@ -100,7 +100,7 @@ export class Applications {
   }
 
   /** Requires the values of each key under a prefix to grow for as long as the key exists. */
-  neverGoesBack(property: Property, prefix: string, numberOf: (value: string) => number = Number): void {
+  checkMonotonic(property: Property, prefix: string, numberOf: (value: string) => number = Number): void {
     this.eventually(property, () => {
       const last = new Map<string, string | undefined>();
       for (const { key, value } of this.changes(prefix)) {
@@ -126,14 +126,14 @@ export async function outcomeOf(call: Promise<unknown>): Promise<Outcome> {
     await call;
     return 'applied';
   } catch (cause) {
-    if (cause instanceof EtcdError) return cause.is('outcomeUnknown') ? 'unknown' : 'refused';
-    if (cause instanceof LockEndedError || cause instanceof LeaseEndedError) return 'refused';
+    if (cause instanceof EtcdError) return cause.is('outcomeUnknown') ? 'unknown' : 'rejected';
+    if (cause instanceof LockEndedError || cause instanceof LeaseEndedError) return 'rejected';
     throw cause;
   }
 }
 
 /** Repeats a call until it succeeds, also while a quota refuses it. */
-export async function insist<Result>(call: () => Promise<Result>): Promise<Result> {
+export async function untilApplied<Result>(call: () => Promise<Result>): Promise<Result> {
   for (; ; await sleep(500)) {
     const result = call();
     if ((await outcomeOf(result)) === 'applied') return result;
@@ -142,7 +142,9 @@ export async function insist<Result>(call: () => Promise<Result>): Promise<Resul
 
 /** Names the first write whose number of copies does not fit what its caller was told. */
 export function misreported(outcomes: readonly Outcome[], copiesOf: (at: number) => number, copiesMax = 1) {
-  const allowed = { applied: [1, copiesMax], unknown: [0, copiesMax], refused: [0, 0] } as const;
-  const at = outcomes.findIndex((told, at) => copiesOf(at) < allowed[told][0] || copiesOf(at) > allowed[told][1]);
+  const allowed = { applied: [1, copiesMax], unknown: [0, copiesMax], rejected: [0, 0] } as const;
+  const at = outcomes.findIndex(
+    (outcome, at) => copiesOf(at) < allowed[outcome][0] || copiesOf(at) > allowed[outcome][1],
+  );
   return at >= 0 && `write ${at} was reported as ${outcomes[at]}, and took effect ${copiesOf(at)} times`;
 }

@@ -9,7 +9,7 @@ import { Violation } from '../checkers/checker.js';
 import type { Deployment } from './deployment.js';
 import { type Property, properties } from './properties.js';
 
-export interface WatchWish {
+export interface WatchSpec {
   /** A key that ends in a slash is a prefix. */
   readonly key: string;
   readonly startRevision?: number;
@@ -25,7 +25,7 @@ export class CheckedWatch {
   state: 'creating' | 'running' | 'compacted' | 'ended' = 'creating';
   notifications = 0;
   /** When it made the oldest progress request that has no answer yet. */
-  askedMs: number | undefined;
+  requestedMs: number | undefined;
   readonly stream: Stream<WatchRequest>;
   /** The watches of its stream, by ID. */
   readonly #all: CheckedWatch[];
@@ -34,9 +34,9 @@ export class CheckedWatch {
   constructor(
     readonly deployment: Deployment,
     via: Etcd | CheckedWatch,
-    readonly wish: WatchWish,
+    readonly spec: WatchSpec,
   ) {
-    const { key, startRevision = 0, prevKv = false, noPut = false, progressNotify = false, fragment = false } = wish;
+    const { key, startRevision = 0, prevKv = false, noPut = false, progressNotify = false, fragment = false } = spec;
     this.next = startRevision;
     this.#all = via instanceof CheckedWatch ? via.#all : [];
     this.#all.push(this);
@@ -70,15 +70,15 @@ export class CheckedWatch {
 
   /** The committed changes that it has yet to get. */
   get missing(): Fact[] {
-    const { key, noPut } = this.wish;
+    const { key, noPut } = this.spec;
     const isWatched = (other: string) => (key.endsWith('/') ? other.startsWith(key) : other === key);
     return this.deployment.model.store.history.filter(
       (fact) => fact.main >= this.next && isWatched(fact.key) && !(noPut === true && fact.value !== undefined),
     );
   }
 
-  askProgress(): void {
-    this.askedMs ??= this.deployment.nowMs;
+  requestProgress(): void {
+    this.requestedMs ??= this.deployment.nowMs;
     this.stream.send({ progressRequest: {} });
   }
 
@@ -92,21 +92,21 @@ export class CheckedWatch {
     } else if (events.length > 0) {
       const last = events.at(-1)?.kv?.modRevision ?? 0;
       const got = events.map(({ kv }) => `${kv && text(kv.key)}@${kv?.modRevision}`).join();
-      const due = this.missing.filter(({ main }) => main <= last).map(({ key, main }) => `${key}@${main}`);
-      this.#check('watchOrder', got === due.join(), `got ${got} for ${due}`);
+      const expected = this.missing.filter(({ main }) => main <= last).map(({ key, main }) => `${key}@${main}`);
+      this.#check('watchOrder', got === expected.join(), `got ${got} for ${expected}`);
       this.next = last + 1;
     } else {
       const isTrue = revision + 1 >= this.next && this.missing.every(({ main }) => main > revision);
       this.#check('progressTrue', isTrue, `was told of revision ${revision}, and expected ${this.next}`);
       this.next = revision + 1;
-      if (watchId === -1) this.askedMs = undefined;
+      if (watchId === -1) this.requestedMs = undefined;
       else this.notifications++;
     }
   }
 
   #check(property: Property, holds: boolean, detail: string): void {
     if (holds) return;
-    const where = `at ${Math.round(this.deployment.nowMs)} ms ${JSON.stringify(this.wish)}`;
+    const where = `at ${Math.round(this.deployment.nowMs)} ms ${JSON.stringify(this.spec)}`;
     this.deployment.fail(new Violation(`${property}: ${properties[property]}; but ${where} ${detail}`));
   }
 }

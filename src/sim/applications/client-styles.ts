@@ -4,7 +4,7 @@ import type { Interceptor } from '../../client/index.js';
 import type { ClientOptions, Deployment } from './deployment.js';
 import { type Program, sleep } from './runtime.js';
 
-const waiting: Interceptor = (next) => async (request) => {
+const delayRequest: Interceptor = (next) => async (request) => {
   await sleep(1);
   return next({ ...request });
 };
@@ -12,7 +12,7 @@ const waiting: Interceptor = (next) => async (request) => {
 /** Each puts a wrapper around the channel, or gives it more to do. */
 export const clientStyles = {
   ordered: { ordered: true },
-  intercepted: { interceptors: [waiting] },
+  intercepted: { interceptors: [delayRequest] },
   'with headers': { headers: () => ({ 'x-tenant': 'acme' }) },
 } satisfies Record<string, ClientOptions>;
 
@@ -24,11 +24,14 @@ export function drawStyles(random: Random): { readonly names: string[]; readonly
 /** Their failover may take a few of their pauses longer. */
 export const busyPrograms = new WeakSet<Program>();
 
-/** Makes a program compute for `blockMs` at a time, for as long as `goesOn` says. In between, its event loop runs briefly. */
-export function keepBusy(deployment: Deployment, program: Program, blockMs: number, goesOn = () => true): void {
+/**
+ * Makes a program compute for `blockMs` at a time, for as long as `isActive` says. In between, its event loop runs
+ * briefly.
+ */
+export function keepBusy(deployment: Deployment, program: Program, blockMs: number, isActive = () => true): void {
   busyPrograms.add(program);
   deployment.spawn(async () => {
-    for (; goesOn(); await sleep(blockMs + 10))
+    for (; isActive(); await sleep(blockMs + 10))
       program.pausedUntilMs = Math.max(program.pausedUntilMs, deployment.nowMs + blockMs);
   });
 }

@@ -16,14 +16,14 @@ import type { Random } from '../../base/random.js';
 import type { HostPort } from '../../base/urls.js';
 import { Channel } from '../../client/channel/channel.js';
 import { type ConnectOptions, connect, type Etcd, retry } from '../../client/index.js';
-import { MachineSocket } from '../../net/sockets.js';
+import { Http2Socket } from '../../net/sockets.js';
 import { Turn } from '../../net/turn.js';
 import { proxyServices } from '../../proxy/grpc/services.js';
 import { upstreamLimits } from '../../proxy/grpc/upstream.js';
 import type { Rule } from '../../quotas/rules.js';
 import { createGrpcServer } from '../../wire/grpc/server.js';
 import { ChunkPool } from '../../wire/http2/output.js';
-import { rule } from '../checkers/checker.js';
+import { assert } from '../checkers/checker.js';
 import { startedWallMs } from '../machine/host.js';
 import { ScriptedCluster, type ScriptedClusterOptions } from '../runs/scripted-cluster.js';
 import { MemberPort, type SeenRequest } from './member-port.js';
@@ -71,7 +71,7 @@ export class Deployment {
   /** A checksum of all bytes on the clients' connections, and of when they were sent. */
   digest = 0;
   readonly #routes: { readonly server: Server; readonly path: Path }[] = [];
-  readonly #opened: { close(): unknown }[] = [];
+  readonly #closeables: { close(): unknown }[] = [];
   /** The servers' ends of all connections, and the proxies. It is never paused. */
   readonly #servers: Program;
   #auth: ConnectOptions['auth'];
@@ -148,9 +148,9 @@ export class Deployment {
   /** Creates a client, which tries its endpoints in the given order. */
   client(servers: readonly Server[] = this.members, { prefer, ...options }: ClientOptions = {}): Client {
     const paths = this.#pathsTo(servers);
-    const usual = { order: 'given', auth: this.#auth, prefer: prefer && paths.get(prefer)?.url } as const;
-    const etcd = connect(urlsOf(paths), { ...usual, ...options });
-    this.#opened.push(etcd);
+    const defaults = { order: 'given', auth: this.#auth, prefer: prefer && paths.get(prefer)?.url } as const;
+    const etcd = connect(urlsOf(paths), { ...defaults, ...options });
+    this.#closeables.push(etcd);
     return { etcd, paths };
   }
 
@@ -166,12 +166,12 @@ export class Deployment {
     const { methods, watch, replayChannel, keepAlive } = proxyServices({ ...options, ...settings }, undefined);
     const [grpc, turn] = [createGrpcServer(methods, {}), new Turn()];
     const ticking = new Set<{ tick(nowMs: number): void }>([watch, keepAlive]);
-    this.#opened.push(watch, replayChannel, keepAlive, channel);
+    this.#closeables.push(watch, replayChannel, keepAlive, channel);
     this.spawn(async () => {
       for (; ; await sleep(100)) for (const each of ticking) each.tick(this.nowMs);
     }, this.#servers);
     const accept = ({ asSocket }: SimSocket) => {
-      const socket = new MachineSocket(
+      const socket = new Http2Socket(
         asSocket,
         turn,
         () => this.nowMs,
@@ -203,13 +203,13 @@ export class Deployment {
     const sent = (bytes: Bytes) => {
       this.digest = (Math.imul(this.digest, 31) + crc32c(bytes) + Math.round(this.nowMs * 1000)) >>> 0;
     };
-    const parts = { path: route.path, random: this.random, sent };
-    const near = new SimSocket({ ...parts, program: this.runtime.current, isServer: false });
-    const far = new SimSocket({ ...parts, program: this.#servers, isServer: true });
+    const deps = { path: route.path, random: this.random, sent };
+    const near = new SimSocket({ ...deps, program: this.runtime.current, isServer: false });
+    const far = new SimSocket({ ...deps, program: this.#servers, isServer: true });
     [near.peer, far.peer] = [far, near];
-    near.carry(() => {
+    near.transmit(() => {
       const isAccepted = route.server.accept(far);
-      far.carry(() => (isAccepted ? near.emit('connect') : near.destroy(new Error('connection refused'))));
+      far.transmit(() => (isAccepted ? near.emit('connect') : near.destroy(new Error('connection refused'))));
     });
     return near;
   }
@@ -222,7 +222,7 @@ export class Deployment {
     });
     await this.cluster.schedule.run(runMsMax, () => isDone || this.#failure !== undefined);
     if (this.#failure !== undefined) throw this.#failure.cause;
-    rule(isDone, () => 'timed out waiting for the end of the script');
+    assert(isDone, () => 'timed out waiting for the end of the script');
   }
 
   async #setUp({ learner, tokenLifetimeMs }: DeploymentOptions, settings: ScriptedClusterOptions): Promise<void> {
@@ -245,7 +245,7 @@ export class Deployment {
 
   /** The inspection of the members does not log in, and needs a store in which no lease is about to expire. */
   async #tearDown(): Promise<void> {
-    for (const each of this.#opened) void each.close();
+    for (const each of this.#closeables) void each.close();
     this.quotas.rules = [];
     for (const port of this.members)
       Object.assign(port, { override() {}, requestsPerSecond: Number.POSITIVE_INFINITY });

@@ -7,7 +7,7 @@ import type { Applications } from './applications.js';
 const toleranceMs = 0.001;
 
 /** Returns a function that checks one lease at the present moment. */
-export function leaseTrustOf(run: Applications): (lease: Lease) => void {
+export function leaseTrustChecker(run: Applications): (lease: Lease) => void {
   let newestTerm = 0;
   return ({ id, endMs }) => {
     for (const { machine } of run.deployment.members)

@@ -21,7 +21,7 @@ export interface SeenRequest {
 export class MemberPort {
   requestsPerSecond = Number.POSITIVE_INFINITY;
   /** Scripts use it for the ways in which a member of etcd fails. Undefined leaves the request to the member. */
-  override: (method: string, call: Call) => ErrorName | 'silence' | undefined = () => undefined;
+  override: (method: string, call: Call) => ErrorName | 'hang' | undefined = () => undefined;
   readonly #connections = new Map<SimSocket, ServerConnection>();
   #host: SimHost | undefined;
   #busyUntilMs = 0;
@@ -29,7 +29,7 @@ export class MemberPort {
   constructor(
     readonly machine: Machine,
     readonly schedule: Schedule,
-    readonly seen: SeenRequest[],
+    readonly requests: SeenRequest[],
   ) {
     this.#tick();
   }
@@ -70,8 +70,8 @@ export class MemberPort {
     }
   }
 
-  #enter(host: SimHost, act: () => void): void {
-    if (this.machine.host === host) this.machine.enter(act, true);
+  #enter(host: SimHost, fn: () => void): void {
+    if (this.machine.host === host) this.machine.enter(fn, true);
   }
 
   #tick(): void {
@@ -89,18 +89,18 @@ export class MemberPort {
     const handle = served.message.bind(served);
     served.message = (call, bytes, start, end) => {
       const [method, message] = [call.path.replace(/.*\//, ''), bytes.slice(start, end)];
-      this.seen.push({ method, message, port: this });
-      const answer = this.override(method, call);
-      if (answer === undefined) this.#inTurn(host, () => call.ended || handle(call, message, 0, message.length));
-      else if (answer !== 'silence') call.fail(errors[answer].code, errors[answer].text);
+      this.requests.push({ method, message, port: this });
+      const response = this.override(method, call);
+      if (response === undefined) this.#throttle(host, () => call.ended || handle(call, message, 0, message.length));
+      else if (response !== 'hang') call.fail(errors[response].code, errors[response].text);
     };
   }
 
   /** A request takes its time even if it is canceled while it waits. */
-  #inTurn(host: SimHost, act: () => void): void {
+  #throttle(host: SimHost, fn: () => void): void {
     const { nowMs } = this.schedule;
-    if (this.requestsPerSecond === Number.POSITIVE_INFINITY && this.#busyUntilMs < nowMs) return act();
+    if (this.requestsPerSecond === Number.POSITIVE_INFINITY && this.#busyUntilMs < nowMs) return fn();
     this.#busyUntilMs = Math.max(this.#busyUntilMs, nowMs) + Math.max(0.001, 1000 / this.requestsPerSecond);
-    this.schedule.after(this.#busyUntilMs - nowMs, () => this.#enter(host, act));
+    this.schedule.after(this.#busyUntilMs - nowMs, () => this.#enter(host, fn));
   }
 }

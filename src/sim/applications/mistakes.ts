@@ -8,7 +8,7 @@ import { Position } from '../../client/watch/position.js';
 import { Feed } from '../../proxy/grpc/watch/feed.js';
 import { ResumingStream } from '../../proxy/grpc/watch/resuming-stream.js';
 import { QueueLayout } from '../../recipes/queue/layout.js';
-import { firstSeedThatShows } from '../faults/detection.js';
+import { firstDetectingSeed } from '../faults/detection.js';
 import type { Property } from './properties.js';
 import { type RunOptions, simulateApplications } from './random-run.js';
 
@@ -55,7 +55,7 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
       runtime.replace(Renewals.prototype, {
         // A copy made in the stream would get an answer that the client takes for that of its next request.
         renew(id: bigint, waiter: RenewalWaiter, ttlSeconds: number | undefined, nowMs: number) {
-          const copy = { hasLeft: false, renewed() {}, failed() {} };
+          const copy = { isCanceled: false, renewed() {}, failed() {} };
           for (const each of [waiter, copy]) renew.call(this, id, each, ttlSeconds, nowMs);
         },
       }),
@@ -75,7 +75,7 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
     workload: 'watches',
     plant: (runtime) =>
       runtime.replace(Position.prototype, {
-        begin() {
+        restart() {
           Reflect.apply(take, this, [{ events: [], header: { revision: this.next } }]);
         },
       }),
@@ -96,7 +96,7 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
   'the proxy applies a progress answer to a replay that began after the request': {
     breaks: 'progressTrue',
     workload: 'sharedWatches',
-    plant: (runtime) => runtime.replace(ResumingStream.prototype, { hasAskedProgress: false }),
+    plant: (runtime) => runtime.replace(ResumingStream.prototype, { hasRequestedProgress: false }),
   },
   'a barrier repeats its write instead of reading first': {
     breaks: 'barrier',
@@ -118,6 +118,6 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
 
 /** Resolves to the first seed that reports the property which the mistake breaks. */
 export const seedThatFinds = (mistake: Mistake, seeds: Iterable<number>): Promise<number | undefined> =>
-  firstSeedThatShows([new RegExp(`^${mistake.breaks}:`)], seeds, async (seed) => {
+  firstDetectingSeed([new RegExp(`^${mistake.breaks}:`)], seeds, async (seed) => {
     await simulateApplications(seed, mistake);
   });

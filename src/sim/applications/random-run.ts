@@ -69,13 +69,13 @@ class RandomRun {
     readonly trace: RunOptions['trace'],
   ) {
     this.#random = deployment.random.fork();
-    this.#conditions = { kind, unsettledMs: 0, leaderlessMsMax: 0, faults: 0, retries: 0 };
+    this.#conditions = { kind, lastUnstableMs: 0, leaderlessMsMax: 0, faults: 0, retries: 0 };
     this.applications = new Applications(deployment, this.#connect(), this.#conditions);
     this.#countRetries();
     deployment.spawn(() => this.#followLeader());
     if (this.#random.oneIn(3)) deployment.spawn(() => this.#compact());
     if (kind !== 'slow' && this.#random.oneIn(5)) {
-      this.#note('b blocks its event loop');
+      this.#log('b blocks its event loop');
       keepBusy(deployment, this.applications.all[1].program, 1050, () => !this.applications.isEnding);
     }
   }
@@ -91,18 +91,18 @@ class RandomRun {
       const requestTimeoutMs = this.#conditions.kind === 'slow' ? 10_000 : random.pick([1000, 2500, 10_000]);
       const styles = drawStyles(random);
       const options = { ...styles.options, order: 'random', prefer, requestTimeoutMs } as const;
-      const made = deployment.client(proxy ? [proxy] : members, options);
-      if (styles.names.length > 0) this.#note(`${name} is ${styles.names.join(', ')}`);
-      this.#note(`${name} has a timeout of ${requestTimeoutMs} ms${proxy ? ', behind a proxy' : ''}`);
-      this.#users.push(made);
-      return { ...made, program: new Program(deployment.runtime) };
+      const client = deployment.client(proxy ? [proxy] : members, options);
+      if (styles.names.length > 0) this.#log(`${name} is ${styles.names.join(', ')}`);
+      this.#log(`${name} has a timeout of ${requestTimeoutMs} ms${proxy ? ', behind a proxy' : ''}`);
+      this.#users.push(client);
+      return { ...client, program: new Program(deployment.runtime) };
     };
     return [connect('a'), connect('b'), connect('c')];
   }
 
   /** Counts at the prototypes, because the proxy retries too. */
   #countRetries(): void {
-    const count = (text: string) => this.#note(`retry ${++this.#conditions.retries}: ${text}`);
+    const count = (text: string) => this.#log(`retry ${++this.#conditions.retries}: ${text}`);
     const [{ retrying }, { ended }] = [Monitor.prototype, StreamCall.prototype];
     this.deployment.runtime.replace(Monitor.prototype, {
       retrying(...event: Parameters<typeof retrying>) {
@@ -112,13 +112,13 @@ class RandomRun {
     });
     this.deployment.runtime.replace(StreamCall.prototype, {
       ended(...event: Parameters<typeof ended>) {
-        if (this.terms.token !== undefined && event[2] !== 'context canceled') count(event[2]);
+        if (this.settings.token !== undefined && event[2] !== 'context canceled') count(event[2]);
         ended.apply(this, event);
       },
     });
   }
 
-  #note(line: string): void {
+  #log(line: string): void {
     this.trace?.(`${Math.round(this.deployment.nowMs)} ${line}`);
   }
 
@@ -126,11 +126,11 @@ class RandomRun {
     const [{ deployment }, conditions] = [this, this.#conditions];
     for (let [ledMs, last] = [deployment.nowMs, deployment.leader]; ; await sleep(100)) {
       const { leader, nowMs } = deployment;
-      if (leader !== last) this.#note(`the leader is ${leader?.machine.describe()}`);
+      if (leader !== last) this.#log(`the leader is ${leader?.machine.describe()}`);
       if (leader !== undefined && leader === last && !((this.#faulty.get(leader) ?? '') in memberFaults)) ledMs = nowMs;
       const servesBadly = [...this.#faulty.values()].some((name) => name in partialFaults);
       if (ledMs < nowMs || servesBadly || deployment.members.some((it) => it.hasBacklog))
-        conditions.unsettledMs = nowMs;
+        conditions.lastUnstableMs = nowMs;
       conditions.leaderlessMsMax = Math.max(conditions.leaderlessMsMax, nowMs - ledMs);
       last = leader;
     }
@@ -145,25 +145,25 @@ class RandomRun {
   async injectFaults(): Promise<void> {
     const random = this.#random;
     await sleep(2000 + random.below(3000));
-    if (this.#conditions.kind === 'slow') await this.#slowAnswers();
+    if (this.#conditions.kind === 'slow') await this.#slowResponses();
     else if (this.#conditions.kind === 'single') {
       await this.#failMember(random.pick([3000, 12_000, 18_000]));
       await sleep(6000);
       if (random.oneIn(3)) await this.#failMember(500 + random.below(8000));
-    } else await Promise.all([1, 2, 3, 4].map(() => sleep(random.below(10_000)).then(() => this.#failAnything())));
+    } else await Promise.all([1, 2, 3, 4].map(() => sleep(random.below(10_000)).then(() => this.#injectAnyFault())));
     await sleep(1000);
   }
 
-  #begin(what: string): void {
-    this.#note(what);
+  #recordFault(what: string): void {
+    this.#log(what);
     this.#conditions.faults++;
-    this.#conditions.unsettledMs = this.deployment.nowMs;
+    this.#conditions.lastUnstableMs = this.deployment.nowMs;
   }
 
-  async #slowAnswers(): Promise<void> {
+  async #slowResponses(): Promise<void> {
     const roundTripMs = 500 + this.#random.below(3500);
     const paths = this.#users.flatMap(({ paths }) => this.deployment.members.flatMap((to) => paths.get(to) ?? []));
-    this.#begin(`all answers take ${roundTripMs} ms`);
+    this.#recordFault(`all answers take ${roundTripMs} ms`);
     for (const path of paths) path.roundTripMs = roundTripMs;
     await sleep(18_000);
     for (const path of paths) path.roundTripMs = 0;
@@ -175,24 +175,24 @@ class RandomRun {
     const member = (random.oneIn(2) ? deployment.leader : undefined) ?? random.pick(deployment.members);
     const name = random.pick<FaultName>([...namesOf(faults), 'paused', 'diskHung', 'heldByRelay']);
     if (this.#faulty.has(member)) return;
-    this.#begin(`${member.machine.world.site.own.name} ${name} for ${ms} ms`);
+    this.#recordFault(`${member.machine.world.placement.own.name} ${name} for ${ms} ms`);
     this.#faulty.set(member, name);
     await faults[name]({ deployment, member, users: this.#users, ms });
     this.#faulty.delete(member);
   }
 
-  async #failAnything(): Promise<void> {
+  async #injectAnyFault(): Promise<void> {
     const [{ deployment }, random] = [this, this.#random];
     const ms = 500 + random.below(10_000);
     const { program, paths } = random.pick(this.applications.all);
     if (this.settings.hasQuotas && random.oneIn(2)) {
-      this.#begin(`a quota refuses for ${ms} ms`);
+      this.#recordFault(`a quota refuses for ${ms} ms`);
       deployment.quotas.rules = [{ ...unlimited, ...random.pick([{ keys: 2 }, { requestsPerSecond: 1 }]) }];
       await sleep(ms);
       deployment.quotas.rules = [];
     } else if (random.oneIn(3)) {
       const isPause = random.oneIn(2);
-      this.#begin(`a client is ${isPause ? 'paused' : 'cut off'} for ${ms} ms`);
+      this.#recordFault(`a client is ${isPause ? 'paused' : 'cut off'} for ${ms} ms`);
       if (isPause) program.pausedUntilMs = Math.max(program.pausedUntilMs, deployment.nowMs + ms);
       else for (const path of paths.values()) path.blockUntil(deployment.nowMs + ms);
       await sleep(ms);

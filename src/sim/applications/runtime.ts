@@ -20,14 +20,14 @@ export class Program {
 
   constructor(readonly runtime: Runtime) {}
 
-  /** Runs `act` in this program after `ms`, or at the end of a pause that is in progress by then. */
-  after(ms: number, act: () => void): void {
+  /** Runs `fn` in this program after `ms`, or at the end of a pause that is in progress by then. */
+  after(ms: number, fn: () => void): void {
     const { schedule } = this.runtime;
     schedule.after(ms, () => {
       const leftMs = this.pausedUntilMs - schedule.nowMs;
-      if (leftMs > 1e-6) return this.after(leftMs, act);
+      if (leftMs > 1e-6) return this.after(leftMs, fn);
       this.runtime.current = this;
-      act();
+      fn();
     });
   }
 }
@@ -44,7 +44,7 @@ class Timer {
   }
 }
 
-export interface RuntimeParts {
+export interface RuntimeDeps {
   readonly schedule: Schedule;
   readonly random: Random;
   /** The time of day at the schedule's time 0. */
@@ -57,13 +57,13 @@ export class Runtime implements Disposable {
   current = new Program(this);
   readonly #restores: (() => void)[] = [];
 
-  constructor({ schedule, random, originMs, connect }: RuntimeParts) {
+  constructor({ schedule, random, originMs, connect }: RuntimeDeps) {
     this.schedule = schedule;
     const clear = (timer: Timer | undefined) => timer && Object.assign(timer, { isCleared: true });
     this.replace(globalThis, {
-      setTimeout: (act: () => void, ms = 0) => this.#start(act, Math.max(1, ms), false),
-      setInterval: (act: () => void, ms: number) => this.#start(act, Math.max(1, ms), true),
-      setImmediate: (act: () => void) => this.#start(act, 0.01, false),
+      setTimeout: (fn: () => void, ms = 0) => this.#start(fn, Math.max(1, ms), false),
+      setInterval: (fn: () => void, ms: number) => this.#start(fn, Math.max(1, ms), true),
+      setImmediate: (fn: () => void) => this.#start(fn, 0.01, false),
       clearTimeout: clear,
       clearInterval: clear,
       clearImmediate: clear,
@@ -94,12 +94,12 @@ export class Runtime implements Disposable {
     }
   }
 
-  #start(act: () => void, ms: number, repeats: boolean): Timer {
+  #start(fn: () => void, ms: number, repeats: boolean): Timer {
     const [timer, program] = [new Timer(), this.current];
     const fire = () => {
       if (timer.isCleared) return;
       if (repeats) program.after(ms, fire);
-      act();
+      fn();
     };
     program.after(ms, fire);
     return timer;

@@ -48,7 +48,7 @@ export class Path {
   }
 }
 
-export interface SocketParts {
+export interface SocketDeps {
   readonly path: Path;
   readonly program: Program;
   readonly random: Random;
@@ -74,9 +74,9 @@ export class SimSocket extends EventEmitter {
   #inFlight: Packet[] = [];
   #isDelivering = false;
 
-  constructor(readonly parts: SocketParts) {
+  constructor(readonly deps: SocketDeps) {
     super();
-    const { path, isServer } = parts;
+    const { path, isServer } = deps;
     this.#direction = isServer ? path.responses : path.requests;
     if (!isServer) path.sockets.add(this);
   }
@@ -90,12 +90,12 @@ export class SimSocket extends EventEmitter {
   }
 
   get #nowMs(): number {
-    return this.parts.program.runtime.schedule.nowMs;
+    return this.deps.program.runtime.schedule.nowMs;
   }
 
   /** Runs `arrive` at the other end, after all that was sent before. */
-  carry(arrive: () => void, bytes = 0): void {
-    const dueMs = this.#nowMs + this.#direction.delayMs + 0.1 + this.parts.random.below(600) / 1000;
+  transmit(arrive: () => void, bytes = 0): void {
+    const dueMs = this.#nowMs + this.#direction.delayMs + 0.1 + this.deps.random.below(600) / 1000;
     this.#inFlight.push({ dueMs, bytes, arrive });
     if (!this.#isDelivering) this.#deliverNext();
   }
@@ -105,7 +105,7 @@ export class SimSocket extends EventEmitter {
     this.#isDelivering = packet !== undefined;
     if (packet === undefined) return;
     const dueMs = Math.max(packet.dueMs, this.#direction.blockedUntilMs, this.#transmittedMs(packet), this.#nowMs);
-    this.peer.parts.program.after(dueMs - this.#nowMs, () => {
+    this.peer.deps.program.after(dueMs - this.#nowMs, () => {
       if (this.#inFlight[0] === packet && this.#direction.blockedUntilMs <= dueMs) {
         this.#inFlight.shift();
         if (!this.peer.destroyed && !this.isOrphaned && !this.peer.isOrphaned) packet.arrive();
@@ -115,8 +115,8 @@ export class SimSocket extends EventEmitter {
   }
 
   #transmittedMs({ bytes }: Packet): number {
-    if (!this.parts.isServer || this.peer.destroyed) return 0;
-    const { downlink } = this.parts.path;
+    if (!this.deps.isServer || this.peer.destroyed) return 0;
+    const { downlink } = this.deps.path;
     downlink.bytes += bytes;
     downlink.freeAtMs = Math.max(downlink.freeAtMs, this.#nowMs) + (1000 * bytes) / downlink.bytesPerSecond;
     return downlink.freeAtMs;
@@ -124,10 +124,10 @@ export class SimSocket extends EventEmitter {
 
   write(chunk: Bytes): void {
     if (this.destroyed) return;
-    this.parts.sent(chunk);
+    this.deps.sent(chunk);
     for (let at = 0; at < chunk.length; at += packetBytes) {
       const bytes = new Uint8Array(chunk.subarray(at, at + packetBytes));
-      this.carry(() => this.peer.emit('data', bytes), bytes.length);
+      this.transmit(() => this.peer.emit('data', bytes), bytes.length);
     }
   }
 
@@ -135,12 +135,12 @@ export class SimSocket extends EventEmitter {
   destroy(error?: unknown): void {
     if (this.destroyed) return;
     this.destroyed = true;
-    this.parts.path.sockets.delete(this);
-    this.parts.program.after(0, () => {
+    this.deps.path.sockets.delete(this);
+    this.deps.program.after(0, () => {
       if (error !== undefined) this.emit('error', error);
       this.emit('close');
     });
-    this.carry(() => {
+    this.transmit(() => {
       this.peer.readableEnded = true;
       this.peer.destroy();
     });
@@ -151,7 +151,7 @@ export class SimSocket extends EventEmitter {
   }
 
   resetAndDestroy(): void {
-    if (!this.parts.path.hasRelay) this.#inFlight = [];
+    if (!this.deps.path.hasRelay) this.#inFlight = [];
     this.destroy();
   }
 }

@@ -22,7 +22,7 @@ export interface Caller {
 }
 
 /** The keys that roles get permissions for while authentication is on. */
-export const guardedKeys = ['a', 'b'];
+export const protectedKeys = ['a', 'b'];
 
 const root = 'root';
 export const rangeOf = ({ key, rangeEnd }: Pick<Permission, 'key' | 'rangeEnd'>): string =>
@@ -38,7 +38,7 @@ export class AuthState {
   /** `index` is that of the entry that led to this state. */
   constructor(readonly index: number) {}
 
-  rootRefusal(username: string): ErrorName | undefined {
+  checkRoot(username: string): ErrorName | undefined {
     if (!this.isEnabled) return undefined;
     if (username === '') return 'userEmpty';
     const user = this.users.get(username);
@@ -46,7 +46,7 @@ export class AuthState {
     return user.roles.includes(root) ? undefined : 'permissionDenied';
   }
 
-  keyRefusal({ username, authRevision }: Caller, access: 'read' | 'write', key: string): ErrorName | undefined {
+  checkKey({ username, authRevision }: Caller, access: 'read' | 'write', key: string): ErrorName | undefined {
     if (!this.isEnabled) return undefined;
     if (authRevision === 0n) return 'userEmpty';
     if (authRevision < this.revision) return 'authOldRevision';
@@ -173,8 +173,8 @@ export class AuthModel {
       users: new Map(users),
       roles: new Map(roles),
     });
-    const refusal = this.now.rootRefusal(request.header?.username ?? '') ?? next.change(request);
-    if (refusal !== undefined) return refusal;
+    const error = this.now.checkRoot(request.header?.username ?? '') ?? next.change(request);
+    if (error !== undefined) return error;
     this.now = next;
     this.#states.push(next);
     return undefined;

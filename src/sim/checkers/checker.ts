@@ -16,19 +16,19 @@ import { Reader } from '../../wire/proto/reader.js';
 import type { SimCall } from '../clients/calls.js';
 import type { SimHost } from '../machine/host.js';
 import { authChangeOf } from './auth-model.js';
-import { inWhole, Model, rangeLine } from './model.js';
+import { fullRange, Model, rangeLine } from './model.js';
 
 /** A broken rule. */
 export class Violation extends Error {
   override readonly name = 'Verdict';
 }
 
-export function rule(holds: boolean, broken: () => string): void {
-  if (!holds) throw new Violation(broken());
+export function assert(holds: boolean, message: () => string): void {
+  if (!holds) throw new Violation(message());
 }
 
-export function same(what: string, found: string, wanted: string): void {
-  rule(found === wanted, () => `${what}: found ${found}, wanted ${wanted}`);
+export function assertEq(what: string, found: string, expected: string): void {
+  assert(found === expected, () => `${what}: found ${found}, wanted ${expected}`);
 }
 
 /** Clients put the number of a request into a field that etcd does not know. It enters the log unchanged. */
@@ -48,11 +48,11 @@ export abstract class Checker {
   expired = 0;
   /** Whether a disk has been filled, and the cluster has not recovered from that yet. */
   mayLackSpace = false;
-  refusedForSpace = 0;
+  noSpaceErrors = 0;
   readonly nowMs: () => number;
   protected readonly indexOf = new Map<number, number>();
-  readonly #refused = new Map<number, string>();
-  readonly #askedAfter = new Map<number, number>();
+  readonly #rejected = new Map<number, string>();
+  readonly #sentAfter = new Map<number, number>();
 
   constructor(nowMs: () => number) {
     this.nowMs = nowMs;
@@ -62,13 +62,13 @@ export abstract class Checker {
   abstract get lastIndex(): number;
 
   /** Applies everything that `host` has applied. Must be called before its answers are checked. */
-  abstract follow(host: SimHost): void;
+  abstract catchUp(host: SimHost): void;
 
   /**
-   * Whether a leader's answer is authoritative. It answered in `term`; the newest known term was `askedIn` when it was
-   * asked.
+   * Whether a leader's answer is authoritative. It answered in `term`; the newest known term was `requestTerm` when it
+   * was asked.
    */
-  leads(_term: number, _askedIn: number): boolean {
+  isAuthoritative(_term: number, _requestTerm: number): boolean {
     return true;
   }
 
@@ -97,26 +97,29 @@ export abstract class Checker {
   }
 
   /** Called with the call of a write, before its request is sent. */
-  opened(_number: number, _host: SimHost, _call: SimCall): void {}
+  onCallOpened(_number: number, _host: SimHost, _call: SimCall): void {}
 
   /** Called when a write is sent. Its entry must follow everything applied so far. */
-  asks(number: number): void {
-    this.#askedAfter.set(number, this.model.applied);
+  onWriteSent(number: number): void {
+    this.#sentAfter.set(number, this.model.applied);
   }
 
   /** Checks a write that was answered with `line`. */
-  answered(number: number, line: string): void {
+  checkWrite(number: number, line: string): void {
     const index = this.indexOf.get(number);
     if (line.endsWith(errors.noSpace.text)) {
-      rule(this.mayLackSpace, () => `request ${number} is refused for space, although every disk has room`);
-      this.refusedForSpace++;
+      assert(this.mayLackSpace, () => `request ${number} is refused for space, although every disk has room`);
+      this.noSpaceErrors++;
     }
     if (index === undefined && line.startsWith('refused')) {
-      this.#refused.set(number, line);
+      this.#rejected.set(number, line);
       return;
     }
-    rule(index !== undefined && index <= this.model.applied, () => `${line} answers what is not in the log: ${number}`);
-    same(`request ${number}`, line, this.outcomeOf(number));
+    assert(
+      index !== undefined && index <= this.model.applied,
+      () => `${line} answers what is not in the log: ${number}`,
+    );
+    assertEq(`request ${number}`, line, this.outcomeOf(number));
     this.seenRevision = Math.max(this.seenRevision, Number(/@(\d+)$/.exec(line)?.[1] ?? 0));
   }
 
@@ -126,40 +129,40 @@ export abstract class Checker {
   }
 
   /** Checks a revision in an answer. `asked` is the newest revision known when the request was sent. */
-  saw(revision: number, asked: number): void {
-    rule(revision >= asked, () => `revision ${revision} is from before ${asked}`);
-    rule(revision <= this.revision, () => `revision ${revision} is not there yet`);
+  checkRevision(revision: number, floor: number): void {
+    assert(revision >= floor, () => `revision ${revision} is from before ${floor}`);
+    assert(revision <= this.revision, () => `revision ${revision} is not there yet`);
     this.seenRevision = Math.max(this.seenRevision, revision);
   }
 
   /** Checks a range that was read at a revision named by the answer or the request. */
-  read(asked: KeysRead, line: string): void {
-    const { key, end, revision } = asked;
-    const wanted = this.model.store.range({ ...inWhole, ...asked });
+  checkRange(range: KeysRead, line: string): void {
+    const { key, end, revision } = range;
+    const expected = this.model.store.range({ ...fullRange, ...range });
     // The revision may have been compacted right after the read.
-    if (wanted === 'compacted') return;
-    rule(wanted !== 'futureRevision', () => `revision ${revision} is not there yet`);
-    if (wanted !== 'futureRevision')
-      same(`range ${key} to ${end} at ${revision}`, line, rangeLine(wanted.kvs, wanted.count));
+    if (expected === 'compacted') return;
+    assert(expected !== 'futureRevision', () => `revision ${revision} is not there yet`);
+    if (expected !== 'futureRevision')
+      assertEq(`range ${key} to ${end} at ${revision}`, line, rangeLine(expected.kvs, expected.count));
   }
 
   /** Returns the events that a watch on `[key, end)` must deliver for revisions `from` to `to`. */
   events(key: string, end: string | undefined, from: number, to: number): Fact[] {
     const { history } = this.model.store;
-    const met: Fact[] = [];
-    for (let at = placeOf(history, from); at < history.length; at++) {
+    const events: Fact[] = [];
+    for (let at = positionOf(history, from); at < history.length; at++) {
       const fact = history[at] as Fact;
       if (fact.main > to) break;
       const inside = end === undefined ? fact.key === key : fact.key >= key && (end === '' || fact.key < end);
-      if (inside) met.push(fact);
+      if (inside) events.push(fact);
     }
-    return met;
+    return events;
   }
 
   /** The change of a key before this one, unless that deleted it. */
   previous({ key, main, sub }: Fact): Fact | undefined {
     const { history } = this.model.store;
-    let at = placeOf(history, main) + sub - 1;
+    let at = positionOf(history, main) + sub - 1;
     while (at >= 0 && history[at]?.key !== key) at--;
     return history[at]?.value === undefined ? undefined : history[at];
   }
@@ -168,40 +171,40 @@ export abstract class Checker {
    * Checks that equal states have equal hashes. If no key is alive, etcd's hash includes tombstones that a running
    * compaction has not dropped yet, so it changes and cannot be compared.
    */
-  hash(revision: number, compacted: number, hash: number): void {
+  checkHash(revision: number, compacted: number, hash: number): void {
     if (this.model.store.keysOf('', '', revision).length === 0) return;
     const place = `${revision} compacted ${compacted}`;
     const before = this.hashes.get(place) ?? hash;
     this.hashes.set(place, before);
-    same(`hash at ${place}`, String(hash), String(before));
+    assertEq(`hash at ${place}`, String(hash), String(before));
   }
 
   /** Records a request that has entered the log, written at `atMs`. */
-  protected note(index: number, request: InternalRaftRequest, atMs: number): number | undefined {
+  protected recordEntry(index: number, request: InternalRaftRequest, atMs: number): number | undefined {
     const number = numberOf(request);
     if (number === undefined) {
-      if (request.leaseRevoke !== undefined) this.#expired(request.leaseRevoke.ID, atMs);
+      if (request.leaseRevoke !== undefined) this.#checkExpiry(request.leaseRevoke.ID, atMs);
       return undefined;
     }
-    const refused = this.#refused.get(number);
-    rule(refused === undefined, () => `request ${number} was ${refused}, and is in the log`);
+    const rejection = this.#rejected.get(number);
+    assert(rejection === undefined, () => `request ${number} was ${rejection}, and is in the log`);
     const before = this.indexOf.get(number);
-    rule(before === undefined, () => `request ${number} is in the log twice: at ${before} and ${index}`);
-    const after = this.#askedAfter.get(number) ?? 0;
-    rule(index > after, () => `request ${number} is at ${index}, and was asked for after ${after} was applied`);
+    assert(before === undefined, () => `request ${number} is in the log twice: at ${before} and ${index}`);
+    const after = this.#sentAfter.get(number) ?? 0;
+    assert(index > after, () => `request ${number} is at ${index}, and was asked for after ${after} was applied`);
     this.indexOf.set(number, index);
     return number;
   }
 
-  #expired(lease: bigint, atMs: number): void {
+  #checkExpiry(lease: bigint, atMs: number): void {
     this.expired++;
     const endsMs = this.leaseEndsMs.get(lease) ?? 0;
-    rule(atMs >= endsMs, () => `lease ${lease} ends at ${atMs} ms, and not at ${endsMs} ms`);
+    assert(atMs >= endsMs, () => `lease ${lease} ends at ${atMs} ms, and not at ${endsMs} ms`);
   }
 }
 
 /** Returns the position of the first fact with revision `main` or later. */
-function placeOf(history: readonly Fact[], main: number): number {
+function positionOf(history: readonly Fact[], main: number): number {
   let [low, high] = [0, history.length];
   while (low < high) {
     const middle = (low + high) >> 1;

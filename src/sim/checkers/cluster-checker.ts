@@ -22,9 +22,9 @@ import type { SimCall } from '../clients/calls.js';
 import type { SimHost } from '../machine/host.js';
 import type { LogObserver } from '../machine/world.js';
 import { Checker as RaftChecker, type ObservedNode as RaftObserved } from '../raft/raft-checker.js';
-import { Checker, rule, same } from './checker.js';
+import { assert, assertEq, Checker } from './checker.js';
 import { DurableLog } from './durable-log.js';
-import { EndedWrites } from './ended-writes.js';
+import { CanceledWrites } from './ended-writes.js';
 import { LeaseSteps } from './lease-steps.js';
 import { checkVoters } from './member-state.js';
 import { decodeRequest } from './model.js';
@@ -46,7 +46,7 @@ const keyOf = ({ term, index }: Pick<Entry, 'term' | 'index'>): string => `${ter
 const entryText = ({ type, data }: Entry): string => `${type} ${data.length} ${crc32c(data)}`;
 
 /** One member as the checker sees it. */
-export class View implements LogObserver {
+export class MemberView implements LogObserver {
   /** By index: the last entry written there. */
   written: (Entry | undefined)[] = [];
   readonly durable = new DurableLog();
@@ -78,8 +78,8 @@ export class View implements LogObserver {
     const [first] = entries;
     if (first !== undefined) this.written.length = Math.min(this.written.length, first.index);
     for (const entry of entries) {
-      this.checker.wrote(this.id, entry);
-      if (entry.index > this.received + 1) this.#follows(entry, this.written[entry.index - 1]);
+      this.checker.onWrite(this.id, entry);
+      if (entry.index > this.received + 1) this.#checkTermOrder(entry, this.written[entry.index - 1]);
       this.written[entry.index] = entry;
     }
     if (snapshot === undefined || snapshot.metadata.index <= this.applied) return;
@@ -96,18 +96,18 @@ export class View implements LogObserver {
     this.durable.recovered(log);
     const { term = 0, vote = noMember } = hardState ?? {};
     const { voted } = this;
-    const kept = term > voted.term || (term === voted.term && (voted.vote === noMember || vote === voted.vote));
-    rule(kept, () => `member ${this.id.toString(16)} voted in term ${voted.term}, and knows nothing of it`);
+    const hasVote = term > voted.term || (term === voted.term && (voted.vote === noMember || vote === voted.vote));
+    assert(hasVote, () => `member ${this.id.toString(16)} voted in term ${voted.term}, and knows nothing of it`);
     entries.forEach((entry, at) => {
-      same('index of an entry read', String(entry.index), String(snapshot.index + 1 + at));
-      this.checker.hasWritten(this.id, entry);
-      this.#follows(entry, entries[at - 1] ?? snapshot);
+      assertEq('index of an entry read', String(entry.index), String(snapshot.index + 1 + at));
+      this.checker.checkWritten(this.id, entry);
+      this.#checkTermOrder(entry, entries[at - 1] ?? snapshot);
     });
     // A peer's snapshot may show that the last entries can never be committed.
     const stored = this.storage?.term(snapshot.index);
     const isOvertaken = typeof stored === 'number' && stored !== snapshot.term;
     if (abstains && this.storage !== undefined) this.lost.push(this.storage);
-    else if (!isOvertaken) this.#keptAll(snapshot.index, entries);
+    else if (!isOvertaken) this.#checkNoneLost(snapshot.index, entries);
     const written: (Entry | undefined)[] = [];
     for (const entry of entries) written[entry.index] = entry;
     this.written = written;
@@ -122,26 +122,26 @@ export class View implements LogObserver {
     this.digests.set(index, ((this.digests.get(index) ?? 0) + digest) >>> 0);
   }
 
-  #follows(entry: Entry, before: Pick<Entry, 'term' | 'index'> | undefined): void {
+  #checkTermOrder(entry: Entry, before: Pick<Entry, 'term' | 'index'> | undefined): void {
     if (before === undefined) return;
     const who = this.id.toString(16);
-    rule(
+    assert(
       entry.term >= before.term,
       () => `the terms fall in the log of member ${who}: ${keyOf(before)}, ${keyOf(entry)}`,
     );
   }
 
   /** Checks that all durable entries are still there, up to the point where a newer one has replaced them. */
-  #keptAll(from: number, entries: readonly Entry[]): void {
+  #checkNoneLost(from: number, entries: readonly Entry[]): void {
     const { storage } = this;
     if (storage === undefined) return;
     for (let index = Math.max(from + 1, storage.firstIndex()); index <= storage.lastIndex(); index++) {
       const term = storage.term(index);
       const found = entries[index - from - 1];
       if (found?.term === term) continue;
-      const over = this.written[index];
-      const replaced = found !== undefined && over !== undefined && over.term === found.term;
-      rule(replaced, () => `member ${this.id.toString(16)} lost entry ${term}/${index}, which was durable`);
+      const overwrite = this.written[index];
+      const replaced = found !== undefined && overwrite !== undefined && overwrite.term === found.term;
+      assert(replaced, () => `member ${this.id.toString(16)} lost entry ${term}/${index}, which was durable`);
       return;
     }
   }
@@ -149,8 +149,8 @@ export class View implements LogObserver {
 
 export class ClusterChecker extends Checker {
   readonly raft = new RaftChecker(0, 0);
-  readonly #views = new Map<MemberId, View>();
-  readonly #witnesses = new Map<MemberId, RaftObserved>();
+  readonly #views = new Map<MemberId, MemberView>();
+  readonly #nodes = new Map<MemberId, RaftObserved>();
   /** Entry i + 1 at position i: the entries that any member has applied. */
   readonly #log: Entry[] = [];
   /** By index: a digest of what the entry changed. */
@@ -161,11 +161,11 @@ export class ClusterChecker extends Checker {
   readonly leaseSteps = new LeaseSteps(this);
   #founders = 0;
   #steps = 0;
-  readonly #endedWrites = new EndedWrites();
+  readonly #canceledWrites = new CanceledWrites();
   /** By revision: when the first member applied it. */
   readonly #appliedMs: number[] = [];
   #all: readonly RaftObserved[] = [];
-  #looks = 0;
+  #checks = 0;
   #term = 0;
   /** The number of states that came from a leader's snapshot. */
   received = 0;
@@ -186,12 +186,12 @@ export class ClusterChecker extends Checker {
     return this.#term;
   }
 
-  override leads(term: number, askedIn: number): boolean {
-    return term === this.#term && askedIn === this.#term;
+  override isAuthoritative(term: number, requestTerm: number): boolean {
+    return term === this.#term && requestTerm === this.#term;
   }
 
-  override opened(number: number, host: SimHost, call: SimCall): void {
-    this.#endedWrites.opened(number, host, call);
+  override onCallOpened(number: number, host: SimHost, call: SimCall): void {
+    this.#canceledWrites.onCallOpened(number, host, call);
   }
 
   get committed(): number {
@@ -208,7 +208,7 @@ export class ClusterChecker extends Checker {
   }
 
   leadersTermAt(leader: MemberId, term: number, index: number): number | undefined {
-    const raft = this.#witnesses.get(leader)?.node.raft;
+    const raft = this.#nodes.get(leader)?.node.raft;
     const found = raft?.term === term ? raft.log.term(index) : undefined;
     return typeof found === 'number' ? found : undefined;
   }
@@ -221,69 +221,69 @@ export class ClusterChecker extends Checker {
     return this.#appliedMs[revision] ?? 0;
   }
 
-  viewOf(id: MemberId): View {
-    const view = this.#views.get(id) ?? new View(this, id);
+  viewOf(id: MemberId): MemberView {
+    const view = this.#views.get(id) ?? new MemberView(this, id);
     this.#views.set(id, view);
     return view;
   }
 
   /** Records the entries that all founders start with. */
-  founded(entries: readonly Entry[]): void {
-    this.raft.founded(entries);
+  bootstrap(entries: readonly Entry[]): void {
+    this.raft.bootstrap(entries);
     this.#founders ||= entries.length;
   }
 
   /** Called when a process has started. */
-  begins(host: SimHost): void {
+  onStart(host: SimHost): void {
     const { member, storage, node } = host.assembled;
     const view = this.viewOf(host.id);
     view.applied = member.applied;
     view.storage = storage;
-    rule(member.applied <= this.#log.length, () => `a member begins at ${member.applied}, and nobody has been there`);
+    assert(member.applied <= this.#log.length, () => `a member begins at ${member.applied}, and nobody has been there`);
     this.raft.restarted(host.id);
-    this.states.begins(host);
-    this.#configured(host);
+    this.states.onStart(host);
+    this.#checkConfig(host);
     this.#watchSteps(host, view);
-    this.#witnesses.set(host.id, { id: host.id, node: node, storage });
-    this.#all = [...this.#witnesses.values()].flatMap((witness) => [
-      witness,
-      ...this.viewOf(witness.id).lost.map((lost) => ({ ...witness, storage: lost })),
+    this.#nodes.set(host.id, { id: host.id, node: node, storage });
+    this.#all = [...this.#nodes.values()].flatMap((observed) => [
+      observed,
+      ...this.viewOf(observed.id).lost.map((lost) => ({ ...observed, storage: lost })),
     ]);
   }
 
-  #watchSteps(host: SimHost, view: View): void {
+  #watchSteps(host: SimHost, view: MemberView): void {
     const raft = new RaftSteps(host.assembled.node.raft, view.durable, this);
     view.steps = { raft, reads: new ReadSteps(host, raft, this) };
     this.leaseSteps.watch(host, raft);
     const { received } = host;
     host.received = (message) => {
-      raft.arrives(message);
+      raft.onReceive(message);
       received.call(host, message);
     };
   }
 
   /** Called when `host` has done something. */
-  look(host: SimHost): void {
-    const witness = this.#witnesses.get(host.id);
-    if (witness === undefined) return;
+  check(host: SimHost): void {
+    const observed = this.#nodes.get(host.id);
+    if (observed === undefined) return;
     const [{ committed }, { steps }] = [this.raft, this.viewOf(host.id)];
-    this.raft.look(witness, this.#all, this.#looks++ % thoroughEvery === 0);
-    steps?.raft.look(committed);
-    const { raft } = witness.node;
+    this.raft.check(observed, this.#all, this.#checks++ % thoroughEvery === 0);
+    steps?.raft.check(committed);
+    const { raft } = observed.node;
     if (raft.role === 'leader') this.#term = Math.max(this.#term, raft.term);
-    this.follow(host);
-    steps?.reads.look();
-    this.states.look(host);
-    this.#endedWrites.look(host);
+    this.catchUp(host);
+    steps?.reads.check();
+    this.states.poll(host);
+    this.#canceledWrites.check(host);
   }
 
-  wrote(id: MemberId, entry: Entry): void {
+  onWrite(id: MemberId, entry: Entry): void {
     const key = keyOf(entry);
     const text = entryText(entry);
     const before = this.#written.get(key);
-    if (before !== undefined) return same(`entry ${key} as member ${id.toString(16)} writes it`, text, before.text);
+    if (before !== undefined) return assertEq(`entry ${key} as member ${id.toString(16)} writes it`, text, before.text);
     this.#written.set(key, { text, atMs: this.nowMs() });
-    this.#endedWrites.reachesRaft(entry);
+    this.#canceledWrites.onProposed(entry);
   }
 
   /** Lets these entries replace others of the same term and index, as etcd's `--force-new-cluster` does. */
@@ -291,103 +291,103 @@ export class ClusterChecker extends Checker {
     for (const entry of entries) this.#written.delete(keyOf(entry));
   }
 
-  hasWritten(id: MemberId, entry: Entry): void {
+  checkWritten(id: MemberId, entry: Entry): void {
     const found = this.#written.get(keyOf(entry))?.text;
-    same(`entry ${keyOf(entry)} as member ${id.toString(16)} finds it`, entryText(entry), found ?? 'nothing');
+    assertEq(`entry ${keyOf(entry)} as member ${id.toString(16)} finds it`, entryText(entry), found ?? 'nothing');
   }
 
   /** Called when a member sends a message. */
-  sends(from: MemberId, message: Message): void {
-    const witness = this.#witnesses.get(from);
-    if (witness === undefined) return;
-    this.raft.sends(witness, message);
-    this.viewOf(from).steps?.raft.sends(message);
+  onSend(from: MemberId, message: Message): void {
+    const observed = this.#nodes.get(from);
+    if (observed === undefined) return;
+    this.raft.checkSend(observed, message);
+    this.viewOf(from).steps?.raft.onSend(message);
     const { type, reject, term, to } = message;
-    if (type === messageType.prop) for (const entry of message.entries) this.#endedWrites.reachesRaft(entry);
+    if (type === messageType.prop) for (const entry of message.entries) this.#canceledWrites.onProposed(entry);
     if (type === messageType.voteResp && !reject) this.viewOf(from).voted = { term, vote: to };
-    if (type === messageType.vote || (type === messageType.voteResp && !reject)) this.#hasRegained(witness);
+    if (type === messageType.vote || (type === messageType.voteResp && !reject)) this.#checkRegained(observed);
   }
 
   /** Checks that a member has all committed entries again that it had before its log was damaged. */
-  #hasRegained({ id, node }: RaftObserved): void {
+  #checkRegained({ id, node }: RaftObserved): void {
     const { log } = node.raft;
     for (const lost of this.viewOf(id).lost) {
       let index = Math.min(lost.lastIndex(), this.#log.length);
       while (index >= lost.firstIndex() && lost.term(index) !== this.#log[index - 1]?.term) index--;
-      rule(
+      assert(
         index < log.firstIndex() || log.matches(index, this.#log[index - 1]?.term ?? 0),
         () => `member ${id.toString(16)} takes part in an election without the committed entry ${index}`,
       );
     }
   }
 
-  override follow(host: SimHost): void {
-    this.#followApplied(host);
-    this.#followPartlyApplied(host);
+  override catchUp(host: SimHost): void {
+    this.#catchUpApplied(host);
+    this.#catchUpPartial(host);
   }
 
   /** Watchers get a revision when its transaction ends, and the member may halt before the entry counts as applied. */
-  #followPartlyApplied({ id, assembled: { member, mode, store } }: SimHost): void {
+  #catchUpPartial({ id, assembled: { member, mode, store } }: SimHost): void {
     if (mode.current !== 'halted' || member.applied !== this.#log.length || store.revision <= this.revision) return;
     const entry = this.viewOf(id).written[member.applied + 1];
     if (entry !== undefined && entry.index <= this.raft.committed) this.#commit(entry);
   }
 
-  #followApplied(host: SimHost): void {
+  #catchUpApplied(host: SimHost): void {
     const view = this.viewOf(host.id);
     const { applied } = host.assembled.member;
     if (applied === view.applied) return;
     if (view.received > view.applied && applied >= view.received) {
       this.received++;
-      rule(
+      assert(
         this.#log[view.received - 1]?.term === view.receivedTerm,
         () => `a snapshot at ${view.received} holds what nobody has applied`,
       );
       view.applied = view.received;
       // The entries after the snapshot may have been applied in the same turn, the last one in part.
-      const begun = host.assembled.member.isApplying ? applied + 1 : applied;
-      for (const index of view.digests.keys()) if (index <= view.received || index > begun) view.digests.delete(index);
+      const last = host.assembled.member.isApplying ? applied + 1 : applied;
+      for (const index of view.digests.keys()) if (index <= view.received || index > last) view.digests.delete(index);
     }
-    for (let index = view.applied + 1; index <= applied; index++) this.#applies(view, index);
+    for (let index = view.applied + 1; index <= applied; index++) this.#checkApply(view, index);
     view.applied = applied;
-    this.#configured(host);
+    this.#checkConfig(host);
   }
 
-  #applies(view: View, index: number): void {
+  #checkApply(view: MemberView, index: number): void {
     const who = view.id.toString(16);
     const entry = view.written[index];
-    rule(entry !== undefined, () => `member ${who} applies ${index}, which it never wrote`);
+    assert(entry !== undefined, () => `member ${who} applies ${index}, which it never wrote`);
     if (entry === undefined) return;
     const { lastIndex, hardState } = view.durable;
     const stored = entry.type === entryType.normal ? lastIndex : hardState.commit;
-    rule(index <= stored, () => `member ${who} applies entry ${index}, and its log is durable only up to ${stored}`);
+    assert(index <= stored, () => `member ${who} applies entry ${index}, and its log is durable only up to ${stored}`);
     const known = this.#log[index - 1];
     if (known === undefined) this.#commit(entry);
     else
-      same(
+      assertEq(
         `entry ${index} as member ${who} applies it`,
         `${entry.term} ${entryText(entry)}`,
         `${known.term} ${entryText(known)}`,
       );
     const digest = view.digests.get(index) ?? 0;
     view.digests.delete(index);
-    const wanted = this.#digests.get(index);
-    if (wanted === undefined) this.#digests.set(index, digest);
-    else same(`what entry ${index} changes on member ${who}`, String(digest), String(wanted));
+    const expected = this.#digests.get(index);
+    if (expected === undefined) this.#digests.set(index, digest);
+    else assertEq(`what entry ${index} changes on member ${who}`, String(digest), String(expected));
   }
 
   #commit(entry: Entry): void {
     const { index } = entry;
-    same('index of an entry applied', String(index), String(this.#log.length + 1));
+    assertEq('index of an entry applied', String(index), String(this.#log.length + 1));
     this.#log.push(entry);
     const request = decodeRequest(entry);
-    if (request !== undefined) this.note(index, request, this.writtenMsOf(index));
+    if (request !== undefined) this.recordEntry(index, request, this.writtenMsOf(index));
     this.model.apply(entry);
     this.#appliedMs[this.revision] ??= this.nowMs();
   }
 
   /** Checks that Raft counts the voters that the log has made. */
-  #configured({ id, assembled }: SimHost): void {
+  #checkConfig({ id, assembled }: SimHost): void {
     const { member, node } = assembled;
     // Raft has a snapshot's configuration before the member has installed its state.
     const position = Math.max(member.applied, node.raft.log.firstIndex() - 1);

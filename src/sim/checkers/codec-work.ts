@@ -11,28 +11,28 @@ export type CodecMeter = (work: CodecWork, bytes: number) => void;
 export const unmetered: CodecMeter = () => {};
 
 /** The process on the call stack, and the one whose promises are settling. */
-let calling: CodecMeter | undefined;
-let settling = unmetered;
+let syncMeter: CodecMeter | undefined;
+let asyncMeter = unmetered;
 
-/** Charges all that `act` does before it returns. */
-export function charging<T>(meter: CodecMeter, act: () => T): T {
-  const before = calling;
-  calling = meter;
+/** Charges all that `fn` does before it returns. */
+export function withMeter<T>(meter: CodecMeter, fn: () => T): T {
+  const before = syncMeter;
+  syncMeter = meter;
   try {
-    return act();
+    return fn();
   } finally {
-    calling = before;
+    syncMeter = before;
   }
 }
 
 /** Charges the promises that settle after the current event. */
 export function chargePromises(meter: CodecMeter): void {
-  settling = meter;
+  asyncMeter = meter;
 }
 
-const charge: CodecMeter = (work, bytes) => (calling ?? settling)(work, bytes);
+const charge: CodecMeter = (work, bytes) => (syncMeter ?? asyncMeter)(work, bytes);
 
-function* charged<T>(slices: Work<T>, work: CodecWork, sliceBytes: number): Work<T> {
+function* metered<T>(slices: Work<T>, work: CodecWork, sliceBytes: number): Work<T> {
   for (; ; yield) {
     charge(work, sliceBytes);
     const step = slices.next();
@@ -46,7 +46,7 @@ Compressor.prototype.compress = function (input) {
   return compress.call(this, input);
 };
 Compressor.prototype.compressInSlices = function (input, sliceBytes) {
-  return charged(compressInSlices.call(this, input, sliceBytes), 'compressedBytes', Math.min(sliceBytes, input.length));
+  return metered(compressInSlices.call(this, input, sliceBytes), 'compressedBytes', Math.min(sliceBytes, input.length));
 };
 
 const { fill, fillInSlices } = Decompressor.prototype;
@@ -56,5 +56,5 @@ Decompressor.prototype.fill = function (output, start, end, dictionary) {
 };
 Decompressor.prototype.fillInSlices = function (target, sliceBytes) {
   const bytes = Math.min(sliceBytes, target.end - target.start);
-  return charged(fillInSlices.call(this, target, sliceBytes), 'unpackedBytes', bytes);
+  return metered(fillInSlices.call(this, target, sliceBytes), 'unpackedBytes', bytes);
 };

@@ -23,7 +23,7 @@ import type { SimHost } from '../machine/host.js';
 import type { Machine } from '../machine/machine.js';
 import { logFolder } from '../machine/repairs.js';
 import { valuesFolder } from '../machine/stored-files.js';
-import { rule } from './checker.js';
+import { assert } from './checker.js';
 import { outdatedCatalogOf } from './debt.js';
 
 export const sampleMs = 1000;
@@ -61,48 +61,48 @@ export class DebtUnderLoad {
   constructor(private readonly model: NaiveStore) {}
 
   /** Must be called after every turn, because a leadership can begin and end between two samples. */
-  turned(host: SimHost): void {
+  afterTurn(host: SimHost): void {
     if (host.assembled.member.isLeader) this.#leaders.add(host);
   }
 
   /** Must be called every `sampleMs`. */
-  look(machine: Machine, nowMs: number): void {
+  sample(machine: Machine, nowMs: number): void {
     const { host, world } = machine;
     if (host === undefined) return;
     const { member, store, mode, committer } = host.assembled;
-    const isCalm = host.ready && mode.current === 'running' && !world.isDamaged;
-    const sinceMs = machine.calmSinceMs;
+    const isStable = host.ready && mode.current === 'running' && !world.isDamaged;
+    const sinceMs = machine.stableSinceMs;
     const samples = (this.#samples.get(host) ?? []).filter(({ atMs }) => atMs >= sinceMs);
-    const then = samples.findLast(({ atMs }) => atMs <= nowMs - lagMs);
+    const past = samples.findLast(({ atMs }) => atMs <= nowMs - lagMs);
     const hasHadView = host.hasHadView();
-    if (!isCalm) return void this.#samples.delete(host);
+    if (!isStable) return void this.#samples.delete(host);
     const now = { atMs: nowMs, compacted: store.compactedRevision, applied: member.applied };
     const outdated = hasHadView || hasFailed(machine) ? undefined : outdatedCatalogOf(host);
     samples.push({ ...now, neededAfter: this.#neededAfter(host, world.options.catchUpEntries), outdated });
     this.#samples.set(host, samples.slice(-lagMs / sampleMs - 1));
-    if (then === undefined) return;
-    if (member.applied > then.applied) this.checks++;
-    const within = (what: string, found: number, bound: number) =>
-      rule(found <= bound, () => `debt of ${machine.describe()} under load: ${what} is ${found}, above ${bound}`);
+    if (past === undefined) return;
+    if (member.applied > past.applied) this.checks++;
+    const atMost = (what: string, found: number, bound: number) =>
+      assert(found <= bound, () => `debt of ${machine.describe()} under load: ${what} is ${found}, above ${bound}`);
     // The rows of a partly applied entry are unknown until some member has finished it.
     if (!store.isChanging || this.model.revision > member.revision) {
-      const rows = this.#rowsKept(then.compacted, member.revision + 1);
-      checkIndex(host, rows, within);
-      checkValues(machine, rows, within);
+      const rows = this.#rowsKept(past.compacted, member.revision + 1);
+      checkIndex(host, rows, atMost);
+      checkValues(machine, rows, atMost);
     }
     const isStillOutdated = outdated !== undefined && samples.every((each) => each.outdated === outdated);
-    rule(!isStillOutdated, () => `debt of ${machine.describe()} under load: most of the catalog is outdated`);
+    assert(!isStillOutdated, () => `debt of ${machine.describe()} under load: most of the catalog is outdated`);
     const { snapshotCount, walsMax } = world.options;
-    within('the number of old entries without a snapshot', then.applied - committer.snapshotIndex, snapshotCount);
+    atMost('the number of old entries without a snapshot', past.applied - committer.snapshotIndex, snapshotCount);
     const firsts = world.disk.peekNames(logFolder).flatMap((name) => parseSegmentName(name)?.firstIndex ?? []);
     // The log keeps the segment before the one that it needs.
-    const needed = firsts.filter((index) => index >= then.neededAfter).length + 2;
-    within('the number of log segments', firsts.length, Math.max(walsMax + 1, needed));
+    const needed = firsts.filter((index) => index >= past.neededAfter).length + 2;
+    atMost('the number of log segments', firsts.length, Math.max(walsMax + 1, needed));
   }
 
   /** A leader keeps whatever its followers still need. */
   #neededAfter(host: SimHost, catchUpEntries: number): number {
-    const { previous, snapshot, released } = host.logMarks;
+    const { previous, snapshot, released } = host.logPositions;
     return this.#leaders.has(host) ? released : Math.min(previous, snapshot - catchUpEntries);
   }
 
@@ -129,20 +129,20 @@ function add(rows: Rows, { key, value = '' }: Fact): void {
   rows.bytes += blockHeaderBytes + rowHeaderBytes + fieldBytes + key.length + value.length;
 }
 
-type Within = (what: string, found: number, bound: number) => void;
+type BoundCheck = (what: string, found: number, bound: number) => void;
 
-function checkIndex({ assembled: { store } }: SimHost, rows: Rows, within: Within): void {
+function checkIndex({ assembled: { store } }: SimHost, rows: Rows, atMost: BoundCheck): void {
   const { index } = store;
   if (!(index instanceof PagedKeyIndex)) return;
   const records = Math.ceil(rows.count * (1 + 1 / milestoneEvery)) + 1;
-  within('the number of revisions in the index', index.history.used + index.liveKeys, records);
+  atMost('the number of revisions in the index', index.history.used + index.liveKeys, records);
   const pages = Math.ceil((4 * (rows.keyBytes + rows.count * indexEntryBytes)) / pageBytes) + 2;
-  within('the number of index pages', index.tree.pool.usedPages, pages);
+  atMost('the number of index pages', index.tree.pool.usedPages, pages);
 }
 
 const hasFailed = ({ host, world }: Machine): boolean => world.nowMs - (host?.io.failedAtMs ?? 0) < copyPauseMs;
 
-function checkValues(machine: Machine, rows: Rows, within: Within): void {
+function checkValues(machine: Machine, rows: Rows, atMost: BoundCheck): void {
   const { host, world } = machine;
   const values = host?.values;
   if (!(values instanceof StoredValues) || values.files === undefined) return;
@@ -150,13 +150,13 @@ function checkValues(machine: Machine, rows: Rows, within: Within): void {
   const catalogBytes = values.sizeInUseBytes() - sum(all.map((file) => file.plainBytes - file.droppedBytes));
   // The header of a block counts until its file is copied.
   const headerBytes = blockHeaderBytes * sum(all.map(({ droppedRows }) => droppedRows));
-  within('the data in use', values.sizeInUseBytes() - catalogBytes, rows.bytes + headerBytes);
+  atMost('the data in use', values.sizeInUseBytes() - catalogBytes, rows.bytes + headerBytes);
   if (hasFailed(machine)) return;
   const fileBytesMax = world.options.fileBytes + valueBytesMax;
   const plainBytes = sum(all.map((file) => file.plainBytes));
-  within('the size of the value files', plainBytes, 2 * (rows.bytes + headerBytes) + 2 * fileBytesMax);
+  atMost('the size of the value files', plainBytes, 2 * (rows.bytes + headerBytes) + 2 * fileBytesMax);
   const names = world.disk.peekNames(valuesFolder).filter((name) => name.endsWith('.values'));
-  within('the number of value files that are not in use', names.length - values.openFiles, 8 + all.length);
+  atMost('the number of value files that are not in use', names.length - values.openFiles, 8 + all.length);
 }
 
 const sum = (numbers: readonly number[]): number => numbers.reduce((total, each) => total + each, 0);

@@ -1,7 +1,7 @@
 // Proves: images of the disks reveal a missing sync in a run in which the power never fails.
 import { ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { firstSeedThatShows } from '../faults/detection.js';
+import { firstDetectingSeed } from '../faults/detection.js';
 import type { MemberFault } from '../faults/faults.js';
 import { SimCluster } from '../runs/cluster.js';
 import { planOf } from '../runs/profiles.js';
@@ -21,5 +21,5 @@ for (const [fault, violation] of Object.entries(violations))
       await cluster.run(2000);
       await cluster.images.check();
     };
-    ok((await firstSeedThatShows([violation], seedsFrom(1, 20), run)) !== undefined);
+    ok((await firstDetectingSeed([violation], seedsFrom(1, 20), run)) !== undefined);
   });

@@ -17,15 +17,15 @@ import { Random } from '../../base/random.js';
 import type { Storage } from '../../disk/storage.js';
 import { appliedPosition, type RecoveredLog, withoutTornStart } from '../../member/log/recovered-log.js';
 import { ReplicatedState } from '../../member/state/replicated-state.js';
-import type { SimCall } from '../machine/disk.js';
-import { driven, indexOptions, memberOptions } from '../machine/host.js';
+import type { DiskCall } from '../machine/disk.js';
+import { drive, indexOptions, memberOptions } from '../machine/host.js';
 import type { SimDirectory } from '../machine/inodes.js';
 import type { Machine } from '../machine/machine.js';
 import { openStorage } from '../machine/storage.js';
 import { SimWorld } from '../machine/world.js';
-import { rule, same, Violation } from './checker.js';
+import { assert, assertEq, Violation } from './checker.js';
 import type { ClusterChecker } from './cluster-checker.js';
-import { hardStateText, keepsHardState, type PromisedLog } from './durable-log.js';
+import { type DurablePrefix, hardStateText, keepsHardState } from './durable-log.js';
 import { checkVoters, ExpectedState } from './member-state.js';
 
 /** How many images of a run are opened. */
@@ -36,7 +36,7 @@ interface Image {
   readonly world: SimWorld;
   readonly root: SimDirectory;
   readonly what: string;
-  readonly log: PromisedLog;
+  readonly log: DurablePrefix;
   /** The index up to which the values were reported as durable, and the cluster's commit index. */
   readonly durable: number;
   readonly committed: number;
@@ -57,13 +57,13 @@ export class DiskImages {
 
   /** Looks just before each call that changes the disk, and after each report that something is durable. */
   watch(machine: Machine): void {
-    machine.world.disk.onCall = ({ kind, path }: SimCall) => {
-      if (!readingCalls.has(kind)) this.#offer(machine, `${kind} ${path.replace(/\d[\da-f-]*/g, '')}`);
+    machine.world.disk.onCall = ({ kind, path }: DiskCall) => {
+      if (!readingCalls.has(kind)) this.#sample(machine, `${kind} ${path.replace(/\d[\da-f-]*/g, '')}`);
     };
-    machine.world.onDurable = (what) => this.#offer(machine, what);
+    machine.world.onDurable = (what) => this.#sample(machine, what);
   }
 
-  #offer({ world, id, host, up }: Machine, moment: string): void {
+  #sample({ world, id, host, up }: Machine, moment: string): void {
     // While no process runs, only injected damage changes the disk.
     if (world.isDamaged || !up) return;
     const random = this.#random;
@@ -77,7 +77,7 @@ export class DiskImages {
       world,
       root: world.disk.tree.root.afterCrash(random, mode),
       what: `disk of member ${id.toString(16)} at ${world.nowMs} ms (${moment}, ${mode})`,
-      log: this.#checker.viewOf(id).durable.promised,
+      log: this.#checker.viewOf(id).durable.prefix,
       durable: host?.assembled.committer.durable ?? 0,
       committed: Math.max(this.#checker.committed, raft?.role === 'leader' ? raft.log.committed : 0),
     };
@@ -98,11 +98,11 @@ export class DiskImages {
   }
 
   async #open(image: Image): Promise<void> {
-    const { options, site } = image.world;
-    const world = new SimWorld(this.#random.fork(), { ...options, fault: 'none' }, site);
+    const { options, placement } = image.world;
+    const world = new SimWorld(this.#random.fork(), { ...options, fault: 'none' }, placement);
     world.disk.tree.root = image.root;
     const io = world.newIo();
-    const storage = await driven(world, io, openStorage(world, io));
+    const storage = await drive(world, io, openStorage(world, io));
     const log = withoutTornStart(storage.takeRecovered());
     this.#checkLog(image, log);
     this.#checkState(image, storage, log);
@@ -111,19 +111,19 @@ export class DiskImages {
 
   #checkLog({ world, log: promised, committed }: Image, { snapshot, entries, hardState }: RecoveredLog): void {
     const found = hardState ?? { term: 0, vote: noMember, commit: 0 };
-    rule(
+    assert(
       keepsHardState(promised.hardState, found),
       () => `the log has ${hardStateText(found)}, and ${hardStateText(promised.hardState)} was durable`,
     );
     const termAt = (index: number) => (index === snapshot.index ? snapshot : entries[index - snapshot.index - 1])?.term;
     const { index, term = termAt(index) } = promised;
     const isKept = index < snapshot.index || (termAt(index) !== undefined && termAt(index) === term);
-    rule(isKept, () => `the log has lost entry ${term}/${index}, which was durable`);
-    rule(found.commit <= committed, () => `the log commits entry ${found.commit}, and the cluster only ${committed}`);
-    const wanted = this.#checker.termAt(found.commit);
-    if (wanted !== undefined && found.commit >= snapshot.index)
-      same(`the term of the committed entry ${found.commit}`, String(termAt(found.commit)), String(wanted));
-    for (const entry of entries) this.#checker.hasWritten(world.site.own.id, entry);
+    assert(isKept, () => `the log has lost entry ${term}/${index}, which was durable`);
+    assert(found.commit <= committed, () => `the log commits entry ${found.commit}, and the cluster only ${committed}`);
+    const expected = this.#checker.termAt(found.commit);
+    if (expected !== undefined && found.commit >= snapshot.index)
+      assertEq(`the term of the committed entry ${found.commit}`, String(termAt(found.commit)), String(expected));
+    for (const entry of entries) this.#checker.checkWritten(world.placement.own.id, entry);
   }
 
   #checkState({ world, durable }: Image, storage: Storage, log: RecoveredLog): void {
@@ -131,9 +131,9 @@ export class DiskImages {
     const { values } = storage;
     const { index, term, confState } = appliedPosition(values, log);
     const what = `state at entry ${index}`;
-    rule(index >= durable, () => `the values are at entry ${index}, and ${durable} was durable`);
+    assert(index >= durable, () => `the values are at entry ${index}, and ${durable} was durable`);
     const expected = new ExpectedState(model, index);
-    same(`${what}: the term`, String(term), String(this.#checker.termAt(index) ?? 0));
+    assertEq(`${what}: the term`, String(term), String(this.#checker.termAt(index) ?? 0));
     checkVoters(`${what}: the configuration`, confState, model.members.at(index));
     const state = new ReplicatedState(memberOptions(world), {
       values,

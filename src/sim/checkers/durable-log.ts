@@ -6,10 +6,10 @@ import { noMember } from '../../base/ids.js';
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
 import type { WalBatch } from '../../member/ports/world.js';
 import type { HardState } from '../../wire/raftpb/types.js';
-import { rule } from './checker.js';
+import { assert } from './checker.js';
 
 /** What a start must find. The last entry stands for all before it, because of log matching. */
-export interface PromisedLog {
+export interface DurablePrefix {
   readonly hardState: HardState;
   readonly index: number;
   readonly term: number | undefined;
@@ -31,7 +31,7 @@ export class DurableLog {
   }
 
   /** Leaves out the entries that the writes in progress may replace. */
-  get promised(): PromisedLog {
+  get prefix(): DurablePrefix {
     let index = this.lastIndex;
     for (const { entries, snapshot } of this.#writing) {
       index = Math.min(index, (entries[0]?.index ?? Number.POSITIVE_INFINITY) - 1);
@@ -68,7 +68,7 @@ export class DurableLog {
 
   #record(snapshot: { readonly index: number; readonly term: number }): void {
     const { index, term } = snapshot;
-    rule(index >= this.#snapshotIndex, () => `the log records a snapshot at ${index} after ${this.#snapshotIndex}`);
+    assert(index >= this.#snapshotIndex, () => `the log records a snapshot at ${index} after ${this.#snapshotIndex}`);
     this.#snapshotIndex = index;
     if (this.#has(snapshot)) return;
     this.#terms = [];
@@ -77,7 +77,7 @@ export class DurableLog {
 
   #setHardState(next: HardState): void {
     const before = this.hardState;
-    rule(keepsHardState(before, next), () => `the log records ${hardStateText(next)} after ${hardStateText(before)}`);
+    assert(keepsHardState(before, next), () => `the log records ${hardStateText(next)} after ${hardStateText(before)}`);
     this.hardState = { ...next };
   }
 }

@@ -7,32 +7,32 @@
 import type { Entry } from '../../wire/raftpb/types.js';
 import type { SimCall } from '../clients/calls.js';
 import type { SimHost } from '../machine/host.js';
-import { numberOf, rule } from './checker.js';
+import { assert, numberOf } from './checker.js';
 import { decodeRequest } from './model.js';
 
-export class EndedWrites {
+export class CanceledWrites {
   /** By number: the writes that Raft has not had yet, and whose calls are open. */
   readonly #open = new Map<number, { readonly host: SimHost; readonly call: SimCall }>();
-  readonly #ended = new Set<number>();
+  readonly #canceled = new Set<number>();
 
-  opened(number: number, host: SimHost, call: SimCall): void {
+  onCallOpened(number: number, host: SimHost, call: SimCall): void {
     if (call.hasEndedAtMember !== undefined) this.#open.set(number, { host, call });
   }
 
   /** Must be called whenever a process has done something. */
-  look(host: SimHost): void {
+  check(host: SimHost): void {
     for (const [number, open] of this.#open) {
       if (open.host.id !== host.id || (open.host === host && !open.call.hasEndedAtMember)) continue;
       this.#open.delete(number);
-      this.#ended.add(number);
+      this.#canceled.add(number);
     }
   }
 
-  reachesRaft(entry: Entry): void {
+  onProposed(entry: Entry): void {
     const request = decodeRequest(entry);
     const number = request && numberOf(request);
     if (number === undefined) return;
-    rule(!this.#ended.has(number), () => `request ${number} is proposed after its call has ended`);
+    assert(!this.#canceled.has(number), () => `request ${number} is proposed after its call has ended`);
     this.#open.delete(number);
   }
 }

@@ -8,12 +8,12 @@
  *
  * Users, alarms and members are replaced within one turn. Only the code that installs the snapshot is exempt.
  */
-import type { Assembled } from '../../member/assembly.js';
+import type { AssembledMember } from '../../member/assembly.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
-import { rule } from './checker.js';
+import { assert } from './checker.js';
 
 /** What says nothing about the content: the use of memory and disk, and the lists of readers that wait. */
-const harmless = {
+const allowed = {
   values: new Set(['space', 'memoryBytes', 'diskBytes', 'backlogBytes', 'checksum', 'sizeBytes', 'sizeInUseBytes']),
   store: new Set(['values', 'counters', 'log', 'pins', 'compactor', 'resets', 'isChanging', 'sizes']),
   leases: new Set(['memoryBytes']),
@@ -21,16 +21,16 @@ const harmless = {
 };
 
 export class HalfReplacedState {
-  #member: Assembled | undefined;
+  #member: AssembledMember | undefined;
   #isReplacing = false;
   #isExempt = false;
-  #releases: (() => void)[] = [];
+  #untraps: (() => void)[] = [];
 
   /** Returns the values to give to the member. The storage engine keeps the original. */
   guardValues(values: ValueStore): ValueStore {
     const methods = new Map<PropertyKey, unknown>();
     const get = (_: ValueStore, name: string) => {
-      if (this.#isReplacing && !harmless.values.has(name)) this.#used(`values.${name}`);
+      if (this.#isReplacing && !allowed.values.has(name)) this.#checkAccess(`values.${name}`);
       const found = Reflect.get(values, name);
       if (typeof found !== 'function' || name === 'checksum') return found;
       if (!methods.has(name)) methods.set(name, (...args: unknown[]) => Reflect.get(values, name).apply(values, args));
@@ -39,16 +39,16 @@ export class HalfReplacedState {
     return new Proxy(values, { get });
   }
 
-  watch(member: Assembled): void {
-    const { restoring } = member;
-    const { step } = restoring;
+  watch(member: AssembledMember): void {
+    const { restorer } = member;
+    const { step } = restorer;
     this.#member = member;
-    restoring.step = () => this.#exempt(() => step.call(restoring));
-    restoring.follow({ ended: () => this.#end() });
+    restorer.step = () => this.#exempt(() => step.call(restorer));
+    restorer.addListener({ restoreEnded: () => this.#end() });
   }
 
   /** Called when the storage begins to replace the values. Returns `done`, for the storage to call. */
-  begin(done: () => void): () => void {
+  startRestore(done: () => void): () => void {
     this.#isReplacing = true;
     return () => {
       this.#exempt(done);
@@ -56,28 +56,28 @@ export class HalfReplacedState {
       if (member === undefined) return;
       for (const part of ['store', 'leases', 'v2'] as const)
         for (const name of namesOf(member[part]))
-          if (!harmless[part].has(name))
-            this.#releases.push(trap(member[part], name, () => this.#used(`${part}.${name}`)));
+          if (!allowed[part].has(name))
+            this.#untraps.push(trap(member[part], name, () => this.#checkAccess(`${part}.${name}`)));
     };
   }
 
   #end(): void {
     this.#isReplacing = false;
-    for (const release of this.#releases.splice(0)) release();
+    for (const release of this.#untraps.splice(0)) release();
   }
 
-  #exempt(act: () => void): void {
+  #exempt(fn: () => void): void {
     this.#isExempt = true;
     try {
-      act();
+      fn();
     } finally {
       this.#isExempt = false;
     }
   }
 
-  #used(what: string): void {
+  #checkAccess(what: string): void {
     const isAllowed = this.#isExempt || this.#member?.mode.current !== 'restoring';
-    rule(isAllowed, () => `half-replaced state: ${what} is used while a snapshot is installed`);
+    assert(isAllowed, () => `half-replaced state: ${what} is used while a snapshot is installed`);
   }
 }
 

@@ -30,9 +30,9 @@ import { keyText } from '../../server/fixtures/key-text.js';
 import { errors } from '../../wire/errors.js';
 import { WatchClient } from '../clients/watch-client.js';
 import type { SimHost } from '../machine/host.js';
-import { type Checker, rule, same } from './checker.js';
+import { assert, assertEq, type Checker } from './checker.js';
 import { checkLeaseList, isInternalLease } from './lease-list.js';
-import { answerLine } from './model.js';
+import { responseLine } from './model.js';
 import { checkQuotaUsage, checkUserCounts } from './quota-usage.js';
 
 /** The default for `Drive.revisionsMax`. */
@@ -48,20 +48,20 @@ export interface InspectionDriver {
   until(holds: () => boolean, what: string): Promise<void>;
   settle(): Promise<void>;
   /** Runs something in the process. */
-  reach(act: () => void): void;
+  enter(fn: () => void): void;
 }
 
 export class Inspection {
   readonly #host: SimHost;
-  readonly #drive: InspectionDriver;
+  readonly #driver: InspectionDriver;
   readonly #checker: Checker;
   readonly #random: Random;
   readonly #revisionsMax: number;
 
-  constructor(host: SimHost, checker: Checker, random: Random, drive: InspectionDriver = host) {
-    this.#revisionsMax = drive.revisionsMax ?? revisionsMax;
+  constructor(host: SimHost, checker: Checker, random: Random, driver: InspectionDriver = host) {
+    this.#revisionsMax = driver.revisionsMax ?? revisionsMax;
     this.#host = host;
-    this.#drive = drive;
+    this.#driver = driver;
     this.#checker = checker;
     this.#random = random;
   }
@@ -69,9 +69,9 @@ export class Inspection {
   /** Runs the inspection. The member must be at rest, with its whole log applied. */
   async run(): Promise<void> {
     const checker = this.#checker;
-    checker.follow(this.#host);
-    same('applied', String(checker.model.applied), String(checker.lastIndex));
-    rule(
+    checker.catchUp(this.#host);
+    assertEq('applied', String(checker.model.applied), String(checker.lastIndex));
+    assert(
       checker.revision >= checker.seenRevision,
       () => `revision ${checker.revision} is below ${checker.seenRevision}`,
     );
@@ -91,8 +91,8 @@ export class Inspection {
     const { quotas } = this.#host.server.services;
     if (quotas === undefined) return;
     const { store } = this.#host.assembled;
-    await this.#drive.until(() => !quotas.isCounting && !store.isChanging, 'the count of the quotas');
-    this.#checker.follow(this.#host);
+    await this.#driver.until(() => !quotas.isCounting && !store.isChanging, 'the count of the quotas');
+    this.#checker.catchUp(this.#host);
     checkUserCounts(this.#host.server.services, this.#checker.model.leases.keys());
     checkQuotaUsage(quotas, this.#checker.model.store.keysOf('', '', store.revision));
   }
@@ -104,51 +104,52 @@ export class Inspection {
     const oldest = Math.max(1, compacted);
     const left = Array.from({ length: revision - oldest + 1 }, (_, i) => oldest + i);
     const keys = this.#checker.model.store.keysOf('', '', revision).length;
-    const most = Math.min(this.#revisionsMax, Math.ceil(keysReadMax / (keys + 1)));
-    if (left.length > most) left.splice(1, left.length - 2, ...this.#random.shuffle(left.slice(1, -1)).slice(0, most));
+    const limit = Math.min(this.#revisionsMax, Math.ceil(keysReadMax / (keys + 1)));
+    if (left.length > limit)
+      left.splice(1, left.length - 2, ...this.#random.shuffle(left.slice(1, -1)).slice(0, limit));
     return compacted > 1 ? [compacted - 1, ...left, 0] : [...left, 0];
   }
 
   async #range(revision: number): Promise<void> {
     const checker = this.#checker;
     const serializable = this.#random.oneIn(4);
-    const asked = serializable ? 0 : checker.seenRevision;
+    const floor = serializable ? 0 : checker.seenRevision;
     const request = { ...everyKey, revision: BigInt(revision), serializable };
     const { member, store } = this.#host.assembled;
     // A serializable read does not wait for an automatic compaction that this member has yet to apply.
     const lags = serializable && member.applied < checker.model.applied;
     const compactedBefore = lags ? store.compactedRevision : checker.model.store.compacted;
-    const answer = await this.#ask('KV/Range', RangeRequestSchema, request, RangeResponseSchema);
+    const reply = await this.#call('KV/Range', RangeRequestSchema, request, RangeResponseSchema);
     // An automatic compaction may come during the call, before or after the read.
-    if (revision > 0 && revision < (typeof answer === 'string' ? checker.model.store.compacted : compactedBefore)) {
-      same(`range at ${revision}`, typeof answer === 'string' ? answer : 'an answer', errors.compacted.text);
+    if (revision > 0 && revision < (typeof reply === 'string' ? checker.model.store.compacted : compactedBefore)) {
+      assertEq(`range at ${revision}`, typeof reply === 'string' ? reply : 'an answer', errors.compacted.text);
       return;
     }
-    rule(typeof answer !== 'string', () => `range at ${revision}: ${answer}`);
-    if (typeof answer === 'string') return;
-    const shown = Number(answer.header?.revision ?? 0n);
-    checker.saw(shown, asked);
-    checker.read({ key: '', end: '', revision: revision || shown, limit: 0 }, answerLine(answer));
+    assert(typeof reply !== 'string', () => `range at ${revision}: ${reply}`);
+    if (typeof reply === 'string') return;
+    const shown = Number(reply.header?.revision ?? 0n);
+    checker.checkRevision(shown, floor);
+    checker.checkRange({ key: '', end: '', revision: revision || shown, limit: 0 }, responseLine(reply));
   }
 
   async #hash(revision: number): Promise<void> {
-    const answer = await this.#ask(
+    const reply = await this.#call(
       'Maintenance/HashKV',
       HashKVRequestSchema,
       { revision: BigInt(revision) },
       HashKVResponseSchema,
     );
-    if (typeof answer === 'string') {
+    if (typeof reply === 'string') {
       const { compacted } = this.#checker.model.store;
-      rule(revision > 0 && revision < compacted, () => `hash at ${revision} of ${compacted}: ${answer}`);
-    } else this.#checker.hash(Number(answer.hashRevision), Number(answer.compactRevision), answer.hash);
+      assert(revision > 0 && revision < compacted, () => `hash at ${revision} of ${compacted}: ${reply}`);
+    } else this.#checker.checkHash(Number(reply.hashRevision), Number(reply.compactRevision), reply.hash);
   }
 
   async #leases(): Promise<void> {
     const { model } = this.#checker;
     const { applied } = this.#host.assembled.member;
-    const listed = await this.#ask('Lease/LeaseLeases', LeaseLeasesRequestSchema, {}, LeaseLeasesResponseSchema);
-    if (typeof listed === 'string') return rule(false, () => listed);
+    const listed = await this.#call('Lease/LeaseLeases', LeaseLeasesRequestSchema, {}, LeaseLeasesResponseSchema);
+    if (typeof listed === 'string') return assert(false, () => listed);
     checkLeaseList(model, applied, listed);
     const ofClients = [...model.leases].filter(([ID]) => !isInternalLease(ID));
     for (const [ID, seconds] of ofClients) await this.#lease(ID, seconds);
@@ -156,50 +157,50 @@ export class Inspection {
 
   async #lease(ID: bigint, seconds: number): Promise<void> {
     const schema = LeaseTimeToLiveRequestSchema;
-    const answer = await this.#ask('Lease/LeaseTimeToLive', schema, { ID, keys: true }, LeaseTimeToLiveResponseSchema);
-    if (typeof answer === 'string') return rule(false, () => answer);
+    const reply = await this.#call('Lease/LeaseTimeToLive', schema, { ID, keys: true }, LeaseTimeToLiveResponseSchema);
+    if (typeof reply === 'string') return assert(false, () => reply);
     const { model } = this.#checker;
     if (!model.leases.has(ID)) return;
-    same(`seconds granted to ${ID}`, String(answer.grantedTTL), String(seconds));
-    const keys = answer.keys.map(keyText);
+    assertEq(`seconds granted to ${ID}`, String(reply.grantedTTL), String(seconds));
+    const keys = reply.keys.map(keyText);
     // Only a short list has an order.
     if (keys.length > workSizes.leaseChainKeys) keys.sort();
-    same(`keys of ${ID}`, keys.join(' '), model.keysOf(ID).join(' '));
+    assertEq(`keys of ${ID}`, keys.join(' '), model.keysOf(ID).join(' '));
   }
 
   /** Watches from the oldest revision that is left, and checks that every event since then arrives. */
   async #watch(): Promise<void> {
     const checker = this.#checker;
     const watch = new WatchClient(checker, { key: '', end: '' }, Math.max(1, checker.model.store.compacted));
-    this.#drive.reach(() => watch.open(this.#host, this.#host.call('/etcdserverpb.Watch/Watch')));
-    await this.#drive.settle();
-    checker.follow(this.#host);
-    watch.listen();
+    this.#driver.enter(() => watch.open(this.#host, this.#host.call('/etcdserverpb.Watch/Watch')));
+    await this.#driver.settle();
+    checker.catchUp(this.#host);
+    watch.poll();
     // An automatic compaction has canceled it.
     if (watch.compactions > 0) return this.#watch();
-    rule(watch.caughtUp, () => 'a watch from the oldest revision is not told of all');
+    assert(watch.caughtUp, () => 'a watch from the oldest revision is not told of all');
     watch.close();
   }
 
   /** Returns the answer, or the text of the refusal. */
-  async #ask<Q extends DescMessage, A extends DescMessage>(
+  async #call<Q extends DescMessage, A extends DescMessage>(
     name: string,
     schema: Q,
     request: MessageInitShape<Q>,
-    answers: A,
+    responseSchema: A,
   ): Promise<MessageShape<A> | string> {
     const host = this.#host;
     const { term } = host.assembled.member;
     const call = host.call(`/etcdserverpb.${name}`);
-    this.#drive.reach(() => call.write(toBinary(schema, create(schema, request))));
-    await this.#drive.until(() => call.ended, `an answer to ${name}`);
-    this.#checker.follow(host);
+    this.#driver.enter(() => call.write(toBinary(schema, create(schema, request))));
+    await this.#driver.until(() => call.ended, `an answer to ${name}`);
+    this.#checker.catchUp(host);
     const { status, sent } = call;
     // Priorities move the leadership in a healthy cluster too.
     if (status?.text === errors.leaderChanged.text && host.assembled.member.term > term) {
-      await this.#drive.settle();
-      return this.#ask(name, schema, request, answers);
+      await this.#driver.settle();
+      return this.#call(name, schema, request, responseSchema);
     }
-    return status?.code === 0 ? fromBinary(answers, sent[0] ?? noBytes) : (status?.text ?? '');
+    return status?.code === 0 ? fromBinary(responseSchema, sent[0] ?? noBytes) : (status?.text ?? '');
   }
 }

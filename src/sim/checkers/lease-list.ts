@@ -1,22 +1,22 @@
 /** Checks a member's list of leases. It may take several turns, in which leases begin and end. */
 import type { LeaseLeasesResponse } from '../../gen/etcdserverpb/rpc_pb.js';
-import { markBits } from '../../v2/marker-leases.js';
-import { rule } from './checker.js';
+import { markerBits } from '../../v2/marker-leases.js';
+import { assert } from './checker.js';
 import type { Model } from './model.js';
 
 /** `applied` is the member's applied index when it was asked. */
 export function checkLeaseList(model: Model, applied: number, { leases }: LeaseLeasesResponse): void {
   const listed = new Set(leases.map(({ ID }) => ID));
-  rule(listed.size === leases.length, () => 'leases: one is listed twice');
+  assert(listed.size === leases.length, () => 'leases: one is listed twice');
   for (const id of listed) {
     const wasAlive = model.leases.has(id) || (model.leaseChanges.get(id) ?? 0) > applied;
-    rule(wasAlive && !isInternalLease(id), () => `leases: ${id} is listed, and did not exist`);
+    assert(wasAlive && !isInternalLease(id), () => `leases: ${id} is listed, and did not exist`);
   }
   for (const id of model.leases.keys()) {
     const isDue = (model.leaseChanges.get(id) ?? 0) <= applied && !isInternalLease(id);
-    rule(listed.has(id) || !isDue, () => `leases: ${id} existed throughout, and is not listed`);
+    assert(listed.has(id) || !isDue, () => `leases: ${id} existed throughout, and is not listed`);
   }
 }
 
 /** Members take these for the v2 store, and hide them from clients. */
-export const isInternalLease = (id: bigint): boolean => id >> 48n === BigInt(markBits);
+export const isInternalLease = (id: bigint): boolean => id >> 48n === BigInt(markerBits);

@@ -12,13 +12,13 @@ import { requestField } from '../../apply/request-field.js';
 import type { LeaseId } from '../../base/ids.js';
 import { LeaseRevokeRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { SimHost } from '../machine/host.js';
-import { rule } from './checker.js';
+import { assert } from './checker.js';
 import type { Model } from './model.js';
-import type { ClusterFacts, Moment, RaftSteps } from './raft-steps.js';
+import type { ClusterContext, Moment, RaftSteps } from './raft-steps.js';
 
-export interface LeaseFacts extends Pick<ClusterFacts, 'now'> {
+export interface LeaseContext extends Pick<ClusterContext, 'now'> {
   readonly model: Model;
-  follow(host: SimHost): void;
+  catchUp(host: SimHost): void;
   leaseMs(seconds: number): number;
   /** When the committed entry at `index` was first written. */
   writtenMsOf(index: number): number;
@@ -26,16 +26,16 @@ export interface LeaseFacts extends Pick<ClusterFacts, 'now'> {
 
 /** The last time that a leader has moved the deadline of a lease. */
 interface Renewal extends Moment {
-  readonly led: Moment;
+  readonly confirmed: Moment;
   readonly transfer: Moment | undefined;
 }
 
 export class LeaseSteps {
   renewals = 0;
-  readonly #cluster: LeaseFacts;
+  readonly #cluster: LeaseContext;
   readonly #renewed = new Map<bigint, Renewal[]>();
 
-  constructor(cluster: LeaseFacts) {
+  constructor(cluster: LeaseContext) {
     this.#cluster = cluster;
   }
 
@@ -53,22 +53,22 @@ export class LeaseSteps {
     deadlines.promote = (extendMs) => {
       promote.call(deadlines, extendMs);
       endsMs.clear();
-      cluster.follow(host);
+      cluster.catchUp(host);
       const { atMs } = cluster.now();
       for (const [id, { ttlSeconds, remainingSeconds }] of cluster.model.leasesAt(member.applied))
         if (remainingSeconds !== undefined) endsMs.set(id, atMs + cluster.leaseMs(remainingSeconds || ttlSeconds));
     };
     const extend = (slot: number) =>
       endsMs.set(leases.idOf(slot), cluster.now().atMs + cluster.leaseMs(leases.ttlSecondsOf(slot)));
-    leases.follow({ granted: extend, revoked: (slot) => endsMs.delete(leases.idOf(slot)), restored() {} });
+    leases.addListener({ granted: extend, revoked: (slot) => endsMs.delete(leases.idOf(slot)), restored() {} });
     deadlines.renew = (slot) => {
       const [id, ttlSeconds] = [leases.idOf(slot), leases.ttlSecondsOf(slot)];
-      rule(deadlines.remainingMs(slot) > 0, () => `lease ${id} has expired and is renewed`);
+      assert(deadlines.remainingMs(slot) > 0, () => `lease ${id} has expired and is renewed`);
       renew.call(deadlines, slot);
       const leftMs = deadlines.remainingMs(slot);
-      rule(leftMs > ttlSeconds * 1000 - 1, () => `lease ${id} is renewed for ${leftMs} ms of ${ttlSeconds} s`);
+      assert(leftMs > ttlSeconds * 1000 - 1, () => `lease ${id} is renewed for ${leftMs} ms of ${ttlSeconds} s`);
       raft.countResponses();
-      const renewal = { ...cluster.now(), led: raft.led, transfer: raft.transfer };
+      const renewal = { ...cluster.now(), confirmed: raft.lastLed, transfer: raft.transfer };
       this.#renewed.set(id, [...(this.#renewed.get(id) ?? []), renewal]);
       extend(slot);
     };
@@ -76,10 +76,13 @@ export class LeaseSteps {
       if (field === requestField.leaseRevoke && member.isLeader) {
         const { ID: id } = fromBinary(LeaseRevokeRequestSchema, bytes);
         const [endMs, { atMs }] = [endsMs.get(id) ?? 0, cluster.now()];
-        rule(atMs >= endMs, () => `lease ${id} ends at ${atMs} ms, and not at ${endMs} ms`);
+        assert(atMs >= endMs, () => `lease ${id} ends at ${atMs} ms, and not at ${endMs} ms`);
         raft.countResponses();
-        const isLed = raft.led.atMs > endMs - options.electionMs;
-        rule(isLed, () => `lease ${id} is expired by a leader that has had no quorum since ${raft.led.atMs} ms`);
+        const hadQuorum = raft.lastLed.atMs > endMs - options.electionMs;
+        assert(
+          hadQuorum,
+          () => `lease ${id} is expired by a leader that has had no quorum since ${raft.lastLed.atMs} ms`,
+        );
       }
       proposeAsLeader.call(member, field, bytes, waiter);
     };
@@ -105,16 +108,16 @@ export class LeaseSteps {
     const { electionMs } = host.assembled.options;
     const cluster = this.#cluster;
     const since = (this.#renewed.get(id) ?? []).filter(({ step }) => step > arrival.step);
-    rule(since.length > 0, () => `lease ${id} is renewed, and no leader has moved its deadline`);
-    const hasQuorum = ({ led, transfer }: Renewal) =>
+    assert(since.length > 0, () => `lease ${id} is renewed, and no leader has moved its deadline`);
+    const hasQuorum = ({ confirmed, transfer }: Renewal) =>
       transfer !== undefined && transfer.step < arrival.step
-        ? led.step > arrival.step
-        : led.atMs > arrival.atMs - electionMs;
-    rule(since.some(hasQuorum), () => `lease ${id} is renewed by a leader that may have been deposed`);
-    cluster.follow(host);
+        ? confirmed.step > arrival.step
+        : confirmed.atMs > arrival.atMs - electionMs;
+    assert(since.some(hasQuorum), () => `lease ${id} is renewed by a leader that may have been deposed`);
+    cluster.catchUp(host);
     const { remainingSeconds = 0, index = 0 } = cluster.model.leaseAt(id, cluster.model.applied) ?? {};
     const isStale = remainingSeconds > 0 && cluster.writtenMsOf(index) < arrival.atMs;
-    rule(!isStale, () => `lease ${id} is renewed, and keeps the checkpoint of entry ${index}`);
+    assert(!isStale, () => `lease ${id} is renewed, and keeps the checkpoint of entry ${index}`);
     this.renewals++;
   }
 }

@@ -2,7 +2,7 @@
 import type { NaiveStore } from '../../server/fixtures/naive-store.js';
 
 /** From this revision on, the key holds the name. Undefined if nobody does. */
-interface Tenure {
+interface Ownership {
   readonly revision: number;
   readonly key: string | undefined;
 }
@@ -12,7 +12,7 @@ export class LockQueue {
   /** Oldest first. */
   readonly #queued = new Set<string>();
   readonly #firstCreated = new Map<string, number>();
-  readonly #tenures: Tenure[] = [{ revision: 0, key: undefined }];
+  readonly #owners: Ownership[] = [{ revision: 0, key: undefined }];
   #factsRead = 0;
 
   constructor(
@@ -22,24 +22,24 @@ export class LockQueue {
     this.#store = store;
   }
 
-  get current(): Tenure {
-    this.#follow();
-    return this.#tenures.at(-1) as Tenure;
+  get current(): Ownership {
+    this.#catchUp();
+    return this.#owners.at(-1) as Ownership;
   }
 
   /** Whether the key has held the name at `revision` or later. Without a key: whether the name was free. */
   heldSince(key: string | undefined, revision: number): boolean {
-    this.#follow();
-    const from = this.#tenures.findLastIndex((tenure) => tenure.revision <= revision);
-    return this.#tenures.slice(from).some((tenure) => tenure.key === key);
+    this.#catchUp();
+    const from = this.#owners.findLastIndex((owner) => owner.revision <= revision);
+    return this.#owners.slice(from).some((owner) => owner.key === key);
   }
 
   wasQueuedBy(key: string, revision: number): boolean {
-    this.#follow();
+    this.#catchUp();
     return (this.#firstCreated.get(key) ?? Number.POSITIVE_INFINITY) <= revision;
   }
 
-  #follow(): void {
+  #catchUp(): void {
     const { history } = this.#store;
     for (const { key, value, main } of history.slice(this.#factsRead)) {
       if (!key.startsWith(`${this.name}/`)) continue;
@@ -47,7 +47,7 @@ export class LockQueue {
       else this.#queued.add(key);
       if (!this.#firstCreated.has(key)) this.#firstCreated.set(key, main);
       const [oldest] = this.#queued;
-      if (oldest !== this.#tenures.at(-1)?.key) this.#tenures.push({ revision: main, key: oldest });
+      if (oldest !== this.#owners.at(-1)?.key) this.#owners.push({ revision: main, key: oldest });
     }
     this.#factsRead = history.length;
   }

@@ -15,10 +15,10 @@ import { noLease, noMember } from '../../base/ids.js';
 import type { Usage } from '../../base/usage.js';
 import { callBytes, type InFlight } from '../../member/proposals/writes-in-flight.js';
 import type { Server } from '../../server/server.js';
-import { rule } from './checker.js';
+import { assert } from './checker.js';
 
 const invariant = (holds: boolean, what: string, ...found: unknown[]): void =>
-  rule(holds, () => `invariant: ${what}; found ${found.join(', ')}`);
+  assert(holds, () => `invariant: ${what}; found ${found.join(', ')}`);
 
 /** Counting the requests is slow, and a wrong count stays wrong, so it is done once in this many turns. */
 const requestsEvery = 8;
@@ -42,15 +42,15 @@ export class MemberInvariants {
   afterTurn(): void {
     const { mode, loop } = this.#server.assembled;
     if (mode.current === 'halted' || loop.isStopped) return;
-    this.#log();
-    this.#replica();
-    if (this.#turns++ % requestsEvery === 0) this.#requests();
+    this.#checkLog();
+    this.#checkLeader();
+    if (this.#turns++ % requestsEvery === 0) this.#checkRequests();
     if (mode.current === 'restoring') return;
-    this.#store();
-    this.#leases();
+    this.#checkStore();
+    this.#checkLeases();
   }
 
-  #log(): void {
+  #checkLog(): void {
     const { member, committer, storage, mode, node } = this.#server.assembled;
     const { durable, snapshotIndex } = committer;
     const positions = [snapshotIndex, durable, member.applied, member.committed];
@@ -66,7 +66,7 @@ export class MemberInvariants {
     invariant(dropped <= covered, 'entries stay in memory until their effects are durable', dropped, covered);
   }
 
-  #replica(): void {
+  #checkLeader(): void {
     const { member, node } = this.#server.assembled;
     const { term, leader } = member;
     invariant(term === node.raft.term, "the term is raft's", term, node.raft.term);
@@ -76,7 +76,7 @@ export class MemberInvariants {
     invariant(!(isOverdue && events.isReadReplica), 'a read replica drops a silent leader', node.silentTicks);
   }
 
-  #store(): void {
+  #checkStore(): void {
     const { revision, compactedRevision, compactor, pins } = this.#server.assembled.store;
     invariant(compactedRevision <= revision, 'only past revisions are compacted', compactedRevision, revision);
     if (!compactor.idle) return;
@@ -87,7 +87,7 @@ export class MemberInvariants {
     }
   }
 
-  #leases(): void {
+  #checkLeases(): void {
     const { member, leases, deadlines } = this.#server.assembled;
     invariant(member.isLeader || !deadlines.leading, 'only a leader keeps deadlines', member.leader);
     for (let slot = 0; deadlines.leading && slot < leases.slotsEnd; slot++) {
@@ -96,7 +96,7 @@ export class MemberInvariants {
     }
   }
 
-  #requests(): void {
+  #checkRequests(): void {
     const { member } = this.#server.assembled;
     const { writes, proposals } = member.waiting;
     const expected = new Map<InFlight | Usage | undefined, number>();

@@ -23,10 +23,10 @@ import type { ConfState } from '../../wire/raftpb/types.js';
 import type { SimHost } from '../machine/host.js';
 import { stateText } from '../v2/model.js';
 import type { PlainNode } from '../v2/plain-nodes.js';
-import { type AuthState, guardedKeys, rangeOf } from './auth-model.js';
-import { rule, same } from './checker.js';
+import { type AuthState, protectedKeys, rangeOf } from './auth-model.js';
+import { assert, assertEq } from './checker.js';
 import type { Membership } from './members-model.js';
-import type { Model, PlainLease } from './model.js';
+import type { Model, ModelLease } from './model.js';
 import { checkQuotaUsage } from './quota-usage.js';
 import { ExpectedHistory } from './stored-history.js';
 
@@ -42,13 +42,13 @@ export function checkMember(model: Model, host: SimHost, when: string): void {
   const what = `state of member ${id.toString(16)} ${when}, at entry ${applied}`;
   const expected = new ExpectedState(model, applied);
   expected.check(what, assembled);
-  same(`${what}: the revision in responses`, String(revision), String(expected.history.revision));
+  assertEq(`${what}: the revision in responses`, String(revision), String(expected.history.revision));
   expected.checkRecorded(`${what}, as recorded`, recordedState(values));
   const { scheduled, finished } = readCompactions({ values });
   const { compacted } = expected.history;
-  same(`${what}: the recorded compaction`, String(Math.max(scheduled, finished)), String(compacted));
+  assertEq(`${what}: the recorded compaction`, String(Math.max(scheduled, finished)), String(compacted));
   const isFinished = finished === compacted;
-  rule(isFinished === assembled.store.compactor.idle, () => `${what}: ${finished} is the last finished compaction`);
+  assert(isFinished === assembled.store.compactor.idle, () => `${what}: ${finished} is the last finished compaction`);
   const { quotas } = host.server.services;
   if (quotas?.isCounting === false) checkQuotaUsage(quotas, expected.history.live);
 }
@@ -71,10 +71,10 @@ export class ExpectedState {
   readonly history: ExpectedHistory;
   readonly #model: Model;
   readonly #index: number;
-  readonly #leases: ReadonlyMap<bigint, PlainLease>;
+  readonly #leases: ReadonlyMap<bigint, ModelLease>;
 
   constructor(model: Model, index: number) {
-    rule(index <= model.applied, () => `a member is at entry ${index}, which nobody has applied`);
+    assert(index <= model.applied, () => `a member is at entry ${index}, which nobody has applied`);
     this.history = new ExpectedHistory(model, index);
     this.#model = model;
     this.#index = index;
@@ -84,8 +84,8 @@ export class ExpectedState {
   check(what: string, state: MemberState): void {
     const { store, leases, v2 } = state;
     const { history } = this;
-    same(`${what}: the revision`, String(store.revision), String(history.revision));
-    same(`${what}: the compacted revision`, String(store.compactedRevision), String(history.compacted));
+    assertEq(`${what}: the revision`, String(store.revision), String(history.revision));
+    assertEq(`${what}: the compacted revision`, String(store.compactedRevision), String(history.compacted));
     history.checkIndex(what, store.index, !store.compactor.idle);
     this.checkRecorded(what, state);
     this.#checkAttachedKeys(what, leases);
@@ -98,8 +98,9 @@ export class ExpectedState {
     const model = this.#model.auth;
     for (const name of model.at(this.#index).users.keys()) {
       const { revision } = model.lastWithOtherPassword(name, this.#index) ?? {};
-      const isAccepted = revision !== undefined && (auth.isLoggedIn(name, revision) || auth.keepsCalls(name, revision));
-      rule(!isAccepted, () => `${what}: the logins of ${name} with the password of auth revision ${revision} go on`);
+      const isAccepted =
+        revision !== undefined && (auth.isLoginValid(name, revision) || auth.isCallValid(name, revision));
+      assert(!isAccepted, () => `${what}: the logins of ${name} with the password of auth revision ${revision} go on`);
     }
   }
 
@@ -109,45 +110,45 @@ export class ExpectedState {
     checkAuth(what, auth, model.auth.at(index));
     checkAlarms(what, alarms, model.spaceAlarms.at(index));
     const found = { members: members.list(), removed: members.removed, version: members.version };
-    same(`${what}: the membership`, membershipText(found), membershipText(model.members.at(index)));
+    assertEq(`${what}: the membership`, membershipText(found), membershipText(model.members.at(index)));
   }
 
   #checkLeases(what: string, leases: LeaseStore): void {
     for (const [id, { ttlSeconds, remainingSeconds }] of this.#leases) {
       const slot = leases.slotOf(id as LeaseId);
-      rule(slot >= 0, () => `${what}: lease ${id} is missing`);
+      assert(slot >= 0, () => `${what}: lease ${id} is missing`);
       const [ttl, remaining] = [leases.ttlSecondsOf(slot), leases.checkpointedSecondsOf(slot)];
-      rule(
+      assert(
         ttl === ttlSeconds && remaining === (remainingSeconds ?? remaining),
         () =>
           `${what}: lease ${id} has ${ttl} s and a checkpoint of ${remaining}, wanted ${ttlSeconds} and ${remainingSeconds}`,
       );
     }
     const listed = leases.copyIds().filter((id) => id !== noLease).length;
-    same(`${what}: the number of leases`, `${leases.size} ${listed}`, `${this.#leases.size} ${this.#leases.size}`);
+    assertEq(`${what}: the number of leases`, `${leases.size} ${listed}`, `${this.#leases.size} ${this.#leases.size}`);
   }
 
   #checkAttachedKeys(what: string, leases: LeaseStore): void {
     const found = [...this.#leases.keys()].flatMap((id) => {
       const slot = leases.slotOf(id as LeaseId);
       if (leases.keyCountOf(slot) === 0) return [];
-      return leases.fewKeysOf(slot, Number.POSITIVE_INFINITY, 0).keys.map((key) => `${id} ${keyText(key)}`);
+      return leases.sampleKeysOf(slot, Number.POSITIVE_INFINITY, 0).keys.map((key) => `${id} ${keyText(key)}`);
     });
-    const wanted = this.history.live
+    const expected = this.history.live
       .filter(({ lease }) => lease !== noLease)
       .map(({ key, lease }) => `${lease} ${key}`);
-    same(`${what}: the keys of leases`, listText(found), listText(wanted));
+    assertEq(`${what}: the keys of leases`, listText(found), listText(expected));
   }
 
   #checkV2(what: string, v2: V2Store): void {
     const model = this.#model.v2;
     const index = model.indexAfter(this.#index);
     const state = this.#leases.has(storeLease) ? 'open' : 'closed';
-    same(`${what}: the v2 store`, `${v2.state} ${v2.index}`, `${state} ${index}`);
+    assertEq(`${what}: the v2 store`, `${v2.state} ${v2.index}`, `${state} ${index}`);
     const nodes = model.at(index);
-    same(`${what}: the v2 nodes`, stateText(new Map(nodesBelow(v2.root))), stateText(nodes));
+    assertEq(`${what}: the v2 nodes`, stateText(new Map(nodesBelow(v2.root))), stateText(nodes));
     const nextMs = Math.min(...[...nodes.values()].map(({ expiresMs }) => expiresMs || Number.POSITIVE_INFINITY));
-    same(`${what}: the next v2 expiry`, String(v2.nextExpiryMs), String(nextMs));
+    assertEq(`${what}: the next v2 expiry`, String(v2.nextExpiryMs), String(nextMs));
   }
 }
 
@@ -159,43 +160,43 @@ function* nodesBelow({ children }: Node): Iterable<[string, PlainNode]> {
   }
 }
 
-function checkAuth(what: string, auth: AuthStore, wanted: AuthState): void {
-  same(`${what}: authentication`, `${auth.isEnabled} ${auth.revision}`, `${wanted.isEnabled} ${wanted.revision}`);
+function checkAuth(what: string, auth: AuthStore, model: AuthState): void {
+  assertEq(`${what}: authentication`, `${auth.isEnabled} ${auth.revision}`, `${model.isEnabled} ${model.revision}`);
   const users = auth.users.map((name) => {
     const { password = noBytes, roles = [] } = auth.user(name) ?? {};
     return `${name} ${btoa(text(password))} [${listText(roles)}]`;
   });
-  const wantedUsers = [...wanted.users].map(([name, { hash = '', roles }]) => `${name} ${hash} [${listText(roles)}]`);
-  same(`${what}: the users`, listText(users), listText(wantedUsers));
-  same(`${what}: the roles`, listText(auth.roles), listText(wanted.roles.keys()));
-  for (const [role, permissions] of wanted.roles) {
+  const wantedUsers = [...model.users].map(([name, { hash = '', roles }]) => `${name} ${hash} [${listText(roles)}]`);
+  assertEq(`${what}: the users`, listText(users), listText(wantedUsers));
+  assertEq(`${what}: the roles`, listText(auth.roles), listText(model.roles.keys()));
+  for (const [role, permissions] of model.roles) {
     if (role === 'root') continue;
     const held = auth.permissionsOf(role) ?? [];
     // As in etcd, a range that is granted again may be held twice.
     const isRight =
       held.every((each) => permissions.has(rangeOf(each))) &&
       [...permissions].every(([range, type]) => held.some((each) => rangeOf(each) === range && each.permType === type));
-    rule(isRight, () => `${what}: the permissions of ${role} differ`);
+    assert(isRight, () => `${what}: the permissions of ${role} differ`);
   }
-  if (wanted.isEnabled) checkDecisions(what, auth, wanted);
+  if (model.isEnabled) checkDecisions(what, auth, model);
 }
 
 /** The store caches what each user may do. Asking also fills that cache, so the next check finds it if it is stale. */
-function checkDecisions(what: string, auth: AuthStore, wanted: AuthState): void {
-  for (const name of wanted.users.keys())
-    for (const key of guardedKeys)
+function checkDecisions(what: string, auth: AuthStore, expected: AuthState): void {
+  for (const name of expected.users.keys())
+    for (const key of protectedKeys)
       for (const access of ['read', 'write'] as const) {
-        const isPermitted = auth.permits(name, wanted.revision, access, utf8(key), noBytes) === undefined;
-        rule(
-          isPermitted === wanted.permits(name, access, key),
+        const isPermitted = auth.checkAccess(name, expected.revision, access, utf8(key), noBytes) === undefined;
+        assert(
+          isPermitted === expected.permits(name, access, key),
           () => `${what}: ${name} ${isPermitted ? 'may' : 'may not'} ${access} ${key}`,
         );
       }
 }
 
-function checkAlarms(what: string, alarms: AlarmStore, wanted: ReadonlyMap<bigint, boolean>): void {
-  const found = alarms.list(AlarmType.NOSPACE).map(({ memberId }) => [memberId, alarms.endingWithRoom.has(memberId)]);
-  same(`${what}: the alarms`, `${alarms.noSpace} ${listText(found)}`, `${wanted.size > 0} ${listText(wanted)}`);
+function checkAlarms(what: string, alarms: AlarmStore, expected: ReadonlyMap<bigint, boolean>): void {
+  const found = alarms.list(AlarmType.NOSPACE).map(({ memberId }) => [memberId, alarms.autoDisarmed.has(memberId)]);
+  assertEq(`${what}: the alarms`, `${alarms.noSpace} ${listText(found)}`, `${expected.size > 0} ${listText(expected)}`);
 }
 
 function membershipText({ members, removed, version }: Membership): string {
@@ -211,5 +212,5 @@ export function checkVoters(
 ): void {
   const idsOf = (isLearner: boolean) =>
     listText(members.filter((each) => each.isLearner === isLearner).map(({ id }) => id));
-  same(what, `${listText(found.voters)}; ${listText(found.learners)}`, `${idsOf(false)}; ${idsOf(true)}`);
+  assertEq(what, `${listText(found.voters)}; ${listText(found.learners)}`, `${idsOf(false)}; ${idsOf(true)}`);
 }

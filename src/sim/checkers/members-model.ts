@@ -6,7 +6,7 @@ import { decodeConfChange } from '../../raft/conf-change-codec.js';
 import { type ConfChange, confChangeType, type Entry, entryType } from '../../wire/raftpb/types.js';
 import { Timeline } from './timeline.js';
 
-export interface PlainMember {
+export interface ModelMember {
   readonly id: bigint;
   readonly name: string;
   readonly isLearner: boolean;
@@ -15,7 +15,7 @@ export interface PlainMember {
 }
 
 export interface Membership {
-  readonly members: readonly PlainMember[];
+  readonly members: readonly ModelMember[];
   readonly removed: readonly bigint[];
   readonly version: string | undefined;
 }
@@ -40,32 +40,32 @@ export class MembersModel extends Timeline<Membership> {
   apply(entry: Entry, request: InternalRaftRequest | undefined): void {
     const change = entry.type === entryType.normal ? undefined : decodeConfChange(entry);
     const { clusterMemberAttrSet: published, clusterVersionSet } = request ?? {};
-    if (change !== undefined && 'nodeId' in change) this.set(entry.index, this.#changed(change));
+    if (change !== undefined && 'nodeId' in change) this.set(entry.index, this.#withChange(change));
     if (clusterVersionSet !== undefined) this.set(entry.index, { ...this.now, version: clusterVersionSet.ver });
     if (published === undefined) return;
     const { name = '', clientUrls = [] } = published.memberAttributes ?? {};
-    this.set(entry.index, this.#updated(published.memberID, { name, clientUrls }));
+    this.set(entry.index, this.#withUpdate(published.memberID, { name, clientUrls }));
   }
 
   /** A change that is rejected returns the present membership. */
-  #changed({ type, nodeId: id, context }: ConfChange): Membership {
+  #withChange({ type, nodeId: id, context }: ConfChange): Membership {
     const { now } = this;
     const others = now.members.filter((member) => member.id !== id);
     const isKnown = others.length < now.members.length;
     if (type === confChangeType.removeNode)
       return isKnown ? { ...now, members: others, removed: [...now.removed, id] } : now;
-    const described: ChangeContext = context === undefined ? {} : JSON.parse(text(context));
-    const { name = '', isLearner = false, clientURLs: clientUrls = [] } = described;
-    const peerUrls = described.peerURLs ?? [];
+    const details: ChangeContext = context === undefined ? {} : JSON.parse(text(context));
+    const { name = '', isLearner = false, clientURLs: clientUrls = [] } = details;
+    const peerUrls = details.peerURLs ?? [];
     const isUrlTaken = others.some((other) => other.peerUrls.some((url) => peerUrls.includes(url)));
-    if (type === confChangeType.updateNode) return isUrlTaken ? now : this.#updated(id, { peerUrls });
-    if (described.isPromote === true) return this.#updated(id, { isLearner: false });
+    if (type === confChangeType.updateNode) return isUrlTaken ? now : this.#withUpdate(id, { peerUrls });
+    if (details.isPromote === true) return this.#withUpdate(id, { isLearner: false });
     const isLearnerTooMany = isLearner && others.filter((other) => other.isLearner).length >= this.learnersMax;
     if (isKnown || now.removed.includes(id) || isUrlTaken || isLearnerTooMany) return now;
     return { ...now, members: [...others, { id, name, isLearner, peerUrls, clientUrls }] };
   }
 
-  #updated(id: bigint, change: Partial<PlainMember>): Membership {
+  #withUpdate(id: bigint, change: Partial<ModelMember>): Membership {
     const { now } = this;
     return { ...now, members: now.members.map((member) => (member.id === id ? { ...member, ...change } : member)) };
   }

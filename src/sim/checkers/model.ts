@@ -45,7 +45,7 @@ export function decodeRequest(entry: Entry): InternalRaftRequest | undefined {
 }
 
 /** The options of a range that omits nothing and sorts by key. */
-export const inWhole = {
+export const fullRange = {
   order: 0,
   target: 0,
   keysOnly: false,
@@ -56,7 +56,7 @@ export const inWhole = {
   maxCreate: 0,
 };
 
-export interface PlainLease {
+export interface ModelLease {
   readonly ttlSeconds: number;
   /** The last checkpoint, or 0. Undefined if members may differ: before version 3.6, they need not store it. */
   readonly remainingSeconds: number | undefined;
@@ -65,7 +65,7 @@ export interface PlainLease {
 }
 
 /** The field of an alarm request which says that members may disarm the alarm. */
-const endsWithRoomField = 1000;
+const autoDisarmField = 1000;
 
 export class Model {
   readonly store = new NaiveStore();
@@ -75,7 +75,7 @@ export class Model {
   readonly auth = new AuthModel();
   readonly leases = new Map<bigint, number>();
   /** Leases that were granted and have ended. */
-  readonly ended = new Set<bigint>();
+  readonly revoked = new Set<bigint>();
   /** For each lease, the index of the last entry that granted or revoked it. */
   readonly leaseChanges = new Map<bigint, number>();
   /** The members with a NOSPACE alarm, and whether that ends by itself when they have room again. */
@@ -89,12 +89,12 @@ export class Model {
   readonly outcomes: string[] = [];
   /** The revision after each entry, by index. */
   readonly #revisions = [1];
-  readonly #leaseTimelines = new Map<bigint, Timeline<PlainLease | undefined>>();
+  readonly #leaseTimelines = new Map<bigint, Timeline<ModelLease | undefined>>();
 
   apply(entry: Entry): void {
     const request = decodeRequest(entry);
     this.applied = entry.index;
-    this.outcomes[entry.index] = request === undefined ? '' : this.#do(request);
+    this.outcomes[entry.index] = request === undefined ? '' : this.#execute(request);
     this.members.apply(entry, request);
     this.v2.apply(entry, request, this.leases, this.isFull);
     this.#revisions[entry.index] = this.store.revision;
@@ -109,12 +109,12 @@ export class Model {
     return this.spaceAlarms.now.size > 0;
   }
 
-  leaseAt(id: bigint, index: number): PlainLease | undefined {
+  leaseAt(id: bigint, index: number): ModelLease | undefined {
     return this.#leaseTimelines.get(id)?.at(index);
   }
 
-  leasesAt(index: number): Map<bigint, PlainLease> {
-    const leases = new Map<bigint, PlainLease>();
+  leasesAt(index: number): Map<bigint, ModelLease> {
+    const leases = new Map<bigint, ModelLease>();
     for (const [id, timeline] of this.#leaseTimelines) {
       const lease = timeline.at(index);
       if (lease !== undefined) leases.set(id, lease);
@@ -122,8 +122,8 @@ export class Model {
     return leases;
   }
 
-  #setLease(id: bigint, lease: Omit<PlainLease, 'index'> | undefined): void {
-    const timeline = this.#leaseTimelines.get(id) ?? new Timeline<PlainLease | undefined>(undefined);
+  #setLease(id: bigint, lease: Omit<ModelLease, 'index'> | undefined): void {
+    const timeline = this.#leaseTimelines.get(id) ?? new Timeline<ModelLease | undefined>(undefined);
     this.#leaseTimelines.set(id, timeline);
     timeline.set(this.applied, lease && { ...lease, index: this.applied });
   }
@@ -135,14 +135,14 @@ export class Model {
       .map(({ key }) => key);
   }
 
-  #do(request: InternalRaftRequest): string {
-    if (this.isFull && addsData(request)) return refusal('noSpace');
+  #execute(request: InternalRaftRequest): string {
+    if (this.isFull && addsData(request)) return errorLine('noSpace');
     if (authChangeOf(request) !== undefined) {
       const error = this.auth.apply(this.applied, request);
-      return error === undefined ? 'done' : refusal(error);
+      return error === undefined ? 'done' : errorLine(error);
     }
-    const forbidden = this.auth.now.isEnabled ? this.#forbidden(request) : undefined;
-    if (forbidden !== undefined) return refusal(forbidden);
+    const forbidden = this.auth.now.isEnabled ? this.#checkPermission(request) : undefined;
+    if (forbidden !== undefined) return errorLine(forbidden);
     if (request.alarm !== undefined) return this.#alarm(request.alarm);
     if (request.put !== undefined) return this.#put(request.put);
     if (request.deleteRange !== undefined) return this.#delete(request.deleteRange);
@@ -155,13 +155,13 @@ export class Model {
   }
 
   /** Only users with the role root send anything but a plain put, so the first key of a request decides. */
-  #forbidden({ header, put, deleteRange, txn, leaseRevoke }: InternalRaftRequest): ErrorName | undefined {
+  #checkPermission({ header, put, deleteRange, txn, leaseRevoke }: InternalRaftRequest): ErrorName | undefined {
     const caller: Caller = header ?? { username: '', authRevision: 0n };
     const { now } = this.auth;
     if (leaseRevoke === undefined)
-      return (put ?? deleteRange ?? txn) && now.keyRefusal(caller, 'write', put === undefined ? '' : keyText(put.key));
-    const [attached] = now.rootRefusal(caller.username) === undefined ? [] : this.keysOf(leaseRevoke.ID);
-    return attached === undefined ? undefined : now.keyRefusal(caller, 'write', attached);
+      return (put ?? deleteRange ?? txn) && now.checkKey(caller, 'write', put === undefined ? '' : keyText(put.key));
+    const [attached] = now.checkRoot(caller.username) === undefined ? [] : this.keysOf(leaseRevoke.ID);
+    return attached === undefined ? undefined : now.checkKey(caller, 'write', attached);
   }
 
   #alarm({ action, alarm, memberID, $unknown = [] }: AlarmRequest): string {
@@ -169,7 +169,7 @@ export class Model {
     const alarms = new Map(this.spaceAlarms.now);
     if (action === AlarmAction.DEACTIVATE) alarms.delete(memberID);
     else if (action === AlarmAction.ACTIVATE) {
-      alarms.set(memberID, alarms.get(memberID) !== false && $unknown.some(({ no }) => no === endsWithRoomField));
+      alarms.set(memberID, alarms.get(memberID) !== false && $unknown.some(({ no }) => no === autoDisarmField));
       this.alarms++;
     }
     this.spaceAlarms.set(this.applied, alarms);
@@ -177,25 +177,25 @@ export class Model {
   }
 
   #put(request: PutRequest): string {
-    if (!this.#knows(request.lease)) return refusal('leaseNotFound');
-    const line = this.#putIn(request);
+    if (!this.#isValidLease(request.lease)) return errorLine('leaseNotFound');
+    const line = this.#putOp(request);
     this.store.end();
     return `${line} @${this.store.revision}`;
   }
 
-  #putIn({ key, value, lease, prevKv }: PutRequest): string {
+  #putOp({ key, value, lease, prevKv }: PutRequest): string {
     const previous = prevKv ? this.store.at(keyText(key), this.store.inner) : undefined;
     this.store.put(keyText(key), text(value), lease);
     return previous === undefined ? 'put' : `put over ${factLine(previous)}`;
   }
 
   #delete(request: DeleteRangeRequest): string {
-    const line = this.#deleteIn(request);
+    const line = this.#deleteOp(request);
     this.store.end();
     return `${line} @${this.store.revision}`;
   }
 
-  #deleteIn({ key, rangeEnd }: DeleteRangeRequest): string {
+  #deleteOp({ key, rangeEnd }: DeleteRangeRequest): string {
     return `deleted ${this.store.delete(keyText(key), endOf(rangeEnd))}`;
   }
 
@@ -205,7 +205,7 @@ export class Model {
     const ops = this.#chosenOps(request);
     for (const op of ops) {
       const error = this.#errorOf(op);
-      if (error !== undefined) return refusal(error);
+      if (error !== undefined) return errorLine(error);
     }
     const lines = ops.map((op) => this.#op(op));
     store.end();
@@ -213,7 +213,7 @@ export class Model {
   }
 
   #succeeds({ compare }: TxnRequest): boolean {
-    return compare.every((each) => this.#holds(each));
+    return compare.every((each) => this.#evaluate(each));
   }
 
   /** The conditions of nested transactions are evaluated before any operation runs, too. */
@@ -224,52 +224,52 @@ export class Model {
 
   /** Why an operation cannot be done, and with it none of its transaction. */
   #errorOf({ request }: RequestOp): ErrorName | undefined {
-    if (request.case === 'requestPut') return this.#knows(request.value.lease) ? undefined : 'leaseNotFound';
+    if (request.case === 'requestPut') return this.#isValidLease(request.value.lease) ? undefined : 'leaseNotFound';
     const revision = request.case === 'requestRange' ? Number(request.value.revision) : 0;
     if (revision > this.store.revision) return 'futureRevision';
     return revision !== 0 && revision < this.store.compacted ? 'compacted' : undefined;
   }
 
   #op({ request }: RequestOp): string {
-    if (request.case === 'requestPut') return this.#putIn(request.value);
-    if (request.case === 'requestDeleteRange') return this.#deleteIn(request.value);
+    if (request.case === 'requestPut') return this.#putOp(request.value);
+    if (request.case === 'requestDeleteRange') return this.#deleteOp(request.value);
     if (request.case !== 'requestRange') return '';
     const { key, rangeEnd, revision } = request.value;
     return rangeLine(this.store.keysOf(keyText(key), endOf(rangeEnd), Number(revision) || this.store.inner));
   }
 
   /** The simulated clients compare only single keys. */
-  #holds({ key, result, targetUnion: wanted }: Compare): boolean {
+  #evaluate({ key, result, targetUnion: target }: Compare): boolean {
     const fact = this.store.at(keyText(key), this.store.revision);
-    if (wanted.case === undefined) return false;
-    if (wanted.case === 'value') return fact?.value !== undefined && compares(fact.value, result, text(wanted.value));
+    if (target.case === undefined) return false;
+    if (target.case === 'value') return fact?.value !== undefined && compares(fact.value, result, text(target.value));
     const found = { version: fact?.version, createRevision: fact?.create, modRevision: fact?.main, lease: fact?.lease };
-    return compares(BigInt(found[wanted.case] ?? 0), result, wanted.value);
+    return compares(BigInt(found[target.case] ?? 0), result, target.value);
   }
 
   #compact({ revision }: CompactionRequest): string {
     const error = this.store.compact(Number(revision));
     this.compactions.set(this.applied, this.store.compacted);
-    return error === undefined ? `compacted @${this.store.revision}` : refusal(error);
+    return error === undefined ? `compacted @${this.store.revision}` : errorLine(error);
   }
 
   #grant({ ID, TTL }: LeaseGrantRequest): string {
-    if (this.leases.has(ID)) return refusal('leaseExists');
+    if (this.leases.has(ID)) return errorLine('leaseExists');
     const seconds = Math.max(Number(TTL), ttlSecondsMin);
     this.leases.set(ID, seconds);
     this.#setLease(ID, { ttlSeconds: seconds, remainingSeconds: 0 });
-    this.ended.delete(ID);
+    this.revoked.delete(ID);
     this.leaseChanges.set(ID, this.applied);
     return `granted ${ID} ${seconds} @${this.store.revision}`;
   }
 
   #revoke(id: bigint): string {
-    if (!this.leases.has(id)) return refusal('leaseNotFound');
+    if (!this.leases.has(id)) return errorLine('leaseNotFound');
     for (const key of this.keysOf(id)) this.store.delete(key, undefined);
     this.store.end();
     this.leases.delete(id);
     this.#setLease(id, undefined);
-    this.ended.add(id);
+    this.revoked.add(id);
     this.leaseChanges.set(id, this.applied);
     return `revoked @${this.store.revision}`;
   }
@@ -284,15 +284,15 @@ export class Model {
     }
   }
 
-  #knows(lease: bigint): boolean {
+  #isValidLease(lease: bigint): boolean {
     return lease === 0n || this.leases.has(lease);
   }
 }
 
-function compares<T extends string | bigint>(found: T, result: CompareResult, wanted: T): boolean {
-  if (result === CompareResult.GREATER) return found > wanted;
-  if (result === CompareResult.LESS) return found < wanted;
-  return (found === wanted) === (result === CompareResult.EQUAL);
+function compares<T extends string | bigint>(found: T, result: CompareResult, expected: T): boolean {
+  if (result === CompareResult.GREATER) return found > expected;
+  if (result === CompareResult.LESS) return found < expected;
+  return (found === expected) === (result === CompareResult.EQUAL);
 }
 
 /** A transaction counts if either branch has a put. */
@@ -301,7 +301,7 @@ function addsData({ put, txn, leaseGrant }: InternalRaftRequest): boolean {
   return (put ?? leaseGrant) !== undefined || ops.some(({ request }) => request.case === 'requestPut');
 }
 
-function refusal(name: ErrorName): string {
+function errorLine(name: ErrorName): string {
   return `refused: ${errors[name].text}`;
 }
 
@@ -328,6 +328,6 @@ export function rangeLine(kvs: readonly Fact[], count = kvs.length): string {
   return `range of ${count}: ${kvs.map(factLine).join(', ')}`;
 }
 
-export function answerLine({ kvs, count }: RangeResponse): string {
+export function responseLine({ kvs, count }: RangeResponse): string {
   return `range of ${count}: ${kvs.map(kvLine).join(', ')}`;
 }

@@ -5,7 +5,7 @@ import { noLimits, type Rule } from '../../quotas/rules.js';
 import { keyText } from '../../server/fixtures/key-text.js';
 import type { Fact } from '../../server/fixtures/naive-store.js';
 import type { MemberServices, QuotaOptions } from '../../server/services.js';
-import { same } from './checker.js';
+import { assertEq } from './checker.js';
 import { storedValueOf } from './stored-history.js';
 
 export const hasQuotas = (seed: number): boolean => seed % 2 === 0;
@@ -36,7 +36,7 @@ export function checkQuotaUsage(quotas: Quotas, live: readonly Fact[]): void {
     const prefix = keyText(tenant.name);
     const own = sizes.filter(({ key }) => key.startsWith(prefix));
     const bytes = own.reduce((sum, each) => sum + each.bytes, 0);
-    same(`the usage of the prefix "${prefix}"`, `${tenant.keys} ${tenant.liveBytes}`, `${own.length} ${bytes}`);
+    assertEq(`the usage of the prefix "${prefix}"`, `${tenant.keys} ${tenant.liveBytes}`, `${own.length} ${bytes}`);
   }
 }
 
@@ -52,7 +52,7 @@ export function checkUserCounts(
   const emptyStreams = watch.streams.filter(
     ({ sink, watchers }) => sink.usage === usage && [...watchers.values()].every(({ state }) => state === 'compacted'),
   );
-  same(
+  assertEq(
     'the leases and watches of the user',
     `${user.leases} ${user.watches}`,
     `${own.length} ${usage.watchers + emptyStreams.length}`,

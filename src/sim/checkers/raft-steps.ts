@@ -17,7 +17,7 @@ import type { Configuration } from '../../raft/configuration.js';
 import type { Raft } from '../../raft/raft.js';
 import { keyText } from '../../server/fixtures/key-text.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
-import { rule } from './checker.js';
+import { assert } from './checker.js';
 import type { DurableLog } from './durable-log.js';
 
 /** Many steps happen in the same millisecond, so they are also numbered. */
@@ -30,7 +30,7 @@ const never: Moment = { step: 0, atMs: Number.NEGATIVE_INFINITY };
 const later = (a: Moment, b: Moment): Moment => (a.step > b.step ? a : b);
 
 /** What the checks need to know of the whole cluster. */
-export interface ClusterFacts {
+export interface ClusterContext {
   /** Each call returns a later moment. */
   now(): Moment;
   /** The highest index that any member has committed. */
@@ -58,32 +58,32 @@ class TermMessages {
 
 export class RaftSteps {
   /** The last moment at which this process is proven to have led. */
-  led = never;
+  lastLed = never;
   readonly #raft: Raft;
   readonly #log: DurableLog;
-  readonly #cluster: ClusterFacts;
+  readonly #cluster: ClusterContext;
   readonly #name: string;
   readonly #terms = new Map<number, TermMessages>();
   /** By context: the read index requests that this process has sent, and those that it has received. */
-  readonly #asked = new Map<string, Moment>();
-  readonly #requests = new Map<string, Moment & { readonly committed: number }>();
+  readonly #sentReads = new Map<string, Moment>();
+  readonly #receivedReads = new Map<string, Moment & { readonly committed: number }>();
   /** The sending of the newest read index request to which a leader has responded. */
   #responded = never;
   /** One step may both use a quorum and change the membership, so the configuration before it counts as well. */
-  #before: Configuration;
+  #prevConfig: Configuration;
 
-  constructor(raft: Raft, log: DurableLog, cluster: ClusterFacts) {
+  constructor(raft: Raft, log: DurableLog, cluster: ClusterContext) {
     this.#raft = raft;
     this.#log = log;
     this.#cluster = cluster;
     this.#name = `member ${raft.id.toString(16)}`;
-    this.#before = raft.tracker.configuration;
+    this.#prevConfig = raft.tracker.configuration;
   }
 
   /** Reads that arrived before this moment have been confirmed by a quorum. */
   get readsConfirmed(): Moment {
     this.countResponses();
-    return later(this.led, this.#responded);
+    return later(this.lastLed, this.#responded);
   }
 
   /** When this leader began to hand over in its present term. */
@@ -91,7 +91,7 @@ export class RaftSteps {
     return this.#terms.get(this.#raft.term)?.transfer;
   }
 
-  #of(term: number): TermMessages {
+  #messagesOf(term: number): TermMessages {
     const known = this.#terms.get(term);
     if (known !== undefined) return known;
     const messages = new TermMessages();
@@ -100,19 +100,19 @@ export class RaftSteps {
   }
 
   /** Called before the member gets a message. */
-  arrives(message: Message): void {
+  onReceive(message: Message): void {
     const { type, from, term, index, reject } = message;
     if (reject) return;
     if (type === messageType.appResp) {
-      const { acknowledged } = this.#of(term);
+      const { acknowledged } = this.#messagesOf(term);
       acknowledged.set(from, Math.max(index, acknowledged.get(from) ?? 0));
     } else if (type === messageType.heartbeatResp) this.#heartbeatResponse(message);
-    else if (type === messageType.voteResp) this.#of(term).votes.add(from);
-    else if (type === messageType.vote && this.#isUpToDate(message)) this.#of(term).candidates.add(from);
+    else if (type === messageType.voteResp) this.#messagesOf(term).votes.add(from);
+    else if (type === messageType.vote && this.#isUpToDate(message)) this.#messagesOf(term).candidates.add(from);
     else if (type === messageType.readIndexResp)
-      this.#responded = later(this.#responded, this.#asked.get(readName(message)) ?? never);
-    else if (type === messageType.readIndex && !this.#requests.has(readName(message))) {
-      this.#requests.set(readName(message), { ...this.#cluster.now(), committed: this.#cluster.committed });
+      this.#responded = later(this.#responded, this.#sentReads.get(readContext(message)) ?? never);
+    else if (type === messageType.readIndex && !this.#receivedReads.has(readContext(message))) {
+      this.#receivedReads.set(readContext(message), { ...this.#cluster.now(), committed: this.#cluster.committed });
       this.countResponses();
     }
   }
@@ -125,88 +125,88 @@ export class RaftSteps {
 
   #heartbeatResponse({ from, term, context }: Message): void {
     if (!hasContext(context)) return;
-    const { heartbeats, responded } = this.#of(term);
+    const { heartbeats, responded } = this.#messagesOf(term);
     responded.set(from, later(heartbeats.get(keyText(context)) ?? never, responded.get(from) ?? never));
     this.countResponses();
   }
 
-  /** Advances `led`. A leader that is the only voter needs no responses. */
+  /** Advances `lastLed`. A leader that is the only voter needs no responses. */
   countResponses(): void {
     const { role, term, id, tracker } = this.#raft;
     if (role !== 'leader') return;
-    const messages = this.#of(term);
+    const messages = this.#messagesOf(term);
     const moments = tracker.configuration.voters.map((voter) =>
       voter === id ? this.#cluster.now() : (messages.responded.get(voter) ?? never),
     );
     const ofQuorum = moments.sort((a, b) => b.step - a.step)[moments.length >> 1] ?? never;
     messages.confirmed = later(messages.confirmed, ofQuorum);
-    this.led = later(this.led, ofQuorum);
+    this.lastLed = later(this.lastLed, ofQuorum);
   }
 
-  sends(message: Message): void {
+  onSend(message: Message): void {
     const { type, term, reject } = message;
     if (reject) return;
-    if (type === messageType.appResp) this.#acknowledges(message);
+    if (type === messageType.appResp) this.#checkAppResp(message);
     else if (type === messageType.heartbeat) this.#heartbeat(message);
-    else if (type === messageType.readIndex) this.#asked.set(readName(message), this.#cluster.now());
-    else if (type === messageType.readIndexResp) this.#confirms(message);
+    else if (type === messageType.readIndex) this.#sentReads.set(readContext(message), this.#cluster.now());
+    else if (type === messageType.readIndexResp) this.#checkReadResp(message);
     else if (type === messageType.vote) this.#checkVote(term, this.#raft.id);
-    else if (type === messageType.voteResp) this.#votes(message);
-    else if (type === messageType.timeoutNow) this.#of(term).transfer ??= this.#cluster.now();
+    else if (type === messageType.voteResp) this.#checkVoteResp(message);
+    else if (type === messageType.timeoutNow) this.#messagesOf(term).transfer ??= this.#cluster.now();
   }
 
   #heartbeat({ term, to, commit, context }: Message): void {
-    const { heartbeats, acknowledged } = this.#of(term);
+    const { heartbeats, acknowledged } = this.#messagesOf(term);
     const isKnown = commit <= (acknowledged.get(to) ?? 0);
-    rule(isKnown, () => `${this.#name} tells a follower to commit entry ${commit}, which that has not acknowledged`);
+    assert(isKnown, () => `${this.#name} tells a follower to commit entry ${commit}, which that has not acknowledged`);
     if (hasContext(context) && !heartbeats.has(keyText(context))) heartbeats.set(keyText(context), this.#cluster.now());
   }
 
-  #votes({ term, to }: Message): void {
-    const hasAsked = this.#of(term).candidates.has(to);
-    rule(hasAsked, () => `${this.#name} votes in term ${term} for a candidate whose log is behind its own`);
+  #checkVoteResp({ term, to }: Message): void {
+    const hasRequested = this.#messagesOf(term).candidates.has(to);
+    assert(hasRequested, () => `${this.#name} votes in term ${term} for a candidate whose log is behind its own`);
     this.#checkVote(term, to);
   }
 
   #checkVote(term: number, vote: MemberId): void {
     const stored = this.#log.hardState;
     const isDurable = stored.term > term || (stored.term === term && stored.vote === vote);
-    rule(isDurable, () => `${this.#name} uses its vote of term ${term} before that is durable`);
+    assert(isDurable, () => `${this.#name} uses its vote of term ${term} before that is durable`);
   }
 
-  #acknowledges({ term, index, to }: Message): void {
+  #checkAppResp({ term, index, to }: Message): void {
     const log = this.#log;
     // A later leader may have replaced the entries. It was elected by members that knew of them.
     if (log.hardState.term > term) return;
-    const [own, wanted] = [log.termAt(index), this.#cluster.leadersTermAt(to, term, index)];
-    rule(
-      log.hardState.term === term && index <= log.lastIndex && (own === wanted || own === undefined || !wanted),
+    const [own, expected] = [log.termAt(index), this.#cluster.leadersTermAt(to, term, index)];
+    assert(
+      log.hardState.term === term && index <= log.lastIndex && (own === expected || own === undefined || !expected),
       () => `${this.#name} acknowledges entry ${index} in term ${term} before that is durable`,
     );
   }
 
-  #confirms(message: Message): void {
-    const request = this.#requests.get(readName(message));
+  #checkReadResp(message: Message): void {
+    const request = this.#receivedReads.get(readContext(message));
     this.countResponses();
-    rule(
-      request !== undefined && this.#of(message.term).confirmed.step > request.step,
+    assert(
+      request !== undefined && this.#messagesOf(message.term).confirmed.step > request.step,
       () => `${this.#name} confirms a read in term ${message.term} without a quorum since it arrived`,
     );
     const committed = request?.committed ?? 0;
-    rule(message.index >= committed, () => `${this.#name} confirms a read at ${message.index}, before ${committed}`);
+    assert(message.index >= committed, () => `${this.#name} confirms a read at ${message.index}, before ${committed}`);
   }
 
   /** Called after each step. `committed` is the cluster's commit index before it. */
-  look(committed: number): void {
+  check(committed: number): void {
     const { role, term, log, tracker } = this.#raft;
     const { configuration } = tracker;
     if (role === 'leader') {
-      const messages = this.#of(term);
+      const messages = this.#messagesOf(term);
       if (!messages.isElected) this.#checkElection(messages);
       if (log.committed > committed) this.#checkCommit(messages);
-      if (configuration.voters.length === 1 || configuration !== this.#before) this.countResponses();
+      if (configuration.voters.length === 1 || configuration !== this.#prevConfig) this.countResponses();
     }
-    this.#before = configuration;
+    this.#prevConfig = configuration;
   }
 
   #checkElection(messages: TermMessages): void {
@@ -214,23 +214,26 @@ export class RaftSteps {
     const stored = this.#log.hardState;
     if (stored.term === term && stored.vote === id) messages.votes.add(id);
     messages.isElected = this.#isQuorum((voter) => messages.votes.has(voter));
-    rule(messages.isElected, () => `${this.#name} leads term ${term} without the votes of a quorum`);
+    assert(messages.isElected, () => `${this.#name} leads term ${term} without the votes of a quorum`);
   }
 
   #checkCommit({ acknowledged }: TermMessages): void {
     const { id, term, log } = this.#raft;
     const { committed } = log;
-    rule(log.term(committed) === term, () => `${this.#name} commits entry ${committed} of an earlier term by counting`);
+    assert(
+      log.term(committed) === term,
+      () => `${this.#name} commits entry ${committed} of an earlier term by counting`,
+    );
     const has = (voter: MemberId) =>
       voter === id ? this.#log.termAt(committed) === term : (acknowledged.get(voter) ?? 0) >= committed;
-    rule(this.#isQuorum(has), () => `${this.#name} commits entry ${committed} before a quorum has acknowledged it`);
+    assert(this.#isQuorum(has), () => `${this.#name} commits entry ${committed} before a quorum has acknowledged it`);
   }
 
   #isQuorum(counts: (voter: MemberId) => boolean): boolean {
     const isMajority = ({ voters }: Configuration) => voters.filter(counts).length > voters.length / 2;
-    return isMajority(this.#raft.tracker.configuration) || isMajority(this.#before);
+    return isMajority(this.#raft.tracker.configuration) || isMajority(this.#prevConfig);
   }
 }
 
 const hasContext = (context: Bytes | undefined): context is Bytes => context !== undefined && context.length > 0;
-const readName = ({ entries: [entry] }: Message): string => (entry === undefined ? '' : keyText(entry.data));
+const readContext = ({ entries: [entry] }: Message): string => (entry === undefined ? '' : keyText(entry.data));

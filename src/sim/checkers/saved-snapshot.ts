@@ -8,7 +8,7 @@ import { appliedKey, buckets } from '../../mvcc/buckets.js';
 import { revisionBytes } from '../../mvcc/revision-bytes.js';
 import { keyText } from '../../server/fixtures/key-text.js';
 import { BoltFile } from '../../wire/bolt/bolt-file.js';
-import { rule, same } from './checker.js';
+import { assert, assertEq } from './checker.js';
 import { factLine, kvLine, type Model } from './model.js';
 
 /** `applied` is the member's applied index when it was asked. */
@@ -17,10 +17,10 @@ export function checkSavedSnapshot(model: Model, applied: number, messages: read
   const bytes = concatBytes(blobs.slice(0, -1));
   const sum = sha256();
   sum.update(bytes);
-  rule(equalBytes(sum.digest(), blobs.at(-1) ?? noBytes), () => 'a saved snapshot has a wrong checksum');
+  assert(equalBytes(sum.digest(), blobs.at(-1) ?? noBytes), () => 'a saved snapshot has a wrong checksum');
   const file = new BoltFile({ sizeBytes: bytes.length, read: (at, length) => bytes.subarray(at, at + length) });
   const index = appliedIndexOf(file);
-  rule(index >= applied, () => `a saved snapshot is at entry ${index}, and its member had applied ${applied}`);
+  assert(index >= applied, () => `a saved snapshot is at entry ${index}, and its member had applied ${applied}`);
 
   const found = new Map<string, string>();
   for (const rows = file.bucket(utf8(buckets.key)); rows?.next(); ) {
@@ -30,8 +30,8 @@ export function checkSavedSnapshot(model: Model, applied: number, messages: read
   }
   const revision = model.revisionAt(index);
   const facts = new Map(model.store.history.filter(({ main }) => main <= revision).map((fact) => [fact.key, fact]));
-  const wanted = [...facts.values()].filter(({ value }) => value !== undefined).map(factLine);
-  same(`the keys of a saved snapshot at entry ${index}`, [...found.values()].sort().join(), wanted.sort().join());
+  const expected = [...facts.values()].filter(({ value }) => value !== undefined).map(factLine);
+  assertEq(`the keys of a saved snapshot at entry ${index}`, [...found.values()].sort().join(), expected.sort().join());
 }
 
 function appliedIndexOf(file: BoltFile): number {

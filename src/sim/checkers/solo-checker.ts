@@ -11,7 +11,7 @@ import type { WalBatch } from '../../member/ports/world.js';
 import type { Entry } from '../../wire/raftpb/types.js';
 import type { SimHost } from '../machine/host.js';
 import type { LogObserver } from '../machine/world.js';
-import { Checker, rule, same } from './checker.js';
+import { assert, assertEq, Checker } from './checker.js';
 import { decodeRequest } from './model.js';
 import { StateChecks } from './state-checks.js';
 
@@ -27,13 +27,13 @@ export class SoloChecker extends Checker implements LogObserver {
 
   appended({ entries }: WalBatch): void {
     for (const entry of entries) {
-      same('index of an entry', String(entry.index), String(this.#entries.length + 1));
+      assertEq('index of an entry', String(entry.index), String(this.#entries.length + 1));
       this.#entries.push(entry);
       const request = decodeRequest(entry);
       if (request === undefined) continue;
-      const number = this.note(entry.index, request, this.nowMs());
+      const number = this.recordEntry(entry.index, request, this.nowMs());
       if (number === undefined) continue;
-      rule(number > this.#lastNumber, () => `request ${number} comes after ${this.#lastNumber}`);
+      assert(number > this.#lastNumber, () => `request ${number} comes after ${this.#lastNumber}`);
       this.#lastNumber = number;
     }
   }
@@ -41,22 +41,22 @@ export class SoloChecker extends Checker implements LogObserver {
   recovered({ snapshot, entries }: RecoveredLog): void {
     const { applied } = this.model;
     const last = entries.at(-1)?.index ?? snapshot.index;
-    rule(last >= applied, () => `lost: entries ${last + 1} to ${applied} were applied and are not in the log`);
+    assert(last >= applied, () => `lost: entries ${last + 1} to ${applied} were applied and are not in the log`);
     entries.forEach((entry, at) => {
-      same('index of an entry read', String(entry.index), String(snapshot.index + 1 + at));
+      assertEq('index of an entry read', String(entry.index), String(snapshot.index + 1 + at));
       const written = this.#entries[entry.index - 1];
       const equal = written?.term === entry.term && written.type === entry.type && equalBytes(written.data, entry.data);
-      rule(equal, () => `invented: entry ${entry.index} was never written so`);
+      assert(equal, () => `invented: entry ${entry.index} was never written so`);
     });
-    rule(last <= this.#entries.length, () => `invented: the log reaches to ${last}`);
+    assert(last <= this.#entries.length, () => `invented: the log reaches to ${last}`);
     // Entries that were never applied may be lost in a crash. The checker then drops them too.
     this.#entries.length = last;
     for (const [number, index] of this.indexOf) if (index > last) this.indexOf.delete(number);
   }
 
-  override follow(host: SimHost): void {
+  override catchUp(host: SimHost): void {
     const { applied } = host.assembled.member;
-    rule(applied <= this.#entries.length, () => `applied ${applied}, and the log ends at ${this.#entries.length}`);
+    assert(applied <= this.#entries.length, () => `applied ${applied}, and the log ends at ${this.#entries.length}`);
     while (this.model.applied < applied) this.model.apply(this.#entries[this.model.applied] as Entry);
   }
 }

@@ -18,13 +18,13 @@ export class StateChecks {
   }
 
   /** Called before the member does anything. A repair ends with a start too. */
-  begins(host: SimHost): void {
+  onStart(host: SimHost): void {
     this.#check(host, 'after its start');
-    host.assembled.restoring.follow({ ended: () => this.#check(host, 'after an installation') });
+    host.assembled.restorer.addListener({ restoreEnded: () => this.#check(host, 'after an installation') });
   }
 
   /** Called when `host` has done something. */
-  look(host: SimHost): void {
+  poll(host: SimHost): void {
     const { member, mode, betweenEntries } = host.assembled;
     if (member.applied < (this.#dueAt.get(host) ?? 0) || mode.current !== 'running') return;
     this.#dueAt.set(host, Number.POSITIVE_INFINITY);
@@ -33,7 +33,7 @@ export class StateChecks {
 
   #check(host: SimHost, when: string): void {
     const { model } = this.#checker;
-    this.#checker.follow(host);
+    this.#checker.catchUp(host);
     checkMember(model, host, when);
     this.count++;
     const entries = entriesMin + model.store.history.length / changesPerEntry;

@@ -11,7 +11,7 @@ import { type KeyIndex, KeyState } from '../../mvcc/key-index.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import { keyBytes, keyText } from '../../server/fixtures/key-text.js';
 import type { Fact } from '../../server/fixtures/naive-store.js';
-import { rule, same } from './checker.js';
+import { assert, assertEq } from './checker.js';
 import { factLine, type Model } from './model.js';
 
 const encodings = new WeakMap<Fact, Bytes>();
@@ -37,7 +37,7 @@ export class ExpectedHistory {
   readonly #all: Fact[] = [];
   readonly #byKey = new Map<string, Fact[]>();
   /** The changes that the last compaction keeps. */
-  readonly #kept = new Set<Fact>();
+  readonly #retained = new Set<Fact>();
 
   constructor(model: Model, index: number) {
     this.revision = model.revisionAt(index);
@@ -47,16 +47,16 @@ export class ExpectedHistory {
       this.#all.push(fact);
       if (this.#byKey.get(fact.key)?.push(fact) === undefined) this.#byKey.set(fact.key, [fact]);
     }
-    for (const facts of this.#byKey.values()) this.#keep(facts);
+    for (const facts of this.#byKey.values()) this.#retain(facts);
   }
 
-  #keep(facts: readonly Fact[]): void {
+  #retain(facts: readonly Fact[]): void {
     const newest = facts.at(-1);
     if (newest?.value !== undefined) this.live.push(newest);
     const at = facts.findLastIndex(({ main }) => main <= this.compacted);
     const last = facts[at];
     const isLastKept = last !== undefined && (last.value !== undefined || last.main === this.compacted);
-    for (const fact of facts.slice(isLastKept ? at : at + 1)) this.#kept.add(fact);
+    for (const fact of facts.slice(isLastKept ? at : at + 1)) this.#retained.add(fact);
   }
 
   /** `isCompacting`: the member has not finished the last compaction. */
@@ -64,23 +64,23 @@ export class ExpectedHistory {
     const indexed = new Set<string>();
     const first = { key: noBytes, until: Number.POSITIVE_INFINITY };
     index.measure(first, undefined, (key) => indexed.add(keyText(key)), Number.POSITIVE_INFINITY);
-    for (const { key } of this.#kept) indexed.add(key);
+    for (const { key } of this.#retained) indexed.add(key);
     for (const key of indexed) this.#checkKey(`${what}: the key index`, index, key, isCompacting);
     const counts = `${index.liveKeys} ${index.count(noBytes, undefined, 0)}`;
-    same(`${what}: the number of keys`, counts, `${this.live.length} ${this.live.length}`);
+    assertEq(`${what}: the number of keys`, counts, `${this.live.length} ${this.live.length}`);
   }
 
   /** Walks both histories back from the newest change. The index shows the last change of each transaction. */
   #checkKey(what: string, index: KeyIndex, key: string, isCompacting: boolean): void {
     const [bytes, facts, state] = [keyBytes(key), this.#byKey.get(key) ?? [], new KeyState()];
     let main = index.changedAt(bytes, Number.MAX_SAFE_INTEGER);
-    for (let at = facts.length - 1; main > 0 || this.#kept.has(facts[at] as Fact); ) {
+    for (let at = facts.length - 1; main > 0 || this.#retained.has(facts[at] as Fact); ) {
       const fact = facts[at];
-      rule(fact?.main === main, () => `${what} has ${key} at ${main}, wanted ${fact?.main ?? 0}`);
+      assert(fact?.main === main, () => `${what} has ${key} at ${main}, wanted ${fact?.main ?? 0}`);
       if (fact === undefined) return;
-      rule(isCompacting || this.#kept.has(fact), () => `${what} has ${key} at ${main}, which is compacted`);
+      assert(isCompacting || this.#retained.has(fact), () => `${what} has ${key} at ${main}, which is compacted`);
       const isAlive = index.findAt(bytes, main, state);
-      rule(
+      assert(
         isAlive ? isStateOf(fact, state) : fact.value === undefined,
         () => `${what} has ${isAlive ? Object.values(state).join('/') : 'a deletion'} for ${factLine(fact)}`,
       );
@@ -93,16 +93,16 @@ export class ExpectedHistory {
     let at = 0;
     const skip = (until: (fact: Fact) => boolean) => {
       for (let fact = this.#all[at]; fact !== undefined && !until(fact); fact = this.#all[++at])
-        rule(!this.#kept.has(fact), () => `${what}: the values lack ${factLine(fact)}`);
+        assert(!this.#retained.has(fact), () => `${what}: the values lack ${factLine(fact)}`);
     };
     values.scan(0, 0, Number.MAX_SAFE_INTEGER, (main, sub, tombstone, value) => {
       skip((fact) => fact.main > main || (fact.main === main && fact.sub >= sub));
       const fact = this.#all[at++];
       const isRight = fact?.main === main && fact.sub === sub && tombstone === (fact.value === undefined);
-      rule(isRight && equalBytes(value, storedValueOf(fact)), () => `${what}: the value of ${main}/${sub} differs`);
+      assert(isRight && equalBytes(value, storedValueOf(fact)), () => `${what}: the value of ${main}/${sub} differs`);
       // A transaction at the compacted revision may have deleted a key and put it again.
-      const mayStay = isCompacting || main === this.compacted || this.#kept.has(fact as Fact);
-      rule(mayStay, () => `${what}: the values have ${main}/${sub}, which is compacted`);
+      const mayStay = isCompacting || main === this.compacted || this.#retained.has(fact as Fact);
+      assert(mayStay, () => `${what}: the values have ${main}/${sub}, which is compacted`);
       return true;
     });
     skip(() => false);

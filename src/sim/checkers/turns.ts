@@ -6,8 +6,8 @@ import { sliceCost, valueCost } from '../../base/work.js';
 import { blockBytesMax } from '../../disk/values/block.js';
 import { sliceBytes } from '../../disk/values/recoder.js';
 import { valueBytesMax } from '../clients/random-client.js';
-import type { SimCall } from '../machine/disk.js';
-import { rule } from './checker.js';
+import type { DiskCall } from '../machine/disk.js';
+import { assert } from './checker.js';
 import type { CodecWork } from './codec-work.js';
 
 export type TurnWork = Record<'syncs' | 'changes' | 'readBytes' | CodecWork, number>;
@@ -42,7 +42,7 @@ export class TurnMeter {
 
   constructor(readonly limits: Readonly<TurnWork>) {}
 
-  blocked({ kind, path, bytes = 0 }: SimCall, nowMs: number): void {
+  blocked({ kind, path, bytes = 0 }: DiskCall, nowMs: number): void {
     if (kind === 'read') this.add('readBytes', bytes, nowMs, path);
     else if (kind !== 'open' && kind !== 'list')
       this.add(kind.startsWith('sync') ? 'syncs' : 'changes', 1, nowMs, path);
@@ -54,7 +54,7 @@ export class TurnMeter {
     this.#atMs = nowMs;
     this.#used[name] += amount;
     const used = this.#used[name];
-    rule(used <= this.limits[name], () => `a turn blocks on ${used} ${name}, the last for ${what}`);
+    assert(used <= this.limits[name], () => `a turn blocks on ${used} ${name}, the last for ${what}`);
   }
 
   /** A copy has waited for the next turn. Without peers, several of those pass at one instant. */

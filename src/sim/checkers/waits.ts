@@ -4,7 +4,7 @@
  *
  * A change of leader delays or drops all of these, so only waits that began under the present leader count.
  */
-import { rule } from './checker.js';
+import { assert } from './checker.js';
 
 /** Below the request timeout, and several times what any of these takes under the loads of the profiles. */
 const waitMsMax = 5000;
@@ -21,13 +21,13 @@ export class Waits {
   #ledSinceMs = 0;
 
   /** `term` is that of the leader, or undefined while there is none. */
-  look(nowMs: number, term: number | undefined, waits: Iterable<Wait>): void {
+  check(nowMs: number, term: number | undefined, waits: Iterable<Wait>): void {
     if (term === undefined || term !== this.#term) this.#ledSinceMs = nowMs;
     this.#term = term;
     for (const { what, sinceMs } of waits) {
       if (sinceMs < this.#ledSinceMs) continue;
       this.longestMs = Math.max(this.longestMs, nowMs - sinceMs);
-      rule(nowMs - sinceMs <= waitMsMax, () => `on a healthy cluster, ${what} has waited for ${waitMsMax} ms`);
+      assert(nowMs - sinceMs <= waitMsMax, () => `on a healthy cluster, ${what} has waited for ${waitMsMax} ms`);
     }
   }
 }

@@ -29,18 +29,18 @@ export interface SimCall {
 export type Metadata = Readonly<Record<string, string>>;
 
 /** Runs something in a process that comes from outside, such as a request. */
-export type RunInProcess = (host: SimHost, act: () => void) => void;
+export type RunInProcess = (host: SimHost, fn: () => void) => void;
 
 const none: readonly Bytes[] = [];
 
 /** A call directly into the services. It reaches the process once that is awake. */
 export class DirectCall implements SimCall {
   #call: RecordingCall | undefined;
-  readonly #act: (act: (call: RecordingCall) => void) => void;
+  readonly #withCall: (fn: (call: RecordingCall) => void) => void;
 
-  constructor(host: SimHost, reach: RunInProcess, path: string, metadata: Metadata) {
-    this.#act = (act) => reach(host, () => this.#call !== undefined && act(this.#call));
-    reach(host, () => {
+  constructor(host: SimHost, enter: RunInProcess, path: string, metadata: Metadata) {
+    this.#withCall = (fn) => enter(host, () => this.#call !== undefined && fn(this.#call));
+    enter(host, () => {
       this.#call = host.call(path, metadata);
     });
   }
@@ -62,28 +62,28 @@ export class DirectCall implements SimCall {
   }
 
   write(message: Bytes): void {
-    this.#act((call) => call.write(message));
+    this.#withCall((call) => call.write(message));
   }
 
   cancel(): void {
-    this.#act((call) => call.cancel());
+    this.#withCall((call) => call.cancel());
   }
 
   stall(): void {
-    this.#act((call) => Object.assign(call, { writable: false }));
+    this.#withCall((call) => Object.assign(call, { writable: false }));
   }
 
   drain(): void {
-    this.#act((call) => call.ended || call.drain());
+    this.#withCall((call) => call.ended || call.drain());
   }
 }
 
-export interface WireParts {
+export interface WireDeps {
   readonly schedule: Schedule;
   readonly random: Random;
-  readonly reach: RunInProcess;
+  readonly enter: RunInProcess;
   /** Called when the client has received something. */
-  readonly heard: (host: SimHost) => void;
+  readonly onReceive: (host: SimHost) => void;
 }
 
 /** Window sizes of clients, which limit how far a server may send ahead of a slow reader. */
@@ -92,7 +92,7 @@ const windowsBytes = [2000, 65_535, 1 << 20];
 /** A connection to one process. */
 export class ClientWire {
   readonly #host: SimHost;
-  readonly #parts: WireParts;
+  readonly #deps: WireDeps;
   readonly #client: ClientConnection;
   readonly #server: ServerConnection;
   readonly #heads = new Map<string, CallHead>();
@@ -101,10 +101,10 @@ export class ClientWire {
   #toClientMs = 0;
   #cut = false;
 
-  constructor(host: SimHost, parts: WireParts) {
+  constructor(host: SimHost, deps: WireDeps) {
     this.#host = host;
-    this.#parts = parts;
-    const { random, schedule } = parts;
+    this.#deps = deps;
+    const { random, schedule } = deps;
     const limits = { streamWindowBytes: random.pick(windowsBytes) };
     const end = { pool: new ChunkPool(), wake: () => {} };
     this.#client = new ClientConnection({ ...end, nowMs: schedule.nowMs }, limits);
@@ -125,22 +125,22 @@ export class ClientWire {
     const server = this.#server;
     if (this.#cut) return;
     if (server.http2.sender.queuedBytes > 0) server.http2.sender.pump();
-    const bytes = taken(server);
+    const bytes = takeOutput(server);
     if (bytes.length === 0) return;
-    const { schedule } = this.#parts;
-    this.#toClientMs = this.#carry(this.#toClientMs, bytes, (chunk) => {
+    const { schedule } = this.#deps;
+    this.#toClientMs = this.#transmit(this.#toClientMs, bytes, (chunk) => {
       this.#client.receive(chunk, schedule.nowMs);
-      this.sent();
-      this.#parts.heard(this.#host);
+      this.flushClient();
+      this.#deps.onReceive(this.#host);
     });
   }
 
   /** Sends the client's output. */
-  sent(): void {
-    const bytes = taken(this.#client);
+  flushClient(): void {
+    const bytes = takeOutput(this.#client);
     if (bytes.length === 0) return;
-    this.#toServerMs = this.#carry(this.#toServerMs, bytes, (chunk) =>
-      this.#parts.reach(this.#host, () => {
+    this.#toServerMs = this.#transmit(this.#toServerMs, bytes, (chunk) =>
+      this.#deps.enter(this.#host, () => {
         if (!this.#cut) this.#server.receive(chunk, this.#host.clockMs);
       }),
     );
@@ -150,7 +150,7 @@ export class ClientWire {
   cut(isNoticed: boolean): void {
     if (this.#cut) return;
     this.#cut = true;
-    if (isNoticed) this.#parts.reach(this.#host, () => this.#server.lost());
+    if (isNoticed) this.#deps.enter(this.#host, () => this.#server.lost());
     this.#client.lost();
   }
 
@@ -159,8 +159,8 @@ export class ClientWire {
   }
 
   /** Delivers the bytes in order and in pieces. Returns the arrival time of the last piece. */
-  #carry(notBeforeMs: number, bytes: Bytes, arrive: (chunk: Bytes) => void): number {
-    const { random, schedule } = this.#parts;
+  #transmit(notBeforeMs: number, bytes: Bytes, arrive: (chunk: Bytes) => void): number {
+    const { random, schedule } = this.#deps;
     let dueMs = Math.max(notBeforeMs, schedule.nowMs);
     for (let at = 0; at < bytes.length; ) {
       const rest = bytes.length - at;
@@ -206,22 +206,22 @@ class WireCall implements SimCall {
       },
     };
     this.#call = client.open(head, events);
-    if (!hasOneRequest) wire.sent();
+    if (!hasOneRequest) wire.flushClient();
   }
 
   write(message: Bytes): void {
     this.#call.send(message);
     if (this.#hasOneRequest) this.#call.halfClose();
-    this.#wire.sent();
+    this.#wire.flushClient();
   }
 
   cancel(): void {
     this.#call.cancel();
-    this.#wire.sent();
+    this.#wire.flushClient();
   }
 }
 
-function taken(end: ClientConnection | ServerConnection): Bytes {
+function takeOutput(end: ClientConnection | ServerConnection): Bytes {
   const chunks = end.takeOutput();
   const bytes = chunks.length === 0 ? noBytes : concatBytes(chunks);
   end.http2.sender.output.written();

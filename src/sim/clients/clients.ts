@@ -7,7 +7,7 @@ import { utf8 } from '../../base/bytes.js';
 import type { Random } from '../../base/random.js';
 import type { Checker } from '../checkers/checker.js';
 import type { SimHost } from '../machine/host.js';
-import { Exchange, type ExchangeParts } from './exchange.js';
+import { Exchange, type ExchangeDeps } from './exchange.js';
 import { KvClient } from './kv-client.js';
 import { LeaseClient } from './lease-client.js';
 import { OrdinaryClient } from './ordinary-client.js';
@@ -16,7 +16,7 @@ import { Watches } from './watches.js';
 
 const callsMax = { few: 6, ordinary: 1000 };
 
-export interface ClientsOptions extends Pick<ExchangeParts, 'open' | 'isImpatient' | 'after'> {
+export interface ClientsOptions extends Pick<ExchangeDeps, 'open' | 'givesUpEarly' | 'after'> {
   /** Whether one of the clients uses the keys as people do. */
   readonly ordinary: boolean;
 }
@@ -28,11 +28,11 @@ export class Clients {
   readonly kv: KvClient;
   readonly watches: Watches;
   readonly leases: LeaseClient;
-  readonly #anybody: RandomClient;
+  readonly #randomClient: RandomClient;
   readonly #ordinary: OrdinaryClient | undefined;
-  #compactsNext = 0;
+  #nextCompaction = 0;
 
-  constructor(random: Random, checker: Checker, nowMs: () => number, { ordinary, ...opened }: ClientsOptions) {
+  constructor(random: Random, checker: Checker, nowMs: () => number, { ordinary, ...options }: ClientsOptions) {
     this.#random = random;
     this.#checker = checker;
     const exchange = new Exchange({
@@ -40,7 +40,7 @@ export class Clients {
       checker,
       nowMs,
       callsMax: ordinary ? callsMax.ordinary : callsMax.few,
-      ...opened,
+      ...options,
     });
     this.exchange = exchange;
     this.watches = new Watches(exchange, random);
@@ -49,17 +49,17 @@ export class Clients {
     this.kv = kv;
     const leases = new LeaseClient(exchange, checker, nowMs);
     this.leases = leases;
-    const parts = { random, exchange, checker, kv, leases, watches: this.watches, keys, wipes: !ordinary };
-    this.#anybody = new RandomClient(parts);
-    if (ordinary) this.#ordinary = new OrdinaryClient(parts, keys);
+    const deps = { random, exchange, checker, kv, leases, watches: this.watches, keys, deletesRanges: !ordinary };
+    this.#randomClient = new RandomClient(deps);
+    if (ordinary) this.#ordinary = new OrdinaryClient(deps, keys);
   }
 
   get waiting(): boolean {
     return this.exchange.waiting;
   }
 
-  get answers(): number {
-    return this.exchange.answers;
+  get responses(): number {
+    return this.exchange.responses;
   }
 
   get unknown(): number {
@@ -67,7 +67,7 @@ export class Clients {
   }
 
   /** Replaces all earlier processes with this one. */
-  meet(host: SimHost): void {
+  switchTo(host: SimHost): void {
     for (const before of this.exchange.hosts) this.leave(before);
     this.join(host);
   }
@@ -86,22 +86,22 @@ export class Clients {
   }
 
   /** Lets some clients send requests. */
-  act(): void {
-    for (let times = this.#random.below(3); times > 0; times--) this.#anybody.act();
-    this.#ordinary?.act();
+  step(): void {
+    for (let times = this.#random.below(3); times > 0; times--) this.#randomClient.step();
+    this.#ordinary?.step();
   }
 
   /** Compacts to the revision of the previous call, as Kubernetes does. */
   compact(): void {
-    if (this.#compactsNext > 0) this.kv.compact(this.#compactsNext, false);
-    this.#compactsNext = this.#checker.seenRevision;
+    if (this.#nextCompaction > 0) this.kv.compact(this.#nextCompaction, false);
+    this.#nextCompaction = this.#checker.seenRevision;
   }
 
   /** Handles the output of `host` after its turn, and submits its answers to the checker. */
-  listen(host: SimHost): void {
-    this.#checker.follow(host);
-    this.exchange.listen(host);
-    this.watches.listen(host);
+  poll(host: SimHost): void {
+    this.#checker.catchUp(host);
+    this.exchange.poll(host);
+    this.watches.poll(host);
     this.watches.reopen();
   }
 
@@ -112,6 +112,6 @@ export class Clients {
 
   /** Reads the newest state from `host`, as a client that knows only this process. */
   readFrom(host: SimHost): void {
-    if (this.exchange.hosts.includes(host)) this.#anybody.range(host);
+    if (this.exchange.hosts.includes(host)) this.#randomClient.range(host);
   }
 }

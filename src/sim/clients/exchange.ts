@@ -17,22 +17,22 @@ import type { Random } from '../../base/random.js';
 import { errors } from '../../wire/errors.js';
 import { grpcCode } from '../../wire/grpc/service.js';
 import { Writer } from '../../wire/proto/writer.js';
-import { type Checker, numberField, rule } from '../checkers/checker.js';
+import { assert, type Checker, numberField } from '../checkers/checker.js';
 import type { Wait } from '../checkers/waits.js';
 import type { SimHost } from '../machine/host.js';
 import type { Metadata, SimCall } from './calls.js';
 
 /** A client that cancels its call does so within this time. */
 const timeoutMs = 12_000;
-const askForLeader = { hasleader: 'true' };
-const nothing = {};
+const requireLeader = { hasleader: 'true' };
+const noMetadata = {};
 export const keepAlive = 'Lease/LeaseKeepAlive';
 
 /** Starts a call of a method. */
 export type OpenCall = (host: SimHost, path: string, metadata: Metadata) => SimCall;
-const directly: OpenCall = (host, path, metadata) => host.call(path, metadata);
+const openDirect: OpenCall = (host, path, metadata) => host.call(path, metadata);
 
-export interface ExchangeParts {
+export interface ExchangeDeps {
   readonly random: Random;
   readonly checker: Checker;
   readonly nowMs: () => number;
@@ -40,12 +40,12 @@ export interface ExchangeParts {
   /** The limit on open calls to one process. A few clients send their request although it is reached. */
   readonly callsMax: number;
   /** Many clients give up within milliseconds, and send their write again. */
-  readonly isImpatient?: boolean;
+  readonly givesUpEarly?: boolean;
   /** Sets a timer. Without it, a client gives up only when its process next does something. */
-  readonly after?: (ms: number, act: () => void) => void;
+  readonly after?: (ms: number, fn: () => void) => void;
 }
 
-export interface AskOptions {
+export interface SendOptions {
   /** The number that identifies a write. */
   readonly number?: number;
   /** The process to ask. Any serving process if undefined. */
@@ -61,52 +61,52 @@ export interface Position {
   readonly revision: number;
 }
 
-export type Answered = (call: SimCall, asked: Position) => void;
+export type OnResponse = (call: SimCall, position: Position) => void;
 
 export interface Write<Q extends DescMessage, A extends DescMessage> {
   readonly schemas: readonly [Q, A];
   readonly request: MessageInitShape<Q>;
   /** Formats the answer as the model formats the outcome. */
-  line(answer: MessageShape<A>, number: number): string;
+  format(response: MessageShape<A>, number: number): string;
 }
 
 interface PendingCall {
   readonly host: SimHost;
   readonly call: SimCall;
   readonly name: string;
-  readonly answered: () => void;
-  readonly ended: AskOptions['ended'];
+  readonly onResponse: () => void;
+  readonly ended: SendOptions['ended'];
   readonly sinceMs: number;
   readonly untilMs: number;
 }
 
 export class Exchange {
-  answers = 0;
+  responses = 0;
   unknown = 0;
   /** The number of the last write. */
   number = 0;
   /** The processes that serve. */
   hosts: readonly SimHost[] = [];
-  readonly #parts: ExchangeParts;
+  readonly #deps: ExchangeDeps;
   readonly #open: OpenCall;
-  readonly #answersOf = new WeakMap<SimHost, number>();
-  #asked: PendingCall[] = [];
+  readonly #responseCounts = new WeakMap<SimHost, number>();
+  #pending: PendingCall[] = [];
 
-  constructor(parts: ExchangeParts) {
-    this.#parts = parts;
-    this.#open = parts.open ?? directly;
+  constructor(deps: ExchangeDeps) {
+    this.#deps = deps;
+    this.#open = deps.open ?? openDirect;
   }
 
   get waiting(): boolean {
-    return this.#asked.length > 0;
+    return this.#pending.length > 0;
   }
 
   waits(): Wait[] {
-    return this.#asked.map(({ name, sinceMs }) => ({ what: `a call of ${name}`, sinceMs }));
+    return this.#pending.map(({ name, sinceMs }) => ({ what: `a call of ${name}`, sinceMs }));
   }
 
-  answersOf(host: SimHost): number {
-    return this.#answersOf.get(host) ?? 0;
+  responseCount(host: SimHost): number {
+    return this.#responseCounts.get(host) ?? 0;
   }
 
   join(host: SimHost): void {
@@ -115,42 +115,44 @@ export class Exchange {
 
   /** Removes a process that has ended. Its open requests get no answer. */
   leave(host: SimHost): void {
-    const lost = this.#asked.filter((asked) => asked.host === host);
+    const lost = this.#pending.filter((pending) => pending.host === host);
     this.unknown += lost.length;
-    this.#asked = this.#asked.filter((asked) => asked.host !== host);
+    this.#pending = this.#pending.filter((pending) => pending.host !== host);
     this.hosts = this.hosts.filter((each) => each !== host);
     for (const { ended } of lost) ended?.(false);
   }
 
   /** Handles the output of `host` after its turn, and submits its answers to the checker. */
-  listen(host: SimHost): void {
-    const nowMs = this.#parts.nowMs();
-    const settled = this.#asked.filter((asked) => asked.host === host && (isAnswered(asked) || nowMs >= asked.untilMs));
-    // This comes first, because canceling a call may run the host and call `listen` again.
-    if (settled.length > 0) this.#asked = this.#asked.filter((asked) => !settled.includes(asked));
-    for (const asked of settled) {
-      const givesUp = !isAnswered(asked);
+  poll(host: SimHost): void {
+    const nowMs = this.#deps.nowMs();
+    const settled = this.#pending.filter(
+      (pending) => pending.host === host && (isDone(pending) || nowMs >= pending.untilMs),
+    );
+    // This comes first, because canceling a call may run the host and call `poll` again.
+    if (settled.length > 0) this.#pending = this.#pending.filter((pending) => !settled.includes(pending));
+    for (const pending of settled) {
+      const givesUp = !isDone(pending);
       if (givesUp) {
-        asked.call.cancel();
+        pending.call.cancel();
         this.unknown++;
       } else {
-        this.#answersOf.set(host, this.answersOf(host) + 1);
-        asked.answered();
+        this.#responseCounts.set(host, this.responseCount(host) + 1);
+        pending.onResponse();
       }
-      asked.ended?.(givesUp);
+      pending.ended?.(givesUp);
     }
   }
 
   /** How long a client waits before it cancels its call. */
   drawTimeoutMs(): number {
-    const { random, isImpatient } = this.#parts;
-    if (isImpatient === true && random.oneIn(2)) return random.below(random.pick([5, 50, 1000]));
+    const { random, givesUpEarly } = this.#deps;
+    if (givesUpEarly === true && random.oneIn(2)) return random.below(random.pick([5, 50, 1000]));
     return random.oneIn(5) ? random.below(timeoutMs) : Number.POSITIVE_INFINITY;
   }
 
   /** Some clients want an answer only from a member that has a leader. */
   drawMetadata(): Metadata {
-    return this.#parts.random.oneIn(4) ? askForLeader : nothing;
+    return this.#deps.random.oneIn(4) ? requireLeader : noMetadata;
   }
 
   /** `name` is a whole path, or one within `etcdserverpb`. */
@@ -162,65 +164,65 @@ export class Exchange {
   write<Q extends DescMessage, A extends DescMessage>(
     name: string,
     write: Write<Q, A>,
-    options: AskOptions = {},
+    options: SendOptions = {},
   ): void {
-    const { checker, isImpatient } = this.#parts;
-    const [schema, answers] = write.schemas;
+    const { checker, givesUpEarly } = this.#deps;
+    const [schema, responseSchema] = write.schemas;
     const number = ++this.number;
-    checker.asks(number);
-    const answered = (call: SimCall) => {
-      const answer = this.answerOf(call, answers);
-      if (answer !== undefined)
-        checker.answered(number, typeof answer === 'string' ? answer : write.line(answer, number));
+    checker.onWriteSent(number);
+    const onResponse = (call: SimCall) => {
+      const reply = this.responseOf(call, responseSchema);
+      if (reply !== undefined)
+        checker.checkWrite(number, typeof reply === 'string' ? reply : write.format(reply, number));
     };
     // A grant that is sent twice could bring a lease back that has ended.
     const repeat = (hasGivenUp: boolean) => hasGivenUp && name.startsWith('KV/') && this.write(name, write);
     const request = toBinary(schema, create(schema, write.request));
-    this.ask(name, request, answered, { ...(isImpatient && { ended: repeat }), ...options, number });
+    this.send(name, request, onResponse, { ...(givesUpEarly && { ended: repeat }), ...options, number });
   }
 
   /** Returns the call, unless the client has too many open or no process serves. */
-  ask(name: string, request: Uint8Array, answered: Answered, options: AskOptions = {}): SimCall | undefined {
+  send(name: string, request: Uint8Array, onResponse: OnResponse, options: SendOptions = {}): SimCall | undefined {
     if (this.hosts.length === 0) return undefined;
-    const { random, nowMs, callsMax, checker, after } = this.#parts;
+    const { random, nowMs, callsMax, checker, after } = this.#deps;
     const { number = 0, host = random.pick(this.hosts), metadata = this.drawMetadata(), ended } = options;
-    const waiting = this.#asked.reduce((count, each) => count + Number(each.host === host), 0);
+    const waiting = this.#pending.reduce((count, each) => count + Number(each.host === host), 0);
     if (waiting >= callsMax && options.host === undefined && !random.oneIn(5)) return undefined;
     const position = { applied: host.assembled.member.applied, revision: checker.revisionOn(host) };
     const times = { sinceMs: nowMs(), untilMs: nowMs() + this.drawTimeoutMs() };
     const call = this.open(host, name, metadata);
-    this.#asked.push({ host, call, name, answered: () => answered(call, position), ended, ...times });
-    if (Number.isFinite(times.untilMs)) after?.(times.untilMs - times.sinceMs, () => call.ended || this.listen(host));
-    if (number !== 0) checker.opened(number, host, call);
+    this.#pending.push({ host, call, name, onResponse: () => onResponse(call, position), ended, ...times });
+    if (Number.isFinite(times.untilMs)) after?.(times.untilMs - times.sinceMs, () => call.ended || this.poll(host));
+    if (number !== 0) checker.onCallOpened(number, host, call);
     // Opening the call lets the process run, and it may have ended then.
     if (!this.hosts.includes(host)) this.leave(host);
-    call.write(number === 0 ? request : concatBytes([request, numbered(number)]));
+    call.write(number === 0 ? request : concatBytes([request, numberTag(number)]));
     return call;
   }
 
   /** Returns the answer, or the refusal as text. Returns undefined if the outcome is unknown. */
-  answerOf<A extends DescMessage>(call: SimCall, schema: A): MessageShape<A> | string | undefined {
+  responseOf<A extends DescMessage>(call: SimCall, schema: A): MessageShape<A> | string | undefined {
     const { status } = call;
     checkIdentified(call);
     if (status?.code === grpcCode.unavailable) {
       this.unknown++;
       return undefined;
     }
-    this.answers++;
+    this.responses++;
     return status?.code === grpcCode.ok ? fromBinary(schema, call.sent[0] ?? noBytes) : `refused: ${status?.text}`;
   }
 }
 
 /** Of the stream of renewals, only the first answer matters. */
-const isAnswered = ({ call, name }: PendingCall): boolean => call.ended || (name === keepAlive && call.sent.length > 0);
+const isDone = ({ call, name }: PendingCall): boolean => call.ended || (name === keepAlive && call.sent.length > 0);
 
 /** Authentication is turned on only where all clients have a certificate. So the user of every call is known. */
 export function checkIdentified({ status }: SimCall): void {
-  rule(status?.text !== errors.userEmpty.text, () => 'a client with a certificate is refused as having no user');
+  assert(status?.text !== errors.userEmpty.text, () => 'a client with a certificate is refused as having no user');
 }
 
 /** Encodes the number of a request as a field that its message type does not have. */
-function numbered(number: number): Uint8Array {
+function numberTag(number: number): Uint8Array {
   const writer = new Writer(16);
   writer.varint(numberField * 8);
   writer.varint(number);

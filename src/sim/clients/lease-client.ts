@@ -12,8 +12,8 @@ import {
   LeaseTimeToLiveRequestSchema,
   LeaseTimeToLiveResponseSchema,
 } from '../../gen/etcdserverpb/rpc_pb.js';
-import { type Checker, rule, same } from '../checkers/checker.js';
-import { type Answered, type AskOptions, type Exchange, keepAlive } from './exchange.js';
+import { assert, assertEq, type Checker } from '../checkers/checker.js';
+import { type Exchange, keepAlive, type OnResponse, type SendOptions } from './exchange.js';
 import { at, revisionOf } from './kv-client.js';
 
 export class LeaseClient {
@@ -29,66 +29,67 @@ export class LeaseClient {
     this.#nowMs = nowMs;
   }
 
-  grant(ID: bigint, seconds: number, options?: AskOptions): void {
+  grant(ID: bigint, seconds: number, options?: SendOptions): void {
     this.#checker.leaseEndsMs.set(ID, this.#nowMs() + this.#checker.leaseMs(seconds));
     const schemas = [LeaseGrantRequestSchema, LeaseGrantResponseSchema] as const;
-    const line = (answer: LeaseGrantResponse) => `granted ${answer.ID} ${answer.TTL} ${at(answer)}`;
-    this.#exchange.write('Lease/LeaseGrant', { schemas, request: { ID, TTL: BigInt(seconds) }, line }, options);
+    const format = (reply: LeaseGrantResponse) => `granted ${reply.ID} ${reply.TTL} ${at(reply)}`;
+    this.#exchange.write('Lease/LeaseGrant', { schemas, request: { ID, TTL: BigInt(seconds) }, format }, options);
   }
 
   revoke(ID: bigint): void {
     this.#exchange.write('Lease/LeaseRevoke', {
       schemas: [LeaseRevokeRequestSchema, LeaseRevokeResponseSchema],
       request: { ID },
-      line: (answer) => {
+      format: (reply) => {
         this.revoked = ID;
-        return `revoked ${at(answer)}`;
+        return `revoked ${at(reply)}`;
       },
     });
   }
 
-  keepAlive(ID: bigint, options?: AskOptions): void {
+  keepAlive(ID: bigint, options?: SendOptions): void {
     const sentMs = this.#nowMs();
     const { leases } = this.#checker.model;
     const alive = leases.get(ID);
-    const dead = this.#checker.model.ended.has(ID);
+    const dead = this.#checker.model.revoked.has(ID);
     const { term } = this.#checker;
     const request = toBinary(LeaseKeepAliveRequestSchema, create(LeaseKeepAliveRequestSchema, { ID }));
-    const verify: Answered = (call, asked) => {
+    const verify: OnResponse = (call, position) => {
       if (call.sent.length === 0) return;
       const { TTL, header } = fromBinary(LeaseKeepAliveResponseSchema, call.sent[0] ?? noBytes);
-      if (TTL === 0n) rule(alive === undefined || !leases.has(ID), () => `lease ${ID} lives and is not renewed`);
+      if (TTL === 0n) assert(alive === undefined || !leases.has(ID), () => `lease ${ID} lives and is not renewed`);
       else {
-        rule(!dead, () => `lease ${ID} had ended and is renewed`);
-        same(`time to live of ${ID}`, String(TTL), String(alive ?? leases.get(ID) ?? TTL));
-        const promised = this.#checker.leads(Number(header?.raftTerm ?? 0n), term);
-        if (promised) this.#checker.leaseEndsMs.set(ID, sentMs + this.#checker.leaseMs(Number(TTL)));
+        assert(!dead, () => `lease ${ID} had ended and is renewed`);
+        assertEq(`time to live of ${ID}`, String(TTL), String(alive ?? leases.get(ID) ?? TTL));
+        const isBinding = this.#checker.isAuthoritative(Number(header?.raftTerm ?? 0n), term);
+        if (isBinding) this.#checker.leaseEndsMs.set(ID, sentMs + this.#checker.leaseMs(Number(TTL)));
       }
-      this.#checker.saw(revisionOf({ header }), asked.revision);
+      this.#checker.checkRevision(revisionOf({ header }), position.revision);
       call.cancel();
     };
-    this.#exchange.ask(keepAlive, request, verify, options);
+    this.#exchange.send(keepAlive, request, verify, options);
   }
 
-  timeToLive(ID: bigint, options?: AskOptions): void {
-    const { leases, ended } = this.#checker.model;
-    const [alive, dead] = [leases.get(ID), ended.has(ID)];
+  timeToLive(ID: bigint, options?: SendOptions): void {
+    const { leases, revoked } = this.#checker.model;
+    const [alive, dead] = [leases.get(ID), revoked.has(ID)];
     const schema = LeaseTimeToLiveRequestSchema;
     const request = toBinary(schema, create(schema, { ID, keys: true }));
-    this.#exchange.ask(
+    this.#exchange.send(
       'Lease/LeaseTimeToLive',
       request,
-      (call, asked) => {
-        const answer = this.#exchange.answerOf(call, LeaseTimeToLiveResponseSchema);
-        if (answer === undefined || typeof answer === 'string') return;
-        const { TTL, grantedTTL } = answer;
-        this.#checker.saw(revisionOf(answer), asked.revision);
+      (call, position) => {
+        const reply = this.#exchange.responseOf(call, LeaseTimeToLiveResponseSchema);
+        if (reply === undefined || typeof reply === 'string') return;
+        const { TTL, grantedTTL } = reply;
+        this.#checker.checkRevision(revisionOf(reply), position.revision);
         // An overdue lease that has not been revoked yet has a negative time to live.
-        if (grantedTTL === 0n) rule(alive === undefined || !leases.has(ID), () => `lease ${ID} lives and is not known`);
+        if (grantedTTL === 0n)
+          assert(alive === undefined || !leases.has(ID), () => `lease ${ID} lives and is not known`);
         else {
-          rule(!dead, () => `lease ${ID} had ended, and has ${TTL} seconds left`);
-          rule(TTL <= grantedTTL + 1n, () => `lease ${ID} has ${TTL} of ${grantedTTL} seconds left`);
-          same(`seconds granted to ${ID}`, String(grantedTTL), String(alive ?? leases.get(ID) ?? grantedTTL));
+          assert(!dead, () => `lease ${ID} had ended, and has ${TTL} seconds left`);
+          assert(TTL <= grantedTTL + 1n, () => `lease ${ID} has ${TTL} of ${grantedTTL} seconds left`);
+          assertEq(`seconds granted to ${ID}`, String(grantedTTL), String(alive ?? leases.get(ID) ?? grantedTTL));
         }
       },
       options,

@@ -54,27 +54,27 @@ export class Operator implements Workload {
   readonly #random: Random;
   readonly #plan: OperatorPlan;
   #calls: PendingChange[] = [];
-  #names: number;
+  #nameCount: number;
   /** When a removal was last requested. */
   #removalMs = Number.NEGATIVE_INFINITY;
 
   constructor(cluster: SimCluster) {
     this.#cluster = cluster;
     this.#random = cluster.random.fork();
-    this.#names = cluster.machines.length;
+    this.#nameCount = cluster.machines.length;
     this.#plan = cluster.plan.operator;
     if (this.#plan.everyMs === 0) return;
     cluster.every(this.#plan.everyMs, () => {
-      this.#settle();
+      this.#reapCalls();
       this.startAdded();
-      this.#act();
+      this.#step();
     });
   }
 
-  listen(host: SimHost): void {
+  poll(host: SimHost): void {
     if (this.#plan.changes === 'any' || !this.#calls.some((each) => each.host === host && each.call.ended)) return;
-    this.#settle();
-    if (this.#random.oneIn(2)) this.#cluster.schedule.after(1, () => this.#cluster.healing || this.#act());
+    this.#reapCalls();
+    if (this.#random.oneIn(2)) this.#cluster.schedule.after(1, () => this.#cluster.healing || this.#step());
   }
 
   waits(): Wait[] {
@@ -91,15 +91,15 @@ export class Operator implements Workload {
    * Completes everything that was started, now that nothing fails any more. Returns true when every member of the store
    * has a working machine.
    */
-  tidy(): boolean {
-    this.#settle();
+  reconcile(): boolean {
+    this.#reapCalls();
     this.startAdded();
     const lost = this.#lost();
     if (lost !== undefined && this.#calls.length === 0) this.#remove(lost.id);
     return lost === undefined;
   }
 
-  #settle(): void {
+  #reapCalls(): void {
     for (const { call, done } of this.#calls) if (call.status?.code === 0) done();
     const { nowMs } = this.#cluster;
     for (const { call, sinceMs } of this.#calls) if (!call.ended && nowMs >= sinceMs + timeoutMs) call.cancel();
@@ -111,12 +111,12 @@ export class Operator implements Workload {
     const cluster = this.#cluster;
     for (const member of cluster.store?.list() ?? []) {
       if (cluster.machine(member.id) !== undefined) continue;
-      const name = `m${++this.#names}`;
+      const name = `m${++this.#nameCount}`;
       cluster.add({ ...member, name }, [], cluster.store?.list() ?? []).start();
     }
   }
 
-  #act(): void {
+  #step(): void {
     const random = this.#random;
     const { store, leader } = this.#cluster;
     if (store === undefined || this.#calls.length > 5) return;
@@ -126,16 +126,16 @@ export class Operator implements Workload {
     const learners = members.filter(({ isLearner }) => isLearner);
     const lost = this.#lost();
     if (this.#plan.changes !== 'any') return this.#makeOneChange(voters, learners);
-    const dice = random.below(12);
-    if (lost !== undefined && dice < 6) this.#remove(lost.id);
+    const roll = random.below(12);
+    if (lost !== undefined && roll < 6) this.#remove(lost.id);
     else if (learners.length < this.#cluster.plan.replicas && members.length < membersMax) this.#add(true);
-    else if (dice < 3 && members.length < membersMax) this.#add(random.oneIn(2));
-    else if (dice < 5 && learners.length > 0) this.#promote(random.pick(learners).id);
-    else if (dice < 6 && lost === undefined && voters.length >= 3) this.#loseOneOf(voters);
-    else if (dice < 9 && lost === undefined && voters.length >= 3) {
+    else if (roll < 3 && members.length < membersMax) this.#add(random.oneIn(2));
+    else if (roll < 5 && learners.length > 0) this.#promote(random.pick(learners).id);
+    else if (roll < 6 && lost === undefined && voters.length >= 3) this.#loseOneOf(voters);
+    else if (roll < 9 && lost === undefined && voters.length >= 3) {
       const victim = leader !== undefined && random.oneIn(2) ? leader.id : random.pick(members).id;
       this.#remove(victim);
-    } else if (dice < 11 && leader !== undefined) this.#move(random.pick(voters).id);
+    } else if (roll < 11 && leader !== undefined) this.#move(random.pick(voters).id);
     else this.#update(random.pick(members));
   }
 
@@ -152,13 +152,13 @@ export class Operator implements Workload {
     else if (learner !== undefined) this.#remove(learner.id);
     else if (!changesVoters || random.below(3) >= 2 * voters.length - 3) this.#add(!changesVoters || random.oneIn(2));
     else if (voters.length > 2) this.#remove(random.pick(voters).id);
-    else if (leader !== undefined) this.#leaveOnly(leader, voters);
+    else if (leader !== undefined) this.#shrinkToLeader(leader, voters);
   }
 
   /** Only the voter that stays can say that it no longer needs the other one, whose machine is then turned off. */
-  #leaveOnly({ id, host }: Machine, voters: readonly ClusterMember[]): void {
+  #shrinkToLeader({ id, host }: Machine, voters: readonly ClusterMember[]): void {
     const other = this.#cluster.machine(voters.find((voter) => voter.id !== id)?.id ?? id);
-    if (other !== undefined) this.#remove(other.id, host, () => other.lose());
+    if (other !== undefined) this.#remove(other.id, host, () => other.destroy());
   }
 
   /** Destroys the disk of one voter, together with its machine. */
@@ -168,7 +168,7 @@ export class Operator implements Workload {
     const machine = this.#cluster.machine(this.#random.pick(voters).id);
     if (machine === undefined) return;
     this.counts.lost++;
-    machine.lose();
+    machine.destroy();
   }
 
   /** Returns a machine that will never start again although its member is still in the store. */
@@ -178,12 +178,12 @@ export class Operator implements Workload {
   }
 
   #add(isLearner: boolean): void {
-    const peerURLs = [`http://added${this.#names}-${this.#random.below(1 << 20)}:2380`];
-    this.#ask('Cluster/MemberAdd', MemberAddRequestSchema, { peerURLs, isLearner }, () => this.counts.added++);
+    const peerURLs = [`http://added${this.#nameCount}-${this.#random.below(1 << 20)}:2380`];
+    this.#request('Cluster/MemberAdd', MemberAddRequestSchema, { peerURLs, isLearner }, () => this.counts.added++);
   }
 
   #promote(ID: MemberId): void {
-    this.#ask('Cluster/MemberPromote', MemberPromoteRequestSchema, { ID }, () => this.counts.promoted++);
+    this.#request('Cluster/MemberPromote', MemberPromoteRequestSchema, { ID }, () => this.counts.promoted++);
   }
 
   #remove(ID: MemberId, host?: SimHost, removed = () => {}): void {
@@ -193,32 +193,32 @@ export class Operator implements Workload {
       this.counts.removed++;
       this.#cluster.schedule.after(0, removed);
     };
-    this.#ask('Cluster/MemberRemove', MemberRemoveRequestSchema, { ID }, done, host);
+    this.#request('Cluster/MemberRemove', MemberRemoveRequestSchema, { ID }, done, host);
   }
 
   #update({ id, peerUrls }: ClusterMember): void {
     const peerURLs = [`${peerUrls[0]?.split('?')[0]}`];
-    this.#ask('Cluster/MemberUpdate', MemberUpdateRequestSchema, { ID: id, peerURLs }, () => {});
+    this.#request('Cluster/MemberUpdate', MemberUpdateRequestSchema, { ID: id, peerURLs }, () => {});
   }
 
   #move(targetID: MemberId): void {
     const host = this.#cluster.leader?.host;
     if (host !== undefined)
-      this.#ask('Maintenance/MoveLeader', MoveLeaderRequestSchema, { targetID }, () => this.counts.moved++, host);
+      this.#request('Maintenance/MoveLeader', MoveLeaderRequestSchema, { targetID }, () => this.counts.moved++, host);
   }
 
-  #ask<Q extends DescMessage>(
+  #request<Q extends DescMessage>(
     name: string,
     schema: Q,
     request: MessageInitShape<Q>,
     done: () => void,
-    asked = this.#cluster.someHost(this.#random),
+    host = this.#cluster.randomHost(this.#random),
   ): void {
-    if (asked === undefined) return;
+    if (host === undefined) return;
     const bytes = toBinary(schema, create(schema, request));
-    this.#cluster.reach(asked, () => {
-      const call = asked.call(`/etcdserverpb.${name}`);
-      this.#calls.push({ host: asked, call, done, sinceMs: this.#cluster.nowMs });
+    this.#cluster.enter(host, () => {
+      const call = host.call(`/etcdserverpb.${name}`);
+      this.#calls.push({ host, call, done, sinceMs: this.#cluster.nowMs });
       call.write(bytes);
     });
   }

@@ -16,7 +16,7 @@ import { batched, txnOperationsMax } from '../../server/fixtures/batched.js';
 import { keyNames, nameKinds } from '../../server/fixtures/key-names.js';
 import { ordinaryUse } from '../../server/fixtures/ordinary-use.js';
 import { valuesOf } from '../../server/fixtures/workloads.js';
-import { type ClientParts, op } from './random-client.js';
+import { type ClientDeps, op } from './random-client.js';
 
 /** Every eighth run has such a client. */
 export const isOrdinary = (seed: number): boolean => seed % 8 === 0;
@@ -25,49 +25,49 @@ export const isOrdinary = (seed: number): boolean => seed % 8 === 0;
 export const ordinaryOptions = { compactionBatchLimit: 200, blockBytes: 1024, fileBytes: 32_768 };
 
 /** Larger values than these slow the runs down without finding more. */
-const use = { actions: Number.POSITIVE_INFINITY, keysMax: 3000, valueBytesMax: 100 };
+const usage = { actions: Number.POSITIVE_INFINITY, keysMax: 3000, valueBytesMax: 100 };
 const everything = { key: Uint8Array.of(0), end: Uint8Array.of(0) };
 /** Other clients use lower lease ids. */
 const firstLease = 1_000_000;
 
 export class OrdinaryClient {
-  readonly #parts: ClientParts;
+  readonly #deps: ClientDeps;
   readonly #random: Random;
   readonly #actions: Generator<Action>;
   readonly #restsOneIn: number;
-  readonly #atOnce: number;
-  readonly #lent: Uint8Array[];
+  readonly #burst: number;
+  readonly #sharedKeys: Uint8Array[];
   #left: number;
 
-  constructor(parts: ClientParts, lent: Uint8Array[]) {
-    this.#parts = parts;
-    this.#lent = lent;
-    this.#random = parts.random.fork();
-    this.#actions = batched(lifeOf(this.#random), this.#random.pick([1, 20, 100, txnOperationsMax]));
+  constructor(deps: ClientDeps, sharedKeys: Uint8Array[]) {
+    this.#deps = deps;
+    this.#sharedKeys = sharedKeys;
+    this.#random = deps.random.fork();
+    this.#actions = batched(actionsOf(this.#random), this.#random.pick([1, 20, 100, txnOperationsMax]));
     this.#restsOneIn = this.#random.pick([1, 1, 10]);
-    this.#atOnce = this.#random.pick([30, 200]);
+    this.#burst = this.#random.pick([30, 200]);
     this.#left = 400 + this.#random.below(800);
   }
 
   /** Sends a burst of requests, and then rests. */
-  act(): void {
-    if (this.#parts.exchange.hosts.length === 0 || !this.#random.oneIn(this.#restsOneIn)) return;
-    for (let times = this.#random.below(this.#atOnce); times > 0 && this.#left > 0; times--, this.#left--)
-      this.#ask(this.#actions.next().value);
+  step(): void {
+    if (this.#deps.exchange.hosts.length === 0 || !this.#random.oneIn(this.#restsOneIn)) return;
+    for (let times = this.#random.below(this.#burst); times > 0 && this.#left > 0; times--, this.#left--)
+      this.#send(this.#actions.next().value);
   }
 
-  #ask(action: Action): void {
-    const { kv, leases, checker } = this.#parts;
+  #send(action: Action): void {
+    const { kv, leases, checker } = this.#deps;
     switch (action.kind) {
       case 'put':
-        this.#lend(action.key);
+        this.#shareKey(action.key);
         return kv.put(putOf(action));
       case 'delete':
         return kv.delete(action.key, action.end ?? noBytes);
       case 'range':
         return kv.range({ ...rangeOf(action), revision: 0, limit: action.limit, serializable: this.#random.oneIn(4) });
       case 'txn':
-        for (const operation of action.success) this.#lend(operation.key);
+        for (const operation of action.success) this.#shareKey(operation.key);
         return kv.txn({
           compare: action.conditions.map(compareOf),
           success: action.success.map(opOf),
@@ -86,8 +86,8 @@ export class OrdinaryClient {
   }
 
   /** Passes some keys to the random client. */
-  #lend(key: Uint8Array): void {
-    if (this.#random.oneIn(20)) this.#lent[this.#random.below(this.#lent.length)] = key;
+  #shareKey(key: Uint8Array): void {
+    if (this.#random.oneIn(20)) this.#sharedKeys[this.#random.below(this.#sharedKeys.length)] = key;
   }
 }
 
@@ -95,8 +95,8 @@ export class OrdinaryClient {
  * First writes some directories from their first key to their last, and deletes some of them again. Ordinary use
  * follows.
  */
-function* lifeOf(random: Random): Generator<Action> {
-  const value = valuesOf(random, use.valueBytesMax);
+function* actionsOf(random: Random): Generator<Action> {
+  const value = valuesOf(random, usage.valueBytesMax);
   for (let directories = 2 + random.below(10); directories > 0; directories--) {
     // Most directories have numbered keys.
     const name = keyNames[random.oneIn(2) ? 'paddedCounter' : random.pick(nameKinds)](random);
@@ -104,7 +104,7 @@ function* lifeOf(random: Random): Generator<Action> {
     if (random.oneIn(3)) yield { kind: 'delete', ...everything };
     if (random.oneIn(3)) yield { kind: 'compact', behind: random.below(5) };
   }
-  yield* ordinaryUse(random, use);
+  yield* ordinaryUse(random, usage);
 }
 
 const leaseOf = (lease: number) => (lease === 0 ? 0n : BigInt(firstLease + lease));

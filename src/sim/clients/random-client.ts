@@ -20,9 +20,9 @@ import type { Watches } from './watches.js';
 /** Values above 4 KiB are compressed by themselves, and in slices. */
 export const valueBytesMax = 16_000;
 const watchesMax = 4;
-const allBehind = Uint8Array.of(0);
+const openEnd = Uint8Array.of(0);
 
-export interface ClientParts {
+export interface ClientDeps {
   readonly random: Random;
   readonly exchange: Exchange;
   readonly checker: Checker;
@@ -32,41 +32,41 @@ export interface ClientParts {
   /** The keys that the client uses. */
   readonly keys: readonly Uint8Array[];
   /** Whether the client often deletes all keys after a given one. A run with many keys would lose them too soon. */
-  readonly wipes: boolean;
+  readonly deletesRanges: boolean;
 }
 
 export class RandomClient {
-  readonly #parts: ClientParts;
+  readonly #deps: ClientDeps;
   /** Leases that were granted or at least requested. */
   #leases: bigint[] = [];
 
-  constructor(parts: ClientParts) {
-    this.#parts = parts;
+  constructor(deps: ClientDeps) {
+    this.#deps = deps;
   }
 
-  act(): void {
-    const { random, kv, leases, watches } = this.#parts;
+  step(): void {
+    const { random, kv, leases, watches } = this.#deps;
     // A leader with a slow disk may not have applied the revocation yet.
     if (leases.revoked !== undefined) leases.keepAlive(leases.revoked);
     leases.revoked = undefined;
-    const dice = random.below(100);
-    if (dice < 30) this.#put();
-    else if (dice < 38) this.#delete();
-    else if (dice < 48) this.#txn();
-    else if (dice < 66) this.range();
-    else if (dice < 73) this.#grant();
-    else if (dice < 76) leases.revoke(this.#lease());
-    else if (dice < 80) leases.keepAlive(this.#lease());
-    else if (dice < 83) leases.timeToLive(this.#lease());
-    else if (dice < 87) kv.compact(this.#revision(), random.oneIn(3));
-    else if (dice < 92) kv.hash(random.oneIn(2) ? 0 : this.#revision());
-    else if (dice < 96 && watches.all.length < watchesMax) this.#watch();
-    else if (dice < 97) watches.moveOne();
-    else watches.askProgress();
+    const roll = random.below(100);
+    if (roll < 30) this.#put();
+    else if (roll < 38) this.#delete();
+    else if (roll < 48) this.#txn();
+    else if (roll < 66) this.range();
+    else if (roll < 73) this.#grant();
+    else if (roll < 76) leases.revoke(this.#lease());
+    else if (roll < 80) leases.keepAlive(this.#lease());
+    else if (roll < 83) leases.timeToLive(this.#lease());
+    else if (roll < 87) kv.compact(this.#revision(), random.oneIn(3));
+    else if (roll < 92) kv.hash(random.oneIn(2) ? 0 : this.#revision());
+    else if (roll < 96 && watches.all.length < watchesMax) this.#watch();
+    else if (roll < 97) watches.moveOne();
+    else watches.requestProgress();
   }
 
   #put(): void {
-    const { random, exchange, kv, keys } = this.#parts;
+    const { random, exchange, kv, keys } = this.#deps;
     const prevKv = random.oneIn(3);
     const padding = random.oneIn(30) ? this.#words() : '.'.repeat(random.oneIn(4) ? random.below(3000) : 0);
     const value = utf8(`v${exchange.number + 1}${padding}`);
@@ -75,23 +75,23 @@ export class RandomClient {
 
   /** A long text that takes the codec many steps. */
   #words(): string {
-    const { random } = this.#parts;
+    const { random } = this.#deps;
     return Array.from({ length: random.below(valueBytesMax / 20) }, () => `${random.below(30)}`.repeat(10)).join('');
   }
 
   #delete(): void {
-    const { random, kv, wipes } = this.#parts;
+    const { random, kv, deletesRanges } = this.#deps;
     const [key, rangeEnd] = this.#someKeys();
-    kv.delete(key, wipes || random.oneIn(20) ? rangeEnd : noBytes);
+    kv.delete(key, deletesRanges || random.oneIn(20) ? rangeEnd : noBytes);
   }
 
   #txn(): void {
-    const { random, exchange, kv, keys } = this.#parts;
+    const { random, exchange, kv, keys } = this.#deps;
     const [first, second, third] = random.shuffle([...keys]);
     const value = utf8(`v${exchange.number + 1}`);
     const put = (key = noBytes) => op('requestPut', { key, value, lease: this.#lease() });
     const remove = (key = noBytes) => op('requestDeleteRange', { key });
-    const all = op('requestRange', { key: allBehind, rangeEnd: allBehind });
+    const all = op('requestRange', { key: openEnd, rangeEnd: openEnd });
     const compare = random.oneIn(2)
       ? { target: CompareTarget.VERSION, targetUnion: { case: 'version' as const, value: BigInt(random.below(3)) } }
       : { target: CompareTarget.VALUE, targetUnion: { case: 'value' as const, value: utf8(`v${exchange.number}`) } };
@@ -103,7 +103,7 @@ export class RandomClient {
   }
 
   #grant(): void {
-    const { random, exchange, leases } = this.#parts;
+    const { random, exchange, leases } = this.#deps;
     const id = BigInt(100 + exchange.number);
     this.#leases.push(id);
     leases.grant(id, 1 + random.below(8));
@@ -111,7 +111,7 @@ export class RandomClient {
 
   /** Reads from `host`, or from any process if it is undefined. */
   range(host?: SimHost): void {
-    const { random, kv } = this.#parts;
+    const { random, kv } = this.#deps;
     const [key, rangeEnd] = this.#someKeys();
     const serializable = host === undefined && random.oneIn(4);
     const revision = random.oneIn(2) ? 0 : this.#revision();
@@ -119,7 +119,7 @@ export class RandomClient {
   }
 
   #watch(): void {
-    const { random, checker, watches } = this.#parts;
+    const { random, checker, watches } = this.#deps;
     const [key, rangeEnd] = this.#someKeys();
     const start = random.oneIn(2) ? 0 : 1 + random.below(checker.seenRevision + 1);
     watches.add(new WatchClient(checker, { key: keyText(key), end: endOf(rangeEnd), prevKv: random.oneIn(3) }, start));
@@ -127,20 +127,20 @@ export class RandomClient {
 
   /** Draws a revision. Some of them are compacted. */
   #revision(): number {
-    const { random, checker } = this.#parts;
+    const { random, checker } = this.#deps;
     const oldest = random.oneIn(3) ? 1 : Math.min(checker.seenRevision, Math.max(1, checker.model.store.compacted));
     return oldest + random.below(checker.seenRevision - oldest + 1);
   }
 
   /** Draws a single key, or a key and all keys after it. */
   #someKeys(): [key: Uint8Array, rangeEnd: Uint8Array] {
-    const { random, keys } = this.#parts;
-    return [random.pick(keys), random.oneIn(3) ? allBehind : noBytes];
+    const { random, keys } = this.#deps;
+    return [random.pick(keys), random.oneIn(3) ? openEnd : noBytes];
   }
 
   /** Draws a lease. Some of them have ended or never existed. */
   #lease(): bigint {
-    const { random } = this.#parts;
+    const { random } = this.#deps;
     if (random.oneIn(2) || this.#leases.length === 0) return 0n;
     if (this.#leases.length > 3 && !random.oneIn(8)) this.#leases = this.#leases.slice(-3);
     return random.oneIn(30) ? 9n : random.pick(this.#leases);

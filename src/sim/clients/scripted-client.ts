@@ -13,7 +13,7 @@ import { LeaseClient } from './lease-client.js';
 import { WatchClient } from './watch-client.js';
 import { Watches } from './watches.js';
 
-const allBehind = Uint8Array.of(0);
+const openEnd = Uint8Array.of(0);
 const callsMax = 10_000;
 
 /** The clients of random runs sometimes give up early. Those of a script never do. */
@@ -23,10 +23,10 @@ class NeverGiveUp extends Random {
   }
 }
 
-export interface ScriptedClientParts {
+export interface ScriptedClientDeps {
   readonly checker: Checker;
   readonly nowMs: () => number;
-  readonly reach: RunInProcess;
+  readonly enter: RunInProcess;
   /** Number of its first request. Clients use separate ranges. */
   readonly firstNumber: number;
 }
@@ -38,9 +38,9 @@ export class ScriptedClient {
   readonly #exchange: Exchange;
   readonly #watches: Watches;
 
-  constructor({ checker, nowMs, reach, firstNumber }: ScriptedClientParts) {
+  constructor({ checker, nowMs, enter, firstNumber }: ScriptedClientDeps) {
     const random = new NeverGiveUp(1);
-    const open = (host: SimHost, path: string) => new DirectCall(host, reach, path, {});
+    const open = (host: SimHost, path: string) => new DirectCall(host, enter, path, {});
     this.#checker = checker;
     this.#exchange = new Exchange({ random, checker, nowMs, callsMax, open });
     this.#exchange.number = firstNumber;
@@ -68,7 +68,7 @@ export class ScriptedClient {
 
   /** Reads all keys, linearizably. */
   readAll(): void {
-    this.kv.range({ key: allBehind, rangeEnd: allBehind, revision: 0, limit: 0, serializable: false });
+    this.kv.range({ key: openEnd, rangeEnd: openEnd, revision: 0, limit: 0, serializable: false });
   }
 
   /**
@@ -92,9 +92,9 @@ export class ScriptedClient {
     this.#watches.leave(host);
   }
 
-  listen(host: SimHost): void {
-    this.#exchange.listen(host);
-    this.#watches.listen(host);
+  poll(host: SimHost): void {
+    this.#exchange.poll(host);
+    this.#watches.poll(host);
     this.#watches.reopen();
   }
 }

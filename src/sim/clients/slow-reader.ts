@@ -20,8 +20,8 @@ import {
 import type { NaiveRange, NaiveStore } from '../../server/fixtures/naive-store.js';
 import type { RecordingCall } from '../../server/fixtures/recording-call.js';
 import { errors } from '../../wire/errors.js';
-import { rule } from '../checkers/checker.js';
-import { factLine, inWhole, kvLine } from '../checkers/model.js';
+import { assert } from '../checkers/checker.js';
+import { factLine, fullRange, kvLine } from '../checkers/model.js';
 import type { SimHost } from '../machine/host.js';
 import type { RunInProcess } from './calls.js';
 import { op } from './random-client.js';
@@ -29,34 +29,34 @@ import { op } from './random-client.js';
 export const readShapes = ['range', 'stream', 'readTxn', 'writeTxn', 'delete'] as const;
 export type ReadShape = (typeof readShapes)[number];
 
-export interface SlowReaderParts {
+export interface SlowReaderDeps {
   readonly random: Random;
   readonly host: SimHost;
-  readonly reach: RunInProcess;
+  readonly enter: RunInProcess;
   readonly store: NaiveStore;
   /** The keys that exist or have existed, in order. */
   readonly keys: readonly string[];
 }
 
 /** An operation, and the lines of its response in a transaction that began at `before` and ended at `after`. */
-interface Planned {
+interface PlannedOp {
   readonly op: MessageInitShape<typeof RequestOpSchema>;
   lines(before: number, after: number): string[];
 }
 
 export class SlowReader {
-  readonly #parts: SlowReaderParts;
+  readonly #deps: SlowReaderDeps;
   readonly #shape: ReadShape;
   readonly #before: number;
-  readonly #planned: readonly Planned[];
+  readonly #planned: readonly PlannedOp[];
   readonly #call: RecordingCall;
   #expected: readonly string[] = [];
 
   /** Sends the request. Nothing else may write until `expect` has been called. */
-  constructor(parts: SlowReaderParts, shape: ReadShape) {
-    this.#parts = parts;
+  constructor(deps: SlowReaderDeps, shape: ReadShape) {
+    this.#deps = deps;
     this.#shape = shape;
-    this.#before = parts.store.revision;
+    this.#before = deps.store.revision;
     this.#planned = this.#plan();
     this.#call = this.#send();
   }
@@ -67,36 +67,36 @@ export class SlowReader {
 
   /** Computes the right response. The request must have been applied. */
   expect(): void {
-    this.#expected = this.#planned.flatMap(({ lines }) => lines(this.#before, this.#parts.store.revision));
+    this.#expected = this.#planned.flatMap(({ lines }) => lines(this.#before, this.#deps.store.revision));
   }
 
-  takePart(): void {
-    if (!this.ended) this.#parts.reach(this.#parts.host, () => this.#call.drain());
+  readPart(): void {
+    if (!this.ended) this.#deps.enter(this.#deps.host, () => this.#call.drain());
   }
 
   check(): void {
     const { status } = this.#call;
     // As in etcd, each chunk of a stream is a read of its own, which a compaction refuses.
     const isCut = this.#shape === 'stream' && status?.text === errors.compacted.text;
-    rule(isCut || status?.code === 0, () => `a slow ${this.#shape} ended with ${status?.text}`);
+    assert(isCut || status?.code === 0, () => `a slow ${this.#shape} ended with ${status?.text}`);
     const found = this.#received();
-    const wanted = isCut ? this.#expected.slice(0, found.length) : this.#expected;
-    for (let at = 0; at < Math.max(found.length, wanted.length); at++)
-      rule(
-        found[at] === wanted[at],
-        () => `a slow ${this.#shape}, line ${at}: found ${found[at]}, wanted ${wanted[at]}`,
+    const expected = isCut ? this.#expected.slice(0, found.length) : this.#expected;
+    for (let at = 0; at < Math.max(found.length, expected.length); at++)
+      assert(
+        found[at] === expected[at],
+        () => `a slow ${this.#shape}, line ${at}: found ${found[at]}, wanted ${expected[at]}`,
       );
   }
 
-  #plan(): Planned[] {
-    const { random } = this.#parts;
+  #plan(): PlannedOp[] {
+    const { random } = this.#deps;
     const reads = (when: 'before' | 'after') => Array.from({ length: 1 + random.below(3) }, () => this.#read(when));
     switch (this.#shape) {
       case 'range':
       case 'stream':
         return [this.#range('before')];
       case 'readTxn':
-        return [...reads('before'), this.#range('before', { ...inWhole, limit: 0, revision: 0 })];
+        return [...reads('before'), this.#range('before', { ...fullRange, limit: 0, revision: 0 })];
       case 'writeTxn':
         return [...reads('before'), random.oneIn(2) ? this.#put() : this.#delete(), ...reads('after')];
       case 'delete':
@@ -104,8 +104,8 @@ export class SlowReader {
     }
   }
 
-  #read(when: 'before' | 'after'): Planned {
-    if (!this.#parts.random.oneIn(4)) return this.#range(when);
+  #read(when: 'before' | 'after'): PlannedOp {
+    if (!this.#deps.random.oneIn(4)) return this.#range(when);
     const inner = [this.#range(when), this.#range(when)];
     return {
       op: op('requestTxn', { success: inner.map((each) => each.op) }),
@@ -113,20 +113,20 @@ export class SlowReader {
     };
   }
 
-  #range(when: 'before' | 'after', options = this.#drawOptions()): Planned {
-    const asked = { ...this.#drawKeys(), ...options };
+  #range(when: 'before' | 'after', options = this.#drawOptions()): PlannedOp {
+    const range = { ...this.#drawKeys(), ...options };
     return {
-      op: op('requestRange', rangeRequest(asked)),
+      op: op('requestRange', rangeRequest(range)),
       lines: (before, after) => {
-        const answer = this.#parts.store.range(asked, when === 'before' ? before : after);
-        if (typeof answer === 'string') return [answer];
-        return [...answer.kvs.map(factLine), `count ${answer.count}, more ${answer.more}`];
+        const result = this.#deps.store.range(range, when === 'before' ? before : after);
+        if (typeof result === 'string') return [result];
+        return [...result.kvs.map(factLine), `count ${result.count}, more ${result.more}`];
       },
     };
   }
 
-  #put(): Planned {
-    const { random, keys, store } = this.#parts;
+  #put(): PlannedOp {
+    const { random, keys, store } = this.#deps;
     const key = random.pick(keys);
     return {
       op: op('requestPut', { key: utf8(key), value: utf8('slow'), prevKv: true }),
@@ -134,26 +134,26 @@ export class SlowReader {
     };
   }
 
-  #delete(): Planned {
+  #delete(): PlannedOp {
     const { key, end } = this.#drawKeys();
     return {
       op: op('requestDeleteRange', { key: utf8(key), rangeEnd: utf8(end), prevKv: true }),
-      lines: (before) => this.#parts.store.keysOf(key, end, before).map(factLine),
+      lines: (before) => this.#deps.store.keysOf(key, end, before).map(factLine),
     };
   }
 
   /** Most of the keys. */
   #drawKeys(): { key: string; end: string } {
-    const { random, keys } = this.#parts;
+    const { random, keys } = this.#deps;
     return { key: keys[random.below(50)] ?? '', end: keys.at(-1 - random.below(50)) ?? '' };
   }
 
   #drawOptions(): Omit<NaiveRange, 'key' | 'end'> {
-    const { random, store, keys } = this.#parts;
+    const { random, store, keys } = this.#deps;
     const oldest = Math.max(1, store.compacted);
     const anyRevision = () => oldest + random.below(store.revision - oldest + 1);
     const options = {
-      ...inWhole,
+      ...fullRange,
       revision: random.oneIn(3) ? 0 : anyRevision(),
       limit: random.oneIn(4) ? keys.length - random.below(200) : 0,
       keysOnly: random.oneIn(4),
@@ -182,7 +182,7 @@ export class SlowReader {
 
   /** Opens a call that is full after each part or message. */
   #open(method: string, request: Bytes): RecordingCall {
-    const { host, reach } = this.#parts;
+    const { host, enter } = this.#deps;
     const call = host.call(`/etcdserverpb.KV/${method}`);
     for (const name of ['send', 'sendPart'] as const) {
       const send = call[name].bind(call);
@@ -191,7 +191,7 @@ export class SlowReader {
         call.writable = false;
       };
     }
-    reach(host, () => call.write(request));
+    enter(host, () => call.write(request));
     return call;
   }
 
@@ -218,20 +218,20 @@ export class SlowReader {
 const encoded = <Schema extends DescMessage>(schema: Schema, fields: MessageInitShape<Schema>): Bytes =>
   toBinary(schema, create(schema, fields));
 
-function rangeRequest(asked: NaiveRange): MessageInitShape<typeof RangeRequestSchema> {
+function rangeRequest(range: NaiveRange): MessageInitShape<typeof RangeRequestSchema> {
   return {
-    key: utf8(asked.key),
-    rangeEnd: utf8(asked.end ?? ''),
-    revision: BigInt(asked.revision),
-    limit: BigInt(asked.limit),
-    sortOrder: asked.order,
-    sortTarget: asked.target,
-    keysOnly: asked.keysOnly,
-    countOnly: asked.countOnly,
-    minModRevision: BigInt(asked.minMod),
-    maxModRevision: BigInt(asked.maxMod),
-    minCreateRevision: BigInt(asked.minCreate),
-    maxCreateRevision: BigInt(asked.maxCreate),
+    key: utf8(range.key),
+    rangeEnd: utf8(range.end ?? ''),
+    revision: BigInt(range.revision),
+    limit: BigInt(range.limit),
+    sortOrder: range.order,
+    sortTarget: range.target,
+    keysOnly: range.keysOnly,
+    countOnly: range.countOnly,
+    minModRevision: BigInt(range.minMod),
+    maxModRevision: BigInt(range.maxMod),
+    minCreateRevision: BigInt(range.minCreate),
+    maxCreateRevision: BigInt(range.maxCreate),
   };
 }
 

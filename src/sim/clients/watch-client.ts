@@ -11,7 +11,7 @@ import { keyBytes, keyText } from '../../server/fixtures/key-text.js';
 import type { Fact } from '../../server/fixtures/naive-store.js';
 import { errors } from '../../wire/errors.js';
 import { grpcCode } from '../../wire/grpc/service.js';
-import { type Checker, rule, same } from '../checkers/checker.js';
+import { assert, assertEq, type Checker } from '../checkers/checker.js';
 import { factLine, kvLine } from '../checkers/model.js';
 import type { SimHost } from '../machine/host.js';
 import type { SimCall } from './calls.js';
@@ -33,9 +33,9 @@ export class WatchClient {
   /** 0: the watch starts at the revision at which it is created. */
   #next: number;
   #call: SimCall | undefined;
-  #read = 0;
+  #readCount = 0;
   /** The newest revision that the present call has told of. */
-  #told = 0;
+  #seen = 0;
   /** The process that serves the watch; undefined if that process has ended. */
   host: SimHost | undefined;
 
@@ -69,62 +69,68 @@ export class WatchClient {
     const { key, end, prevKv = false } = this.#keys;
     const rangeEnd = end === undefined ? noBytes : Uint8Array.of(0);
     const value = { key: keyBytes(key), rangeEnd, startRevision: BigInt(this.#next), progressNotify: true, prevKv };
-    this.#read = this.#told = 0;
+    this.#readCount = this.#seen = 0;
     this.#send({ case: 'createRequest', value });
   }
 
-  askProgress(): void {
+  requestProgress(): void {
     this.#send({ case: 'progressRequest', value: {} });
   }
 
-  /** Closes the watch. Without `isAnnounced`, the call is not canceled, because the process has ended. */
-  close(isAnnounced = true): void {
+  /** Closes the watch. Without `shouldCancel`, the call is not canceled, because the process has ended. */
+  close(shouldCancel = true): void {
     const call = this.#call;
     this.#call = undefined;
     this.host = undefined;
-    if (isAnnounced) call?.cancel();
+    if (shouldCancel) call?.cancel();
   }
 
-  listen(): void {
+  poll(): void {
     const call = this.#call;
     if (call === undefined) return;
-    for (; this.#read < call.sent.length; this.#read++) {
-      const answer = fromBinary(WatchResponseSchema, call.sent[this.#read] ?? noBytes);
-      if (answer.canceled) return this.#startAnew(answer);
-      this.#hear(answer);
+    for (; this.#readCount < call.sent.length; this.#readCount++) {
+      const response = fromBinary(WatchResponseSchema, call.sent[this.#readCount] ?? noBytes);
+      if (response.canceled) return this.#onCompacted(response);
+      this.#checkResponse(response);
     }
     if (!call.ended) return;
     const { code, text = '' } = call.status ?? {};
-    rule(code === grpcCode.unavailable || text === errors.notSupportedForLearner.text, () => `a watch ended: ${text}`);
+    assert(
+      code === grpcCode.unavailable || text === errors.notSupportedForLearner.text,
+      () => `a watch ended: ${text}`,
+    );
     this.close(false);
   }
 
-  #hear({ header, created, events }: WatchResponse): void {
+  #checkResponse({ header, created, events }: WatchResponse): void {
     const revision = Number(header?.revision ?? 0n);
-    rule(revision <= this.#checker.revision, () => `a watch is told of revision ${revision}`);
+    assert(revision <= this.#checker.revision, () => `a watch is told of revision ${revision}`);
     if (created) {
       if (this.#next === 0) this.#next = revision + 1;
-      this.#told = revision;
+      this.#seen = revision;
       return;
     }
     const to = events.length === 0 ? revision : Number(events.at(-1)?.kv?.modRevision ?? 0n);
-    rule(events.length > 0 || to >= this.#told, () => `the progress of a watch goes back from ${this.#told} to ${to}`);
-    this.#told = Math.max(this.#told, to);
-    const wanted = this.#checker.events(this.#keys.key, this.#keys.end, this.#next, to);
-    same(`events from ${this.#next} to ${to}`, events.map(eventLine).join(', '), wanted.map(factLine).join(', '));
-    if (this.#keys.prevKv) for (const [at, fact] of wanted.entries()) this.#checkPrevious(fact, events[at]?.prevKv);
+    assert(
+      events.length > 0 || to >= this.#seen,
+      () => `the progress of a watch goes back from ${this.#seen} to ${to}`,
+    );
+    this.#seen = Math.max(this.#seen, to);
+    const expected = this.#checker.events(this.#keys.key, this.#keys.end, this.#next, to);
+    assertEq(`events from ${this.#next} to ${to}`, events.map(eventLine).join(', '), expected.map(factLine).join(', '));
+    if (this.#keys.prevKv) for (const [at, fact] of expected.entries()) this.#checkPrevious(fact, events[at]?.prevKv);
     this.events += events.length;
     this.#next = Math.max(this.#next, to + 1);
-    this.#checker.saw(revision, 0);
+    this.#checker.checkRevision(revision, 0);
   }
 
   /**
    * The next revision has been compacted. Like real clients, the watch continues at the oldest revision that is left.
    */
-  #startAnew({ compactRevision, cancelReason }: WatchResponse): void {
+  #onCompacted({ compactRevision, cancelReason }: WatchResponse): void {
     const compacted = Number(compactRevision);
-    const right = this.#next < compacted && compacted <= this.#checker.model.store.compacted;
-    rule(right, () => `a watch from ${this.#next} is canceled at ${compacted}: ${cancelReason}`);
+    const isValid = this.#next < compacted && compacted <= this.#checker.model.store.compacted;
+    assert(isValid, () => `a watch from ${this.#next} is canceled at ${compacted}: ${cancelReason}`);
     this.compactions++;
     this.#next = compacted;
     this.close();
@@ -133,8 +139,8 @@ export class WatchClient {
   /** As in etcd, an event lacks the previous value if the revision before it has been compacted. */
   #checkPrevious(fact: Fact, found: KeyValue | undefined): void {
     if (found === undefined && fact.main <= this.#checker.model.store.compacted) return;
-    const wanted = this.#checker.previous(fact);
-    same(`the value before ${factLine(fact)}`, found ? kvLine(found) : 'none', wanted ? factLine(wanted) : 'none');
+    const prev = this.#checker.previous(fact);
+    assertEq(`the value before ${factLine(fact)}`, found ? kvLine(found) : 'none', prev ? factLine(prev) : 'none');
   }
 
   #send(requestUnion: MessageRequest): void {

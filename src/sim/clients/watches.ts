@@ -46,12 +46,12 @@ export class Watches {
     if (this.all.length > 0) this.#open(this.#random.pick(this.all));
   }
 
-  askProgress(): void {
-    for (const watch of this.all) watch.askProgress();
+  requestProgress(): void {
+    for (const watch of this.all) watch.requestProgress();
   }
 
-  listen(host: SimHost): void {
-    for (const watch of this.all) if (watch.host === host) watch.listen();
+  poll(host: SimHost): void {
+    for (const watch of this.all) if (watch.host === host) watch.poll();
   }
 
   leave(host: SimHost): void {

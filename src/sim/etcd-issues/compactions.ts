@@ -9,7 +9,7 @@ import { equalBytes, noBytes, utf8 } from '../../base/bytes.js';
 import { TxnRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { scheduledCompactionKey } from '../../mvcc/buckets.js';
 import type { Store } from '../../mvcc/store.js';
-import { rule } from '../checkers/checker.js';
+import { assert } from '../checkers/checker.js';
 import { op } from '../clients/random-client.js';
 import type { SimHost } from '../machine/host.js';
 import type { EtcdIssue } from '../runs/scenario.js';
@@ -17,12 +17,12 @@ import type { ScriptedCluster } from '../runs/scripted-cluster.js';
 
 /** Removes the deletions at the compacted revision, which a compaction must keep. */
 function dropDeletions({ values, compactedRevision }: Store): void {
-  const gone: number[] = [];
+  const tombstones: number[] = [];
   values.scan(compactedRevision, 0, compactedRevision + 1, (_main, sub, tombstone) => {
-    if (tombstone) gone.push(sub);
+    if (tombstone) tombstones.push(sub);
     return true;
   });
-  for (const sub of gone) values.drop(compactedRevision, sub, true);
+  for (const sub of tombstones) values.drop(compactedRevision, sub, true);
 }
 
 /** Removes them after each step of a compaction for which `when` returns true. */
@@ -48,7 +48,7 @@ async function crashDuringCompactions(
     const { leader } = cluster;
     await cluster.write(leader, 3);
     for (let i = 0; i < 3; i++) client.delete(`k${i}`);
-    await cluster.answered();
+    await cluster.awaitResponses();
     const { disk } = leader.world;
     disk.crashAtCall = disk.calls + call;
     const { revision } = cluster.checker;
@@ -64,17 +64,17 @@ async function crashDuringCompactions(
 /** Approximate number of disk calls from the request to the end of its compaction. */
 const callsOfCompaction = 12;
 /** Slows compactions down, so that values are committed meanwhile and a crash interrupts them. */
-const alone = { size: 1, compactionBatchLimit: 2, snapshotCount: 1000, member: { compactionSleepMs: 120 } };
+const slowCompaction = { size: 1, compactionBatchLimit: 2, snapshotCount: 1000, member: { compactionSleepMs: 120 } };
 
 export const compactions: readonly EtcdIssue[] = [
   {
     issue: 17780,
-    holds: 'the revision never decreases after a crash during a compaction',
-    cluster: alone,
+    name: 'the revision never decreases after a crash during a compaction',
+    cluster: slowCompaction,
     async play(cluster) {
       await crashDuringCompactions(cluster, (before) => {
         const { revision } = cluster.hostOf(cluster.leader).assembled.member;
-        rule(revision >= before, () => `revision ${revision} comes after ${before}`);
+        assert(revision >= before, () => `revision ${revision} comes after ${before}`);
       });
     },
     /** The revision after a restart is that of the newest value, and compactions remove the values of deletions. */
@@ -86,33 +86,33 @@ export const compactions: readonly EtcdIssue[] = [
         if (!equalBytes(key, scheduledCompactionKey)) setRecord.call(values, bucket, key, value);
       };
     },
-    seen: /after its start, at entry \d+: the revision/,
+    violation: /after its start, at entry \d+: the revision/,
   },
   {
     issue: 18089,
-    holds: 'a watch from the compacted revision receives a deletion at that revision',
+    name: 'a watch from the compacted revision receives a deletion at that revision',
     cluster: { size: 1 },
     fault: (host) => dropDeletionsAfterSteps(host, () => host.assembled.store.compactor.idle),
-    seen: /events from 5 to 6: found k=v .* wanted k gone 5/,
+    violation: /events from 5 to 6: found k=v .* wanted k gone 5/,
     async play(cluster) {
       const client = cluster.clientOf(cluster.leader);
       for (let i = 0; i < 3; i++) client.put('k');
       client.delete('k');
-      await cluster.answered();
+      await cluster.awaitResponses();
       const deleted = cluster.checker.revision;
       client.put('k');
-      await cluster.answered();
+      await cluster.awaitResponses();
       client.kv.compact(deleted, true);
-      await cluster.answered();
+      await cluster.awaitResponses();
       const watch = client.watch(deleted);
       await cluster.settle();
-      rule(watch.events === 2, () => `${watch.events} events instead of a deletion and a put`);
+      assert(watch.events === 2, () => `${watch.events} events instead of a deletion and a put`);
     },
   },
   {
     issue: 19179,
-    holds: 'a deletion at the compacted revision survives a compaction that resumes after a crash',
-    cluster: alone,
+    name: 'a deletion at the compacted revision survives a compaction that resumes after a crash',
+    cluster: slowCompaction,
     async play(cluster) {
       const client = cluster.clientOf(cluster.leader);
       await crashDuringCompactions(cluster, async () => {
@@ -130,33 +130,33 @@ export const compactions: readonly EtcdIssue[] = [
         return was;
       });
     },
-    seen: /events from (\d+) to \1: found , wanted k2 gone \1/,
+    violation: /events from (\d+) to \1: found , wanted k2 gone \1/,
   },
   {
     issue: 18667,
-    holds: 'a transaction that reads a compacted revision is refused by all members or none',
+    name: 'a transaction that reads a compacted revision is refused by all members or none',
     /**
      * A member without a client that waits for the response drops the reads, and does so before it checks the
      * transaction.
      */
     fault({ assembled: { kv } }) {
       const { txn } = kv;
-      kv.txn = (request, wanted) => {
-        if (!wanted) request.success = request.success.filter(({ kind }) => kind !== 'range');
-        return txn.call(kv, request, wanted);
+      kv.txn = (request, needsResponse) => {
+        if (!needsResponse) request.success = request.success.filter(({ kind }) => kind !== 'range');
+        return txn.call(kv, request, needsResponse);
       };
     },
-    seen: /what entry \d+ changes on member/,
+    violation: /what entry \d+ changes on member/,
     async play(cluster) {
       const client = cluster.clientOf(cluster.follower);
       await cluster.write(cluster.leader, 20);
       client.kv.compact(cluster.checker.revision, true);
-      await cluster.answered();
+      await cluster.awaitResponses();
       const [key, value] = [utf8('k'), utf8('v')];
       for (const revision of [10n, 0n, 1000n]) {
         const read = op('requestRange', { key, rangeEnd: noBytes, revision });
         client.kv.txn(create(TxnRequestSchema, { success: [op('requestPut', { key, value }), read] }));
-        await cluster.answered();
+        await cluster.awaitResponses();
       }
     },
   },

@@ -15,9 +15,9 @@ export function defragment(host: SimHost, done: () => void = () => {}): void {
 export const crashes: readonly EtcdIssue[] = [
   {
     issue: 13766,
-    holds: 'the applied index never becomes durable before the values of its entries',
+    name: 'the applied index never becomes durable before the values of its entries',
     fault: 'recordsAhead',
-    seen: /after its start, at entry \d+: the revision/,
+    violation: /after its start, at entry \d+: the revision/,
     async play(cluster) {
       const { follower } = cluster;
       const client = cluster.clientOf(cluster.leader);
@@ -27,16 +27,16 @@ export const crashes: readonly EtcdIssue[] = [
         for (let i = 0; i < 30; i++) client.put(`k${i % 5}`, `${round}`);
         await cluster.run(20 + cluster.random.below(600));
         await cluster.powerFails(follower, 'tear');
-        await cluster.answered();
+        await cluster.awaitResponses();
       }
     },
   },
   {
     issue: 14370,
-    holds: 'a single member acknowledges a write only once it is durable',
+    name: 'a single member acknowledges a write only once it is durable',
     cluster: { size: 1 },
     fault: 'reportedBeforeDurable',
-    seen: /lost entry .* which was durable/,
+    violation: /lost entry .* which was durable/,
     async play(cluster) {
       for (let round = 0; round < 5; round++) {
         await cluster.write(cluster.leader, 1);
@@ -47,11 +47,11 @@ export const crashes: readonly EtcdIssue[] = [
   },
   {
     issue: 14685,
-    holds: 'a defragmentation commits the applied index together with the values',
+    name: 'a defragmentation commits the applied index together with the values',
     fault({ assembled: { committer } }) {
       committer.record = () => {};
     },
-    seen: /after its start, at entry \d+: the revision/,
+    violation: /after its start, at entry \d+: the revision/,
     async play(cluster) {
       for (let round = 0; round < 5; round++) {
         const { follower } = cluster;
@@ -62,7 +62,7 @@ export const crashes: readonly EtcdIssue[] = [
           'the follower to apply all entries',
         );
         let done = false;
-        cluster.reach(host, () =>
+        cluster.enter(host, () =>
           defragment(host, () => {
             done = true;
           }),

@@ -13,7 +13,7 @@ import { watches } from './watches.js';
 const scenarios = [...crashes, ...compactions, ...watches, ...snapshots, ...leases, ...reads];
 
 for (const scenario of scenarios.sort((a, b) => a.issue - b.issue)) {
-  const { issue, holds } = scenario;
-  test(`etcd#${issue} ${holds}`, () => runScenario(scenario));
-  test(`etcd#${issue} fails with the mistake planted: ${holds}`, async () => ok(await detectsMistake(scenario)));
+  const { issue, name } = scenario;
+  test(`etcd#${issue} ${name}`, () => runScenario(scenario));
+  test(`etcd#${issue} fails with the mistake planted: ${name}`, async () => ok(await detectsMistake(scenario)));
 }

@@ -2,18 +2,18 @@
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf';
 import { noBytes } from '../../base/bytes.js';
 import { LeaseKeepAliveRequestSchema, LeaseKeepAliveResponseSchema } from '../../gen/etcdserverpb/rpc_pb.js';
-import { rule } from '../checkers/checker.js';
+import { assert } from '../checkers/checker.js';
 import type { EtcdIssue } from '../runs/scenario.js';
 
 export const leases: readonly EtcdIssue[] = [
   {
     issue: 15247,
-    holds: 'a leader that was deposed while it hung revokes no lease',
+    name: 'a leader that was deposed while it hung revokes no lease',
     fault({ assembled: { member, leaseTasks } }) {
       leaseTasks.tick = (nowMs) => leaseTasks.expiry.tick(nowMs);
       member.proposeAsLeader = (field, bytes, waiter) => member.propose(field, bytes, 0, bytes.length, waiter);
     },
-    seen: /lease \d+ is expired by a leader that has had no quorum/,
+    violation: /lease \d+ is expired by a leader that has had no quorum/,
     async play(cluster) {
       for (let id = 1n; id <= 4n; id++) {
         const { leader } = cluster;
@@ -25,7 +25,7 @@ export const leases: readonly EtcdIssue[] = [
         // renewed.
         await cluster.run(4500);
         cluster.clientOf(cluster.leader).leases.keepAlive(id);
-        await cluster.answered();
+        await cluster.awaitResponses();
         leader.wake();
         await cluster.run(1000);
         await cluster.settle();
@@ -34,7 +34,7 @@ export const leases: readonly EtcdIssue[] = [
   },
   {
     issue: 20590,
-    holds: 'a renewal does not succeed when the lease is revoked meanwhile',
+    name: 'a renewal does not succeed when the lease is revoked meanwhile',
     cluster: { size: 1, member: { leaseCheckpointMs: 500, leaseCheckpointPersist: true } },
     /** Looks up the lease only once, before the renewal waits for the log. */
     fault({ assembled: { leases: store }, server }) {
@@ -46,7 +46,7 @@ export const leases: readonly EtcdIssue[] = [
         renew.call(lessor, id, { renewed: () => waiter.renewed(seconds), failed: (error) => waiter.failed(error) });
       };
     },
-    seen: /a revoked lease has 600 seconds/,
+    violation: /a revoked lease has 600 seconds/,
     async play(cluster) {
       const host = cluster.hostOf(cluster.leader);
       const client = cluster.clientOf(cluster.leader);
@@ -55,13 +55,13 @@ export const leases: readonly EtcdIssue[] = [
       await cluster.run(3000);
       client.leases.revoke(7n);
       const call = host.call('/etcdserverpb.Lease/LeaseKeepAlive');
-      cluster.reach(host, () =>
+      cluster.enter(host, () =>
         call.write(toBinary(LeaseKeepAliveRequestSchema, create(LeaseKeepAliveRequestSchema, { ID: 7n }))),
       );
-      rule(call.sent.length === 0, () => 'the renewal did not wait');
+      assert(call.sent.length === 0, () => 'the renewal did not wait');
       await cluster.until(() => call.sent.length > 0, 'a response to the renewal');
       const { TTL } = fromBinary(LeaseKeepAliveResponseSchema, call.sent[0] ?? noBytes);
-      rule(TTL === 0n, () => `a revoked lease has ${TTL} seconds`);
+      assert(TTL === 0n, () => `a revoked lease has ${TTL} seconds`);
     },
   },
 ];

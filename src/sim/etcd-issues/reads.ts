@@ -1,16 +1,16 @@
 /** etcd issues about linearizable reads that missed a write. */
 import { type Message, messageType } from '../../wire/raftpb/types.js';
-import { rule } from '../checkers/checker.js';
+import { assert } from '../checkers/checker.js';
 import type { EtcdIssue } from '../runs/scenario.js';
 
 export const reads: readonly EtcdIssue[] = [
   {
     issue: 7331,
-    holds: 'a new leader answers reads only once it knows what its predecessors committed',
+    name: 'a new leader answers reads only once it knows what its predecessors committed',
     fault({ assembled: { node } }) {
       Object.defineProperty(node.raft, 'committedInTerm', { get: () => true });
     },
-    seen: /confirms a read at \d+, before \d+/,
+    violation: /confirms a read at \d+, before \d+/,
     async play(cluster) {
       const { follower: next, network } = cluster;
       const known = cluster.checker.lastIndex;
@@ -24,13 +24,13 @@ export const reads: readonly EtcdIssue[] = [
       cluster.leader.enter((host) => host.assembled.loop.transferLeader(next.id));
       await cluster.until(() => cluster.hostOf(next).assembled.member.isLeader, 'a new leader');
       cluster.clientOf(next).readAll();
-      await cluster.answered();
+      await cluster.awaitResponses();
       network.tampering = {};
     },
   },
   {
     issue: 20418,
-    holds: 'a late answer to a leader that hung confirms no newer read',
+    name: 'a late answer to a leader that hung confirms no newer read',
     /** An answer confirms every read that is waiting when it arrives. */
     fault({ assembled: { node } }) {
       const { readOnly } = node.raft;
@@ -38,7 +38,7 @@ export const reads: readonly EtcdIssue[] = [
       readOnly.acknowledge = (from, context) =>
         acknowledge.call(readOnly, from, readOnly.heartbeatContext() ?? context);
     },
-    seen: /confirms a read in term \d+ without a quorum/,
+    violation: /confirms a read in term \d+ without a quorum/,
     async play(cluster) {
       const { leader, follower: slow, network } = cluster;
       const late: Message[] = [];
@@ -60,7 +60,7 @@ export const reads: readonly EtcdIssue[] = [
       leader.wake();
       client.readAll();
       await cluster.run(5);
-      rule(cluster.hostOf(leader).assembled.member.isLeader, () => 'the old leader has already stepped down');
+      assert(cluster.hostOf(leader).assembled.member.isLeader, () => 'the old leader has already stepped down');
       leader.enter((host) => {
         for (const message of late) host.received(message);
       });

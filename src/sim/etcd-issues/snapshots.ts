@@ -2,7 +2,7 @@
 
 import { messageType } from '../../wire/raftpb/types.js';
 import { snapDbName } from '../../wire/wal/snap-file.js';
-import { rule } from '../checkers/checker.js';
+import { assert } from '../checkers/checker.js';
 import type { SnapshotTransfer } from '../network/snapshots.js';
 import type { EtcdIssue } from '../runs/scenario.js';
 import { defragment } from './crashes.js';
@@ -12,17 +12,17 @@ const snapFolder = '/data/member/snap';
 export const snapshots: readonly EtcdIssue[] = [
   {
     issue: 14571,
-    holds: 'a snapshot restores everything that decides whether a request is refused',
+    name: 'a snapshot restores everything that decides whether a request is refused',
     /** etcd did not reload a cache of permissions from the new database. Leases are kept in memory in the same way. */
     fault({ assembled: { leases } }) {
       leases.load = () => true;
     },
-    seen: /after an installation, at entry \d+: lease \d+ is missing/,
+    violation: /after an installation, at entry \d+: lease \d+ is missing/,
     async play(cluster) {
       const { follower } = cluster;
       await cluster.fallBehind(follower, async () => {
         cluster.clientOf(cluster.leader).leases.grant(7n, 600);
-        await cluster.answered();
+        await cluster.awaitResponses();
       });
       cluster.network.openAll();
       await cluster.settle();
@@ -31,7 +31,7 @@ export const snapshots: readonly EtcdIssue[] = [
   },
   {
     issue: 18055,
-    holds: 'a snapshot that arrives while another is being restored does not remove its database',
+    name: 'a snapshot that arrives while another is being restored does not remove its database',
     /**
      * Removes older databases as soon as a new one has arrived, although the member may be about to read one of them.
      */
@@ -44,7 +44,7 @@ export const snapshots: readonly EtcdIssue[] = [
         received.call(host, message);
       };
     },
-    seen: /a process ended itself/,
+    violation: /a process ended itself/,
     async play(cluster) {
       const { follower } = cluster;
       await cluster.fallBehind(follower);
@@ -68,14 +68,14 @@ export const snapshots: readonly EtcdIssue[] = [
         await cluster.write(cluster.leader, 5);
         await cluster.run(1000);
       }
-      rule(cluster.network.snapshots > 1, () => 'no second snapshot arrived');
+      assert(cluster.network.snapshots > 1, () => 'no second snapshot arrived');
       cluster.network.tampering = {};
       await cluster.settle();
     },
   },
   {
     issue: 20271,
-    holds: 'a defragmentation does not touch a store that a snapshot is replacing',
+    name: 'a defragmentation does not touch a store that a snapshot is replacing',
     cluster: { compactionBatchLimit: 1, member: { compactionSleepMs: 100 } },
     /**
      * This was a fault of our own: callers that waited for a compaction were notified when the store had just been
@@ -89,7 +89,7 @@ export const snapshots: readonly EtcdIssue[] = [
         compactor.restored();
       };
     },
-    seen: /^a start finds damage/,
+    violation: /^a start finds damage/,
     async play(cluster) {
       const { follower } = cluster;
       const host = cluster.hostOf(follower);
@@ -99,13 +99,13 @@ export const snapshots: readonly EtcdIssue[] = [
       await cluster.until(() => !host.assembled.store.compactor.idle, 'a compaction');
       // The defragmentation waits for the compaction, which the snapshot interrupts.
       let done = false;
-      cluster.reach(host, () =>
+      cluster.enter(host, () =>
         defragment(host, () => {
           done = true;
         }),
       );
       await cluster.fallBehind(follower);
-      rule(!done, () => 'the compaction ended before the snapshot arrived');
+      assert(!done, () => 'the compaction ended before the snapshot arrived');
       cluster.network.openAll();
       await cluster.until(() => done, 'the end of the defragmentation');
       await cluster.powerFails(follower, 'keep');

@@ -3,7 +3,7 @@
 import { utf8 } from '../../base/bytes.js';
 import { stalledMsMax } from '../../mvcc/pins.js';
 import type { Watcher } from '../../mvcc/watch/watcher.js';
-import { rule } from '../checkers/checker.js';
+import { assert } from '../checkers/checker.js';
 import { op } from '../clients/random-client.js';
 import { WatchClient } from '../clients/watch-client.js';
 import type { SimHost } from '../machine/host.js';
@@ -14,10 +14,10 @@ const everyKey = { key: '', end: '' };
 const watchPath = '/etcdserverpb.Watch/Watch';
 
 /** Opens a watch on a call that the script controls, so that it can inspect the responses and stop reading them. */
-function watchByHand(cluster: ScriptedCluster, host: SimHost, next: number) {
+function openRawWatch(cluster: ScriptedCluster, host: SimHost, next: number) {
   const watch = new WatchClient(cluster.checker, everyKey, next);
   const call = host.call(watchPath);
-  cluster.reach(host, () => watch.open(host, call));
+  cluster.enter(host, () => watch.open(host, call));
   return { watch, call };
 }
 
@@ -25,8 +25,8 @@ function watchByHand(cluster: ScriptedCluster, host: SimHost, next: number) {
 function watchersOf({ assembled: { hub } }: SimHost): Watcher[] {
   const watchers: Watcher[] = [];
   const { watch } = hub;
-  hub.watch = (stream, wanted) => {
-    const watched = watch.call(hub, stream, wanted);
+  hub.watch = (stream, spec) => {
+    const watched = watch.call(hub, stream, spec);
     if (watched.ok) watchers.push(watched.watcher);
     return watched;
   };
@@ -44,8 +44,8 @@ async function watchAcrossSnapshot(cluster: ScriptedCluster): Promise<void> {
   const { received } = cluster.checker;
   cluster.network.openAll();
   await cluster.settle();
-  rule(cluster.checker.received > received, () => 'no snapshot was needed');
-  rule(watch.events === 85, () => `${watch.events} events of 85`);
+  assert(cluster.checker.received > received, () => 'no snapshot was needed');
+  assert(watch.events === 85, () => `${watch.events} events of 85`);
 }
 
 /** A client knows a new revision from other members, and watches from there on a member that is behind. */
@@ -54,56 +54,56 @@ async function watchAhead(cluster: ScriptedCluster): Promise<void> {
   const host = cluster.hostOf(follower);
   await cluster.fallBehind(follower);
   const next = cluster.checker.revision + 10;
-  const { watch, call } = watchByHand(cluster, host, next);
+  const { watch, call } = openRawWatch(cluster, host, next);
   // Long enough for idle watches to receive progress notifications.
   await cluster.run(12_000);
   cluster.network.openAll();
   await cluster.settle();
   await cluster.run(12_000);
   // The first response confirms the watch.
-  rule(call.sent.length === 1, () => `${call.sent.length - 1} answers before revision ${next}`);
+  assert(call.sent.length === 1, () => `${call.sent.length - 1} answers before revision ${next}`);
   await cluster.write(cluster.leader, 15);
   await cluster.settle();
-  watch.listen();
-  rule(watch.events === 6, () => `${watch.events} events of 6`);
+  watch.poll();
+  assert(watch.events === 6, () => `${watch.events} events of 6`);
 }
 
 export const watches: readonly EtcdIssue[] = [
   {
     issue: 8411,
-    holds: 'a watch receives the events that its member got through a snapshot',
+    name: 'a watch receives the events that its member got through a snapshot',
     play: watchAcrossSnapshot,
     fault({ assembled: { hub } }) {
       hub.restored = () => {};
     },
-    seen: /events from 7 to 86: found , wanted k0/,
+    violation: /events from 7 to 86: found , wanted k0/,
   },
   {
     issue: 15220,
-    holds: 'requested progress is reported after all events up to it',
+    name: 'requested progress is reported after all events up to it',
     cluster: { size: 1 },
     fault({ assembled: { hub } }) {
       hub.areAllCurrent = () => true;
     },
-    seen: /events from 2 to 21: found , wanted k0/,
+    violation: /events from 2 to 21: found , wanted k0/,
     async play(cluster) {
       const host = cluster.hostOf(cluster.leader);
       await cluster.write(cluster.leader, 20);
-      const { watch, call } = watchByHand(cluster, host, 2);
+      const { watch, call } = openRawWatch(cluster, host, 2);
       // The request arrives in the same turn as the watch, which has not read its history yet.
-      cluster.reach(host, () => watch.askProgress());
+      cluster.enter(host, () => watch.requestProgress());
       await cluster.settle();
-      watch.listen();
-      rule(watch.caughtUp, () => 'the watch has not received all events');
-      const answers = call.sent.length;
-      cluster.reach(host, () => watch.askProgress());
-      await cluster.until(() => call.sent.length > answers, 'progress after the watch has received all events');
-      watch.listen();
+      watch.poll();
+      assert(watch.caughtUp, () => 'the watch has not received all events');
+      const responses = call.sent.length;
+      cluster.enter(host, () => watch.requestProgress());
+      await cluster.until(() => call.sent.length > responses, 'progress after the watch has received all events');
+      watch.poll();
     },
   },
   {
     issue: 15271,
-    holds: 'a watch receives no event twice when a snapshot restores its member',
+    name: 'a watch receives no event twice when a snapshot restores its member',
     play: watchAcrossSnapshot,
     /** The position of a synced watcher is not recorded, so the watcher starts again at its first revision. */
     fault(host) {
@@ -115,11 +115,11 @@ export const watches: readonly EtcdIssue[] = [
         for (const watcher of watchers) watcher.next = Math.max(watcher.startRevision, store.compactedRevision, 2);
       };
     },
-    seen: /events from 7 to 86: found k0=v0 2\/2\/1/,
+    violation: /events from 7 to 86: found k0=v0 2\/2\/1/,
   },
   {
     issue: 17247,
-    holds: 'the events of a transaction are sent once, whether the watch is synced or catches up',
+    name: 'the events of a transaction are sent once, whether the watch is synced or catches up',
     cluster: { size: 1 },
     /** Reads every value twice, except for the first of each transaction. */
     fault({ values }) {
@@ -127,7 +127,7 @@ export const watches: readonly EtcdIssue[] = [
       values.scan = (main, sub, end, visit) =>
         scan.call(values, main, sub, end, (...value) => visit(...value) && (value[1] === 0 || visit(...value)));
     },
-    seen: /events from .* found a=0 .*, b=0 .*, b=0 .*, wanted/,
+    violation: /events from .* found a=0 .*, b=0 .*, b=0 .*, wanted/,
     async play(cluster) {
       const client = cluster.clientOf(cluster.leader);
       for (let round = 0; round < 10; round++) {
@@ -142,7 +142,7 @@ export const watches: readonly EtcdIssue[] = [
   },
   {
     issue: 17529,
-    holds: 'a slow watch is told that its history was compacted',
+    name: 'a slow watch is told that its history was compacted',
     cluster: { size: 1 },
     /**
      * The watcher cannot be notified while its stream is full, and is then treated as if it had received everything.
@@ -155,56 +155,56 @@ export const watches: readonly EtcdIssue[] = [
         drained.call(hub, stream);
       };
     },
-    seen: /events from 7 to 27: found k0=v0 2\/27/,
+    violation: /events from 7 to 27: found k0=v0 2\/27/,
     async play(cluster) {
       const { leader } = cluster;
       const host = cluster.hostOf(leader);
       await cluster.write(leader, 5);
-      const { watch, call } = watchByHand(cluster, host, 2);
+      const { watch, call } = openRawWatch(cluster, host, 2);
       await cluster.settle();
-      watch.listen();
+      watch.poll();
       call.writable = false;
       await cluster.write(leader, 20);
       cluster.clientOf(leader).kv.compact(cluster.checker.revision - 2, true);
-      await cluster.answered();
+      await cluster.awaitResponses();
       await cluster.run(stalledMsMax + 1000);
-      cluster.reach(host, () => call.drain());
+      cluster.enter(host, () => call.drain());
       await cluster.write(leader, 1);
       await cluster.settle();
-      watch.listen();
-      rule(watch.compactions === 1, () => 'the watch was not told that events were compacted');
+      watch.poll();
+      assert(watch.compactions === 1, () => 'the watch was not told that events were compacted');
     },
   },
   {
     issue: 20221,
-    holds: 'a watch from a future revision receives no progress before that revision',
+    name: 'a watch from a future revision receives no progress before that revision',
     fault({ assembled: { hub } }) {
       hub.isCurrent = ({ state }) => state === 'synced';
     },
-    seen: /answers before revision/,
+    violation: /answers before revision/,
     play: watchAhead,
   },
   {
     issue: 20221,
-    holds: 'a watch from a future revision receives no older event after a snapshot',
+    name: 'a watch from a future revision receives no older event after a snapshot',
     /** After the snapshot, the watcher continues from the newest revision that the member had before. */
     fault(host) {
       const watchers = watchersOf(host);
       const { hub, store } = host.assembled;
       const { restored } = hub;
       let newest = 0;
-      host.assembled.restoring.follow({
-        began: () => {
+      host.assembled.restorer.addListener({
+        restoreStarted: () => {
           newest = store.revision;
         },
-        ended() {},
+        restoreEnded() {},
       });
       hub.restored = () => {
         for (const watcher of watchers) watcher.next = Math.min(watcher.next, newest + 1);
         restored.call(hub);
       };
     },
-    seen: /answers before revision/,
+    violation: /answers before revision/,
     play: watchAhead,
   },
 ];

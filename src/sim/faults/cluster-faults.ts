@@ -103,15 +103,15 @@ const plants = {
   refusedButDone({ assembled: { member } }, random) {
     const { propose } = member;
     member.propose = (field, bytes, start, end, waiter) => {
-      const refused = random.oneIn(40);
-      if (refused) waiter.failed('tooManyRequests');
+      const rejected = random.oneIn(40);
+      if (rejected) waiter.failed('tooManyRequests');
       return propose.call(
         member,
         field,
         bytes,
         start,
         end,
-        refused ? { context: backgroundContext, applied() {}, failed() {} } : waiter,
+        rejected ? { context: backgroundContext, applied() {}, failed() {} } : waiter,
       );
     };
   },
@@ -122,20 +122,20 @@ const plants = {
   /** Progress notifications announce a revision too early. */
   progressTooEarly(host) {
     onWatches(host, (message) => {
-      const answer = fromBinary(WatchResponseSchema, message);
-      const { header, created, canceled, events } = answer;
+      const response = fromBinary(WatchResponseSchema, message);
+      const { header, created, canceled, events } = response;
       if (created || canceled || events.length > 0 || header === undefined) return message;
       header.revision += 1n;
-      return toBinary(WatchResponseSchema, answer);
+      return toBinary(WatchResponseSchema, response);
     });
   },
   /** One member stores a value that differs from the one it was given. */
   bitFlipped({ values }, random) {
     const { append } = values;
     values.append = (main, sub, tombstone, value) => {
-      const kept = value.slice();
-      if (random.oneIn(200)) kept[kept.length - 1] = (kept[kept.length - 1] as number) ^ 1;
-      append.call(values, main, sub, tombstone, kept);
+      const stored = value.slice();
+      if (random.oneIn(200)) stored[stored.length - 1] = (stored[stored.length - 1] as number) ^ 1;
+      append.call(values, main, sub, tombstone, stored);
     };
   },
   /** A compaction makes no progress while there are writes. */
@@ -158,7 +158,7 @@ const plants = {
   },
   /** A NOSPACE alarm does not end when the disks have room again. */
   alarmStays({ assembled: { alarms } }) {
-    alarms.endingWithRoom[Symbol.iterator] = () => new Set<MemberId>().values();
+    alarms.autoDisarmed[Symbol.iterator] = () => new Set<MemberId>().values();
   },
   /** A proposal that fails stays among the bytes in flight. */
   failedWriteKeepsBytes({ assembled: { member } }) {
@@ -180,8 +180,8 @@ const plants = {
   /** A follower goes on naming a leader that it has lost. */
   lostLeaderKept({ assembled: { loop } }) {
     const { leader } = loop;
-    const { become } = leader;
-    leader.become = (id, nowMs) => (id !== noMember || leader.isOwn) && become.call(leader, id, nowMs);
+    const { set: become } = leader;
+    leader.set = (id, nowMs) => (id !== noMember || leader.isSelf) && become.call(leader, id, nowMs);
   },
   /** Applied entries leave memory before the value store has committed them. */
   logFreedTooEarly({ assembled: { member, committer, storage, node } }) {
@@ -347,17 +347,17 @@ export function tamper(fault: ClusterFault, network: SimNetwork): void {
   if (isTampering(fault)) tamperings[fault](network);
 }
 
-function after(host: SimHost, when: 'endTurn' | 'tick', act: () => void): void {
+function after(host: SimHost, when: 'endTurn' | 'tick', fn: () => void): void {
   if (when === 'tick') {
     const { tick } = host;
     host.tick = () => {
       tick.call(host);
-      act();
+      fn();
     };
   } else {
     const { endTurn } = host;
     host.endTurn = () => {
-      act();
+      fn();
       return endTurn.call(host);
     };
   }
@@ -367,9 +367,9 @@ function after(host: SimHost, when: 'endTurn' | 'tick', act: () => void): void {
 function onWatches(host: SimHost, change: (message: Uint8Array) => Uint8Array | undefined): void {
   const { call } = host;
   host.call = (path, headers) => {
-    const made = call.call(host, path, headers);
-    if (path.endsWith('/Watch')) changeSent(made, change);
-    return made;
+    const opened = call.call(host, path, headers);
+    if (path.endsWith('/Watch')) changeSent(opened, change);
+    return opened;
   };
 }
 

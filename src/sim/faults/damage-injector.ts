@@ -23,13 +23,13 @@ import { SnapDirectory } from '../../wire/wal/snap-directory.js';
 import type { SimDisk } from '../machine/disk.js';
 import type { SimHost } from '../machine/host.js';
 import type { Machine } from '../machine/machine.js';
-import { logFolder, memberFolder, readingOnly } from '../machine/repairs.js';
+import { logFolder, memberFolder, readOnlyDisk } from '../machine/repairs.js';
 import { type StoredBlock, type StoredState, valuesFolder } from '../machine/stored-files.js';
 import type { SimCluster } from '../runs/cluster.js';
 
 const kinds = ['catalog', 'flipped', 'flipped', 'lost', 'logBit', 'logBit', 'logSector', 'logRemoved'] as const;
 type Kind = (typeof kinds)[number] | 'identity' | 'marker';
-const aims = ['one', 'one', 'one', 'two', 'survivor', 'survivor'] as const;
+const targets = ['one', 'one', 'one', 'two', 'survivor', 'survivor'] as const;
 
 export const noDamageCounts = () => ({
   damagedValues: 0,
@@ -55,14 +55,14 @@ export class DamageInjector {
     this.#everyMs = this.#random.pick([500, 1000, 2500]);
     this.#sparesMajority = !this.#random.oneIn(5);
     // The first election comes first.
-    this.#later(1500 + this.#random.below(1000));
+    this.#scheduleNext(1500 + this.#random.below(1000));
   }
 
   /**
    * Whether the cluster need not heal: no quorum has its logs, in a membership that a member may believe in, or damaged
    * values have no copy that their member could take.
    */
-  get isTooMuch(): boolean {
+  get isBeyondRepair(): boolean {
     const { machines, network, store } = this.#cluster;
     const isIntact = (id: MemberId) => {
       const machine = this.#cluster.machine(id);
@@ -96,7 +96,7 @@ export class DamageInjector {
     const own = intact ?? files.beforeCatalogDamage;
     if (own === undefined || disk.peekNames(valuesFolder).length === 0) return false;
     const isCopied = ({ rows }: StoredBlock) => copies.some((copy) => rows.every((row) => copy.rows.has(row)));
-    if (intact && files.damagedBlocks.every((block) => block.how === 'flipped' && isCopied(block))) return true;
+    if (intact && files.damagedBlocks.every((block) => block.damage === 'flipped' && isCopied(block))) return true;
     return copies.some(({ host, world, rows }) => {
       // A peer cannot send a database that has a damaged block.
       if (world.files.damagedBlocks.length > 0) return false;
@@ -106,32 +106,33 @@ export class DamageInjector {
     });
   }
 
-  #later(ms: number): void {
+  #scheduleNext(ms: number): void {
     this.#cluster.schedule.after(ms, () => {
       if (this.#cluster.healing) return;
-      this.#strike();
-      this.#later(this.#random.below(2 * this.#everyMs));
+      this.#inject();
+      this.#scheduleNext(this.#random.below(2 * this.#everyMs));
     });
   }
 
-  #strike(): void {
+  #inject(): void {
     const random = this.#random;
     const { machines, leader } = this.#cluster;
-    const able = random.shuffle(machines.filter((machine) => this.#canRepair(machine)));
-    if (random.oneIn(4)) this.#failReads(able.slice(random.below(able.length + 1)));
+    const eligible = random.shuffle(machines.filter((machine) => this.#canRepair(machine)));
+    if (random.oneIn(4)) this.#failReads(eligible.slice(random.below(eligible.length + 1)));
     const unfinished = machines.filter(({ world, retired }) => world.isDamaged && !retired).length;
-    if (unfinished === 0 && random.oneIn(6) && able.every((machine) => this.#damageBlock(machine, 'flipped'))) {
+    if (unfinished === 0 && random.oneIn(6) && eligible.every((machine) => this.#damageBlock(machine, 'flipped'))) {
       this.counts.damagedAll++;
       return;
     }
     // Otherwise most runs would end with too much damage.
-    if (2 * (unfinished + 1) >= able.length && !random.oneIn(16)) return;
-    const [first, second] = leader !== undefined && random.oneIn(3) && able.includes(leader) ? [leader, ...able] : able;
+    if (2 * (unfinished + 1) >= eligible.length && !random.oneIn(16)) return;
+    const [first, second] =
+      leader !== undefined && random.oneIn(3) && eligible.includes(leader) ? [leader, ...eligible] : eligible;
     if (first === undefined) return;
-    const aim = random.pick(aims);
-    if (aim === 'survivor' && leader !== undefined && leader !== first) return this.#leaveSurvivor(first, leader);
+    const target = random.pick(targets);
+    if (target === 'survivor' && leader !== undefined && leader !== first) return this.#leaveSurvivor(first, leader);
     this.#damage(first, random.pick(kinds));
-    if (aim !== 'two' || second === undefined || second === first) return;
+    if (target !== 'two' || second === undefined || second === first) return;
     if (this.#damage(second, random.pick(kinds))) this.counts.damagedTwo++;
   }
 
@@ -158,12 +159,12 @@ export class DamageInjector {
       const lastOf = ({ host }: Machine) => host?.assembled.storage.lastIndex() ?? 0;
       const committed = Math.min(lastOf(survivor), this.#cluster.checker.raft.committed);
       const isAhead = others.every((other) => lastOf(other) < committed);
-      const gone = [leader, ...helpers];
-      for (const machine of gone) for (const { id } of [survivor, ...others]) network.block(machine.id, id);
-      for (const machine of gone) machine.kill();
+      const killed = [leader, ...helpers];
+      for (const machine of killed) for (const { id } of [survivor, ...others]) network.block(machine.id, id);
+      for (const machine of killed) machine.kill();
       if (this.#damage(survivor, this.#random.pick(kinds)) && isAhead) this.counts.damagedSurvivor++;
       schedule.after(1000 + this.#random.below(4000), () => {
-        for (const machine of gone) for (const { id } of machines) network.open(machine.id, id);
+        for (const machine of killed) for (const { id } of machines) network.open(machine.id, id);
       });
     });
   }
@@ -172,7 +173,7 @@ export class DamageInjector {
     return (
       !retired &&
       (identityOn(world.disk)?.members.length ?? 0) > 1 &&
-      !this.#cluster.network.likeEtcd.has(world.site.own.id)
+      !this.#cluster.network.likeEtcd.has(world.placement.own.id)
     );
   }
 
@@ -180,13 +181,13 @@ export class DamageInjector {
     if (!this.#sparesMajority) return true;
     const { store, nowMs } = this.#cluster;
     const voters = store?.list().filter(({ isLearner }) => !isLearner) ?? [];
-    const sound = voters.filter(({ id }) => {
+    const healthy = voters.filter(({ id }) => {
       const machine = this.#cluster.machine(id);
       if (machine === undefined || machine === victim || machine.retired) return false;
       const { world, host } = machine;
       return !world.isDamaged && world.readsFailUntilMs <= nowMs && host?.assembled.node.abstains !== true;
     });
-    return 2 * sound.length > voters.length;
+    return 2 * healthy.length > voters.length;
   }
 
   #damage(machine: Machine, kind: Kind): boolean {
@@ -235,7 +236,7 @@ export class DamageInjector {
     if (kind === 'identity' || kind === 'marker') {
       const path = kind === 'identity' ? identityFileIn(memberFolder) : `${memberFolder}/repair`;
       if ((disk.peek(path)?.length ?? 0) < 40) return false;
-      disk.rot(path, random.below(40), 0xff);
+      disk.corrupt(path, random.below(40), 0xff);
       world.isDamaged ||= kind === 'marker';
       return true;
     }
@@ -262,12 +263,13 @@ export class DamageInjector {
     const bit = 1 << random.below(8);
     // Doing it twice takes it back.
     const toggle = () => {
-      if (kind === 'logBit') disk.rot(path, at, bit);
+      if (kind === 'logBit') disk.corrupt(path, at, bit);
       else
-        for (const [i, byte] of bytes.subarray(start, start + sectorBytes).entries()) disk.rot(path, start + i, byte);
+        for (const [i, byte] of bytes.subarray(start, start + sectorBytes).entries())
+          disk.corrupt(path, start + i, byte);
     };
     toggle();
-    const reading = readingOnly(disk);
+    const reading = readOnlyDisk(disk);
     const newest = new SnapDirectory(reading, `${memberFolder}/snap`, crc32c, silentLogger).newest()?.metadata;
     const place = { disk: reading, directory: logFolder, checksum: crc32c, segmentBytes: options.segmentBytes };
     const isNoticed = !openWalAt(place, newest).ok;
@@ -279,8 +281,8 @@ export class DamageInjector {
 /** Makes a member behave towards a damaged peer as a Go etcd does. */
 export function behaveLikeEtcd(host: SimHost): void {
   const { serve, received } = host;
-  host.serve = (request, answer) =>
-    request.path === repairPath ? answer({ status: 404, body: noBytes }) : serve.call(host, request, answer);
+  host.serve = (request, respond) =>
+    request.path === repairPath ? respond({ status: 404, body: noBytes }) : serve.call(host, request, respond);
   host.received = (message) =>
     received.call(host, message.type === messageType.appResp ? { ...message, context: undefined } : message);
 }

@@ -4,11 +4,11 @@ import { test } from 'node:test';
 import { BrokenInvariant } from '../../base/check.js';
 import { Violation } from '../checkers/checker.js';
 import { seedsFrom } from '../runs/runs.js';
-import { firstSeedThatShows } from './detection.js';
+import { firstDetectingSeed } from './detection.js';
 
 /** Tries seeds 1 to 5, of which those from `from` on throw `error`. */
 function search(error: Error, from: number): Promise<number | undefined> {
-  return firstSeedThatShows([/entry is lost/], seedsFrom(1, 5), (seed) => {
+  return firstDetectingSeed([/entry is lost/], seedsFrom(1, 5), (seed) => {
     if (seed >= from) throw error;
   });
 }

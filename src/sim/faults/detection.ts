@@ -12,7 +12,7 @@ import { Violation } from '../checkers/checker.js';
  * Returns the first seed whose run reports an `expected` violation, or undefined if every run passes. Throws if a run
  * fails in any other way.
  */
-export async function firstSeedThatShows(
+export async function firstDetectingSeed(
   expected: readonly RegExp[],
   seeds: Iterable<number>,
   run: (seed: number) => Promise<void> | void,

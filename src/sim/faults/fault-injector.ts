@@ -76,15 +76,15 @@ export class FaultInjector {
     const { faults, faultEveryMs } = cluster.plan;
     this.#cluster = cluster;
     this.#random = cluster.random.fork();
-    if (faults.length > 0) cluster.every(faultEveryMs, () => this.strike(this.#random.pick(faults)));
+    if (faults.length > 0) cluster.every(faultEveryMs, () => this.inject(this.#random.pick(faults)));
   }
 
-  strike(kind: FaultKind, victim = this.#victim()): void {
+  inject(kind: FaultKind, victim = this.#victim()): void {
     const random = this.#random;
     if (victim === undefined) return;
     switch (kind) {
       case 'quality':
-        return this.#quality();
+        return this.#changeLinkQuality();
       case 'oneWay':
         return this.#cut([[victim.id, this.#other(victim)]]);
       case 'isolate':
@@ -139,8 +139,8 @@ export class FaultInjector {
   #victim(): Machine | undefined {
     const { leader } = this.#cluster;
     if (leader !== undefined && this.#random.oneIn(2)) return leader;
-    const there = this.#cluster.machines.filter(({ retired }) => !retired);
-    return there.length > 0 ? this.#random.pick(there) : undefined;
+    const candidates = this.#cluster.machines.filter(({ retired }) => !retired);
+    return candidates.length > 0 ? this.#random.pick(candidates) : undefined;
   }
 
   #follower(): Machine | undefined {
@@ -173,7 +173,7 @@ export class FaultInjector {
     schedule.after(slowBeforeMs, () => {
       if (this.#cluster.healing) return;
       this.#isolate(victim, 2, awayMs);
-      network.ended(victim.id);
+      network.disconnect(victim.id);
     });
   }
 
@@ -182,33 +182,33 @@ export class FaultInjector {
     return others.length > 0 ? this.#random.pick(others).id : than.id;
   }
 
-  #quality(): void {
+  #changeLinkQuality(): void {
     const random = this.#random;
     const { quality } = this.#cluster.network;
     quality.latencyMs = random.pick([0.3, 0.3, 1, 1, 5, 30]);
     quality.lossOneIn = random.pick([0, 0, 0, 1000, 200, 30]);
-    quality.doubleOneIn = random.pick([0, 0, 5]);
+    quality.duplicateOneIn = random.pick([0, 0, 5]);
   }
 
   /** Blocks the given directions for a while, or until the run heals. */
-  #cut(ways: readonly (readonly [MemberId, MemberId])[], forMs?: number): void {
+  #cut(links: readonly (readonly [MemberId, MemberId])[], forMs?: number): void {
     const { network, schedule } = this.#cluster;
     const random = this.#random;
-    for (const [from, to] of ways) network.block(from, to);
+    for (const [from, to] of links) network.block(from, to);
     schedule.after(forMs ?? 100 + random.below(random.pick([500, 3000, 12_000])), () => {
-      for (const [from, to] of ways) network.open(from, to);
+      for (const [from, to] of links) network.open(from, to);
     });
   }
 
-  /** `way`: 0 blocks messages from the victim, 1 blocks messages to it, and 2 blocks both. */
-  #isolate(victim: Machine, way = this.#random.below(3), forMs?: number): void {
-    const ways: [MemberId, MemberId][] = [];
+  /** `direction`: 0 blocks messages from the victim, 1 blocks messages to it, and 2 blocks both. */
+  #isolate(victim: Machine, direction = this.#random.below(3), forMs?: number): void {
+    const links: [MemberId, MemberId][] = [];
     for (const { id } of this.#cluster.machines) {
       if (id === victim.id) continue;
-      if (way !== 1) ways.push([victim.id, id]);
-      if (way !== 0) ways.push([id, victim.id]);
+      if (direction !== 1) links.push([victim.id, id]);
+      if (direction !== 0) links.push([id, victim.id]);
     }
-    this.#cut(ways, forMs);
+    this.#cut(links, forMs);
     // Clients that know only this member keep trying.
     const { schedule, clients } = this.#cluster;
     for (let times = 8; times > 0; times--)
@@ -221,13 +221,13 @@ export class FaultInjector {
   #split(): void {
     const { machines } = this.#cluster;
     const side = machines.map(() => this.#random.oneIn(2));
-    const ways: [MemberId, MemberId][] = [];
+    const links: [MemberId, MemberId][] = [];
     machines.forEach((from, at) => {
       machines.forEach((to, other) => {
-        if (side[at] !== side[other]) ways.push([from.id, to.id]);
+        if (side[at] !== side[other]) links.push([from.id, to.id]);
       });
     });
-    this.#cut(ways);
+    this.#cut(links);
   }
 
   #flap(from: MemberId, to: MemberId, times: number): void {
@@ -265,9 +265,9 @@ export class FaultInjector {
 
   /** Makes the next write or sync fail. */
   #failOnce({ world: { disk } }: Machine): void {
-    const wanted = this.#random.pick(['write', 'sync']);
+    const failingKind = this.#random.pick(['write', 'sync']);
     disk.fails = ({ kind, path }) => {
-      if (kind !== wanted) return undefined;
+      if (kind !== failingKind) return undefined;
       disk.fails = () => undefined;
       return new DiskFailure('EIO', path, `EIO: ${kind}, ${path}`);
     };
@@ -305,10 +305,10 @@ export class FaultInjector {
     });
   }
 
-  #moveLeader(wanted?: MemberId): void {
+  #moveLeader(target?: MemberId): void {
     const { leader } = this.#cluster;
     if (leader === undefined) return;
-    const to = wanted ?? this.#other(leader);
+    const to = target ?? this.#other(leader);
     leader.enter((host) => host.assembled.node.transferLeader(to));
   }
 }

@@ -23,7 +23,7 @@ export interface ProfileFault {
 const halfReplaced = /^half-replaced state/;
 const hasWaited = (what: string) => new RegExp(`^on a healthy cluster, (${what}) has waited`);
 
-function weigh({ server }: SimHost, name: WorkClass, weight: number): void {
+function setWeight({ server }: SimHost, name: WorkClass, weight: number): void {
   for (const queue of server.scheduler.shares.queues) if (queue.name === name) queue.weight = () => weight;
 }
 
@@ -131,7 +131,7 @@ export const pastFaults = {
   interruptedReadCompacted: {
     profile: 'slowInstalls',
     violations: [/^range at .* has been compacted$/],
-    plant: ({ server }) => fix(server.scheduler.longTasks, 'pauses', 0),
+    plant: ({ server }) => pin(server.scheduler.longTasks, 'pauses', 0),
   },
 
   /** A list of leases goes on with the slots that it had before a snapshot was installed. */
@@ -141,24 +141,24 @@ export const pastFaults = {
     plant({ server, assembled: { deadlines, leases } }) {
       const { longTasks } = server.scheduler;
       const { compute } = longTasks;
-      const { inOrder } = deadlines;
+      const { sortedByExpiry: inOrder } = deadlines;
       let slots: number[] | undefined;
       // The list begins again after the installation, and is then given the slots of its first attempt.
-      longTasks.compute = (begin, done, usage) => {
+      longTasks.compute = (create, done, usage) => {
         let first: number[] | undefined;
-        const attempt: typeof begin = (budget) => {
+        const attempt: typeof create = (budget) => {
           first ??= Array.from({ length: leases.slotsEnd }, (_, slot) => slot).filter(
             (slot) => leases.idOf(slot) !== noLease,
           );
           slots = first;
-          return begin(budget);
+          return create(budget);
         };
         compute.call(longTasks, attempt, done as (result: unknown) => void, usage);
       };
-      deadlines.inOrder = function* (budget) {
-        const kept = new Set(slots);
+      deadlines.sortedByExpiry = function* (budget) {
+        const oldSlots = new Set(slots);
         return (yield* inOrder.call(deadlines, budget)).filter(
-          (id) => !leases.has(id as LeaseId) || kept.has(leases.slotOf(id as LeaseId)),
+          (id) => !leases.has(id as LeaseId) || oldSlots.has(leases.slotOf(id as LeaseId)),
         );
       };
     },
@@ -194,8 +194,8 @@ export const pastFaults = {
     profile: 'saturation',
     violations: [hasWaited('the event of a watch|the next holder of \\w+')],
     plant(host) {
-      fix(host.assembled.hub, 'isLiveBehind', false);
-      weigh(host, 'watch', 1 / 8);
+      pin(host.assembled.hub, 'isLiveBehind', false);
+      setWeight(host, 'watch', 1 / 8);
     },
   },
 
@@ -204,8 +204,8 @@ export const pastFaults = {
     profile: 'saturation',
     violations: [hasWaited('.*')],
     plant(host) {
-      host.server.services.shares.arrived = () => true;
-      weigh(host, 'apply', 1 / 30);
+      host.server.services.shares.admit = () => true;
+      setWeight(host, 'apply', 1 / 30);
     },
   },
 
@@ -215,14 +215,14 @@ export const pastFaults = {
     violations: [hasWaited('the end of a lease')],
     plant({ assembled: { deadlines, leaseTasks } }) {
       const [{ takeDue }, { expiry }] = [deadlines, leaseTasks];
-      const { ended } = expiry;
+      const { revocationDone: ended } = expiry;
       let inFlight = 0;
-      deadlines.takeDue = (...asked) => {
-        const due = inFlight < 16 ? takeDue.apply(deadlines, asked) : [];
+      deadlines.takeDue = (...args) => {
+        const due = inFlight < 16 ? takeDue.apply(deadlines, args) : [];
         inFlight += due.length;
         return due;
       };
-      expiry.ended = () => {
+      expiry.revocationDone = () => {
         inFlight--;
         ended.call(expiry);
       };
@@ -233,7 +233,7 @@ export const pastFaults = {
   changeAppliedBeforeCommitStored: {
     profile: 'churn',
     violations: [/applies entry \d+, and its log is durable only up to/],
-    plant: ({ assembled: { loop } }) => fix(loop.logWriter, 'storedCommit', Number.POSITIVE_INFINITY),
+    plant: ({ assembled: { loop } }) => pin(loop.logWriter, 'storedCommit', Number.POSITIVE_INFINITY),
   },
 
   /** A leader gives Raft a forwarded membership change before it has applied the previous one, and Raft drops it. */
@@ -257,7 +257,7 @@ export const pastFaults = {
     violations: [/^a client with a certificate is refused/],
     plant({ assembled: { guard } }) {
       const { identify } = guard;
-      guard.identify = (call) => (guard.isOpen ? callerOf(call, '', 0) : identify.call(guard, call));
+      guard.identify = (call) => (guard.allowsAll ? callerOf(call, '', 0) : identify.call(guard, call));
     },
   },
 
@@ -271,7 +271,7 @@ export const pastFaults = {
 } satisfies Record<string, ProfileFault>;
 
 /** Gives a property a value that nothing can change. */
-export function fix<T extends object, Name extends keyof T>(object: T, name: Name, value: T[Name]): void {
+export function pin<T extends object, Name extends keyof T>(object: T, name: Name, value: T[Name]): void {
   Object.defineProperty(object, name, { get: () => value, set() {} });
 }
 

@@ -4,14 +4,14 @@ import type { Plant } from '../runs/scripted-cluster.js';
 
 type Step = IncomingSnapshots['step'];
 
-export const deciding =
+export const wrapStep =
   (change: (step: Step) => Step): Plant =>
   ({ snapshots: { decisions } }) => {
     decisions.step = change(decisions.step.bind(decisions));
   };
 
-export const without = (omitted: TransferEffect['do']): Plant =>
-  deciding((step) => (event, raft) => step(event, raft).filter((effect) => effect.do !== omitted));
+export const withoutEffect = (omitted: TransferEffect['do']): Plant =>
+  wrapStep((step) => (event, raft) => step(event, raft).filter((effect) => effect.do !== omitted));
 
 export const exits = /a process ended itself/;
 export const staysBehind = /has not caught up/;
@@ -20,15 +20,15 @@ export const keepsWaiting = /has caught up waits for space/;
 
 /** Random runs must find these. */
 export const snapshotFaults = {
-  stallNotEnded: { plant: without('breakOff'), seen: [keepsSpace, staysBehind, exits] },
-  unusedDatabaseKept: { plant: without('removeDatabase'), seen: [staysBehind, exits] },
-  filesKept: { plant: without('removeFiles'), seen: [keepsSpace, staysBehind, exits] },
+  stallNotEnded: { plant: withoutEffect('abort'), violations: [keepsSpace, staysBehind, exits] },
+  unusedDatabaseKept: { plant: withoutEffect('removeDatabase'), violations: [staysBehind, exits] },
+  filesKept: { plant: withoutEffect('removeFiles'), violations: [keepsSpace, staysBehind, exits] },
   /** The member waits for space whenever a snapshot does not fit, even beside another one. */
   everyRefusalCounts: {
-    plant: deciding((step) => (event, raft) => [
+    plant: wrapStep((step) => (event, raft) => [
       ...step(event, raft),
-      ...(event.kind === 'lackedRoom' ? [{ do: 'waitForSpace' } as const] : []),
+      ...(event.kind === 'outOfSpace' ? [{ do: 'waitForSpace' } as const] : []),
     ]),
-    seen: [exits, keepsWaiting],
+    violations: [exits, keepsWaiting],
   },
-} satisfies Record<string, { readonly plant: Plant; readonly seen: readonly RegExp[] }>;
+} satisfies Record<string, { readonly plant: Plant; readonly violations: readonly RegExp[] }>;

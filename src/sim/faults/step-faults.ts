@@ -6,7 +6,7 @@ import { noMember } from '../../base/ids.js';
 import { newMessage } from '../../raft/index.js';
 import { type MessageType, messageType } from '../../wire/raftpb/types.js';
 import type { SimHost } from '../machine/host.js';
-import { fix, type ProfileFault } from './past-faults.js';
+import { type ProfileFault, pin } from './past-faults.js';
 
 const stateHas = (what: string) => new RegExp(`^state of member \\w+ [^:]*: ${what}`);
 
@@ -173,8 +173,8 @@ export const stepFaults = {
         tick.call(leaseTasks, nowMs);
         isTicking = false;
       };
-      const get = () => !isTicking || Reflect.get(Object.getPrototypeOf(leadership), 'isSure', leadership);
-      Object.defineProperty(leadership, 'isSure', { get });
+      const get = () => !isTicking || Reflect.get(Object.getPrototypeOf(leadership), 'isConfirmed', leadership);
+      Object.defineProperty(leadership, 'isConfirmed', { get });
     },
   },
 
@@ -204,7 +204,7 @@ export const stepFaults = {
     profile: 'unstableLeaders',
     violations: [/is renewed, and keeps the checkpoint/],
     plant({ assembled: { leaseTasks } }) {
-      leaseTasks.forgetCheckpoint = (_id, waiter) => waiter.confirmed();
+      leaseTasks.clearCheckpoint = (_id, waiter) => waiter.confirmed();
     },
   },
 
@@ -260,13 +260,13 @@ export const stepFaults = {
     profile: 'authentication',
     violations: [stateHas('\\w+ may')],
     plant({ assembled: { auth } }) {
-      const { permits } = auth;
+      const { checkAccess: permits } = auth;
       const permitted = new Set<string>();
-      auth.permits = (name, authRevision, access, key, rangeEnd) => {
+      auth.checkAccess = (name, authRevision, access, key, rangeEnd) => {
         const error = permits.call(auth, name, authRevision, access, key, rangeEnd);
-        const asked = `${name} ${access} ${key}`;
-        if (error === undefined && auth.isEnabled) permitted.add(asked);
-        return error === 'permissionDenied' && permitted.has(asked) ? undefined : error;
+        const cacheKey = `${name} ${access} ${key}`;
+        if (error === undefined && auth.isEnabled) permitted.add(cacheKey);
+        return error === 'permissionDenied' && permitted.has(cacheKey) ? undefined : error;
       };
     },
   },
@@ -275,13 +275,13 @@ export const stepFaults = {
   oldLoginsAccepted: {
     profile: 'authentication',
     violations: [stateHas('the logins of')],
-    plant: ({ assembled: { auth } }) => fix(auth, 'isLoggedIn', () => true),
+    plant: ({ assembled: { auth } }) => pin(auth, 'isLoginValid', () => true),
   },
 
   /** A member keeps the tokens of a user who has a new password. */
   tokensNotRevoked: {
     profile: 'authentication',
     violations: [/^a member keeps a token/],
-    plant: ({ assembled: { tokens } }) => fix(tokens, 'revoke', () => {}),
+    plant: ({ assembled: { tokens } }) => pin(tokens, 'revoke', () => {}),
   },
 } satisfies Record<string, ProfileFault>;

@@ -15,9 +15,9 @@ import { openWalAt, walExists } from '../../wire/wal/open.js';
 import { SegmentReader } from '../../wire/wal/segment-reader.js';
 import { SegmentWindow } from '../../wire/wal/segment-window.js';
 import { SnapDirectory } from '../../wire/wal/snap-directory.js';
-import type { SimCall, SimDisk } from '../machine/disk.js';
+import type { DiskCall, SimDisk } from '../machine/disk.js';
 import type { SimIo } from '../machine/io.js';
-import { logFolder, readingOnly, snapFolder } from '../machine/repairs.js';
+import { logFolder, readOnlyDisk, snapFolder } from '../machine/repairs.js';
 import { valuesFolder } from '../machine/stored-files.js';
 import type { SimWorld } from '../machine/world.js';
 import type { Fault } from './faults.js';
@@ -26,7 +26,7 @@ import type { Fault } from './faults.js';
 const commitsHeldBack = 8;
 
 /** The syncs that each fault leaves out. */
-const missingSyncs: Partial<Record<Fault, (call: SimCall, values: StoredValues) => boolean>> = {
+const missingSyncs: Partial<Record<Fault, (call: DiskCall, values: StoredValues) => boolean>> = {
   folderNotSynced: ({ path }) => path === valuesFolder,
   valuesNotSynced: ({ path }, { files }) => files?.last.path === path,
   copyNotSynced: ({ path }, { files }) => path.endsWith('.values') && !files?.all.some((file) => file.path === path),
@@ -39,7 +39,7 @@ export function plantBeforeOpening({ disk, options }: SimWorld, io: SimIo): void
   if ((fault !== 'damagedLogCut' && fault !== 'tornEndKept') || !walExists(disk, logFolder)) return;
   const newest = new SnapDirectory(disk, snapFolder, crc32c, silentLogger).newest()?.metadata;
   const place = { directory: logFolder, checksum: crc32c, segmentBytes };
-  const opening = openWalAt({ ...place, disk: readingOnly(disk) }, newest);
+  const opening = openWalAt({ ...place, disk: readOnlyDisk(disk) }, newest);
   if (fault === 'damagedLogCut' && !opening.ok && opening.refusal.file !== undefined) {
     const file = disk.open(`${logFolder}/${opening.refusal.file}`);
     for (const length of [opening.refusal.offset ?? 0, segmentBytes]) file.truncateNow(length);
@@ -81,12 +81,12 @@ export function plantInStorage({ disk, options: { fault } }: SimWorld, io: SimIo
   disk.ignores = (call) => call.kind.startsWith('sync') && isMissing?.(call, values) === true;
   storage.takeRecovered = () => {
     const { hardState, entries, ...rest } = takeRecovered.call(storage);
-    const kept = fault === 'voteForgotten' && hardState ? { ...hardState, vote: noMember } : hardState;
+    const recoveredState = fault === 'voteForgotten' && hardState ? { ...hardState, vote: noMember } : hardState;
     if (fault === 'replacedEntriesReturn' && entries.length === 0)
       return { ...rest, hardState, entries: lastEntriesAfter(disk, rest.snapshot.index) };
     return {
       ...rest,
-      hardState: fault === 'hardStateForgotten' ? undefined : kept,
+      hardState: fault === 'hardStateForgotten' ? undefined : recoveredState,
       entries: fault === 'lastEntryForgotten' ? entries.slice(0, -1) : entries,
     };
   };
@@ -108,7 +108,7 @@ export function plantInStorage({ disk, options: { fault } }: SimWorld, io: SimIo
 function lastEntriesAfter(disk: SimDisk, snapshotIndex: number): Entry[] {
   const entries: Entry[] = [];
   const reader = new SegmentReader(crc32c);
-  const window = new SegmentWindow(readingOnly(disk));
+  const window = new SegmentWindow(readOnlyDisk(disk));
   const names = disk.peekNames(logFolder).filter((name) => name.endsWith('.wal'));
   for (const name of names.sort()) {
     for (const _ of window.records(`${logFolder}/${name}`, reader, name === names.at(-1))) {
@@ -132,14 +132,14 @@ function plantInValues(fault: Fault, io: SimIo, values: StoredValues): void {
     };
   if (fault === 'leasesLost')
     values.setRecord = (bucket, key, value) => bucket === buckets.lease || setRecord.call(values, bucket, key, value);
-  const partsOf = commitParts[fault];
-  if (partsOf === undefined) return;
+  const split = commitSplits[fault];
+  if (split === undefined) return;
   values.commit = (done) => {
     const { manifest } = values;
     // A torn first commit loses the membership, and the member then fails before its data can be compared.
     if (manifest !== undefined && manifest.length > headerBytes)
       manifest.commit = async (changes, repeat) => {
-        for (const part of partsOf(changes).filter(({ length }) => length > 0)) {
+        for (const part of split(changes).filter(({ length }) => length > 0)) {
           await Object.getPrototypeOf(manifest).commit.call(manifest, part, repeat);
           await io.sleep(100);
         }
@@ -148,10 +148,10 @@ function plantInValues(fault: Fault, io: SimIo, values: StoredValues): void {
   };
 }
 
-const isOfFiles = ({ bytes }: Page): boolean => bytes[entryHeaderBytes] === 0;
+const isFilePage = ({ bytes }: Page): boolean => bytes[entryHeaderBytes] === 0;
 
 /** The commits of the catalog that each fault makes out of one. */
-const commitParts: Partial<Record<Fault, (changes: readonly Page[]) => Page[][]>> = {
-  recordsAhead: (changes) => [changes.filter((page) => !isOfFiles(page)), changes.filter(isOfFiles)],
-  commitTorn: (changes) => [changes.filter(isOfFiles), changes.filter((page) => !isOfFiles(page))],
+const commitSplits: Partial<Record<Fault, (changes: readonly Page[]) => Page[][]>> = {
+  recordsAhead: (changes) => [changes.filter((page) => !isFilePage(page)), changes.filter(isFilePage)],
+  commitTorn: (changes) => [changes.filter(isFilePage), changes.filter((page) => !isFilePage(page))],
 };

@@ -18,7 +18,7 @@ export class SimCrash extends Error {
 }
 
 /** A call before it is executed. */
-export interface SimCall {
+export interface DiskCall {
   readonly kind: string;
   readonly path: string;
   /** How much it reads or writes. */
@@ -26,7 +26,7 @@ export interface SimCall {
   /** The data of a write to the start of a file. */
   readonly head?: Bytes | undefined;
   /** A read that only fills the page cache. */
-  readonly isAhead?: boolean;
+  readonly isPrefetch?: boolean;
 }
 
 export class SimDisk implements Disk {
@@ -36,14 +36,14 @@ export class SimDisk implements Disk {
   /** The number of the call at which the power fails, counted as in `calls`. */
   crashAtCall = Number.POSITIVE_INFINITY;
   /** Called before each call. If it returns a failure, the call fails with it. */
-  fails: (call: SimCall) => DiskFailure | undefined = () => undefined;
-  onCall: (call: SimCall) => void = () => {};
+  fails: (call: DiskCall) => DiskFailure | undefined = () => undefined;
+  onCall: (call: DiskCall) => void = () => {};
   /** A call of the engine for which this returns true succeeds without any effect. Mistakes are planted with it. */
-  ignores: (call: SimCall) => boolean = () => false;
+  ignores: (call: DiskCall) => boolean = () => false;
   /** The space that other programs leave for the files. */
   capacityBytes = Number.POSITIVE_INFINITY;
   /** Incremented with every crash, which invalidates the file handles of the dead process. */
-  life = 0;
+  epoch = 0;
   /** Whether the power has failed during a call, and `crash` has yet to decide what is left. */
   isOff = false;
 
@@ -74,8 +74,8 @@ export class SimDisk implements Disk {
   turn(): boolean {
     if (this.runSoon()) return true;
     if (this.#queue.length === 0) return false;
-    const [answer] = this.#queue.splice(this.#random.below(this.#queue.length), 1);
-    answer?.();
+    const [complete] = this.#queue.splice(this.#random.below(this.#queue.length), 1);
+    complete?.();
     return true;
   }
 
@@ -92,18 +92,18 @@ export class SimDisk implements Disk {
    */
   kill(): void {
     if (this.isOff) return this.crash();
-    this.#endLife();
+    this.#endEpoch();
     for (const node of this.tree.nodes(true)) if (node instanceof SimInode) node.kill(this.#random);
   }
 
   /** Simulates a power failure. A new process can use the disk at once. */
   crash(mode: CrashMode = 'tear'): void {
-    this.#endLife();
+    this.#endEpoch();
     for (const node of this.tree.nodes(true)) node.crash(this.#random, mode);
   }
 
-  #endLife(): void {
-    this.life++;
+  #endEpoch(): void {
+    this.epoch++;
     this.#queue = [];
     this.#soon = [];
     this.isOff = false;
@@ -130,7 +130,7 @@ export class SimDisk implements Disk {
   }
 
   /** Changes a byte of a stored file, as a failing disk does. */
-  rot(path: string, offset: number, mask: number): void {
+  corrupt(path: string, offset: number, mask: number): void {
     const node = this.tree.find(path);
     check(node instanceof SimInode && offset < node.now.length, 'the byte exists');
     for (const content of [node.now, node.durable])
@@ -138,18 +138,18 @@ export class SimDisk implements Disk {
   }
 
   list(directory: string): string[] | undefined {
-    this.now('list', directory);
+    this.countNow('list', directory);
     return this.tree.find(directory) instanceof SimDirectory ? this.tree.names(directory) : undefined;
   }
 
   read(path: string): { readonly bytes: Bytes; readonly length: number } {
-    this.now('read', path);
+    this.countNow('read', path);
     const { now } = this.tree.file(path, false);
     return { bytes: now.bytes.slice(0, now.length), length: now.length };
   }
 
   makeDirectoryNow(path: string): void {
-    this.now('makeDirectory', path);
+    this.countNow('makeDirectory', path);
     let at = '';
     for (const name of path.split('/')) {
       at += `/${name}`;
@@ -158,22 +158,22 @@ export class SimDisk implements Disk {
   }
 
   open(path: string): DiskFile {
-    this.now('open', path);
+    this.countNow('open', path);
     return new SimFile(this, this.tree.file(path, true), path);
   }
 
   renameNow(from: string, to: string): void {
-    this.now('rename', from);
+    this.countNow('rename', from);
     this.tree.rename(from, to);
   }
 
   removeNow(path: string): void {
-    this.now('remove', path);
+    this.countNow('remove', path);
     this.tree.remove(path);
   }
 
   syncDirectoryNow(path: string): void {
-    this.now('syncDirectory', path);
+    this.countNow('syncDirectory', path);
     this.tree.directory(path).sync();
   }
 
@@ -189,32 +189,32 @@ export class SimDisk implements Disk {
     this.later('syncDirectory', path, done, () => this.tree.directory(path).sync());
   }
 
-  soon(call: () => void): void {
+  defer(call: () => void): void {
     this.#soon.push(call);
   }
 
   /** Counts a synchronous call. Throws if the power fails during it, or if it has to fail. */
-  now(kind: string, path: string, life = this.life): void {
-    if (life !== this.life) throw new SimCrash('a file of a process that is gone');
+  countNow(kind: string, path: string, epoch = this.epoch): void {
+    if (epoch !== this.epoch) throw new SimCrash('a file of a process that is gone');
     const failure = this.count({ kind, path });
     if (failure !== undefined) throw failure;
   }
 
-  /** Queues `act`, followed by `done` in the same turn. */
-  later(kind: string, path: string, done: Done, act: () => void): void {
+  /** Queues `fn`, followed by `done` in the same turn. */
+  later(kind: string, path: string, done: Done, fn: () => void): void {
     const failure = this.count({ kind, path });
     this.enqueue(() => {
-      if (failure === undefined) act();
+      if (failure === undefined) fn();
       done(failure);
     });
   }
 
-  enqueue(act: () => void): void {
-    this.#queue.push(act);
+  enqueue(fn: () => void): void {
+    this.#queue.push(fn);
   }
 
   /** Counts a call, and returns its failure if it has to fail. Throws if the power fails. */
-  count(call: SimCall): DiskFailure | undefined {
+  count(call: DiskCall): DiskFailure | undefined {
     if (this.isOff) throw new SimCrash('the power is off');
     if (++this.calls >= this.crashAtCall) {
       this.isOff = true;
@@ -228,7 +228,7 @@ export class SimDisk implements Disk {
 class SimFile implements DiskFile {
   readonly #disk: SimDisk;
   readonly #inode: SimInode;
-  readonly #life: number;
+  readonly #epoch: number;
 
   constructor(
     disk: SimDisk,
@@ -237,7 +237,7 @@ class SimFile implements DiskFile {
   ) {
     this.#disk = disk;
     this.#inode = inode;
-    this.#life = disk.life;
+    this.#epoch = disk.epoch;
   }
 
   get sizeBytes(): number {
@@ -245,36 +245,36 @@ class SimFile implements DiskFile {
   }
 
   write(bytes: Bytes, length: number, offset: number, done: Done): void {
-    this.#live();
+    this.#checkEpoch();
     const write = this.#inode.beginWrite(bytes.slice(0, length), offset);
     this.#disk.later('write', this.path, done, () => this.#inode.finishWrite(write, true));
   }
 
   truncate(sizeBytes: number, done: Done): void {
-    this.#live();
+    this.#checkEpoch();
     this.#disk.later('truncate', this.path, done, () => this.#inode.truncate(sizeBytes));
   }
 
   writeNow(bytes: Bytes, length: number, offset: number): void {
-    this.#live();
+    this.#checkEpoch();
     const write = this.#inode.beginWrite(bytes.slice(0, length), offset);
-    this.#disk.now('write', this.path);
+    this.#disk.countNow('write', this.path);
     this.#inode.finishWrite(write, true);
   }
 
   truncateNow(sizeBytes: number): void {
-    this.#disk.now('truncate', this.path, this.#life);
+    this.#disk.countNow('truncate', this.path, this.#epoch);
     this.#inode.truncate(sizeBytes);
   }
 
   syncNow(): void {
-    this.#disk.now('sync', this.path, this.#life);
+    this.#disk.countNow('sync', this.path, this.#epoch);
     this.#inode.sync();
   }
 
   close(): void {}
 
-  #live(): void {
-    if (this.#life !== this.#disk.life) throw new SimCrash('a file of a process that is gone');
+  #checkEpoch(): void {
+    if (this.#epoch !== this.#disk.epoch) throw new SimCrash('a file of a process that is gone');
   }
 }

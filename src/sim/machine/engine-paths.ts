@@ -1,46 +1,46 @@
 /** Counts how often each path of the storage engine runs. A path is recognized by its calls to the disk. */
-import type { SimCall } from './disk.js';
+import type { DiskCall } from './disk.js';
 
-type Sign = (call: SimCall, isBlocking: boolean) => boolean;
+type CallMatcher = (call: DiskCall, isBlocking: boolean) => boolean;
 
-const is =
-  (wanted: string, pattern: RegExp, blocks?: boolean): Sign =>
+const matches =
+  (expected: string, pattern: RegExp, blocks?: boolean): CallMatcher =>
   ({ kind, path }, isBlocking) =>
-    kind === wanted && (blocks ?? isBlocking) === isBlocking && pattern.test(path);
+    kind === expected && (blocks ?? isBlocking) === isBlocking && pattern.test(path);
 
 const valueFile = /\/values\/\w+\.values$/;
 /** A compressed file begins with a packed block. */
-const isPacked = ({ head, path }: SimCall): boolean => (head?.[7] ?? 0) >= 0x80 && valueFile.test(path);
+const isPacked = ({ head, path }: DiskCall): boolean => (head?.[7] ?? 0) >= 0x80 && valueFile.test(path);
 
-const signs = {
-  catalogSyncs: is('sync', /\/catalog(\.tmp)?$/, false),
+const matchers = {
+  catalogSyncs: matches('sync', /\/catalog(\.tmp)?$/, false),
   filesCompressed: isPacked,
-  filesDeleted: is('remove', valueFile),
-  workerPieces: is('work', /^/),
-  writesAheadOfCommit: is('write', valueFile, true),
-  tailsTruncated: is('truncate', valueFile),
-  catalogsTruncated: is('truncate', /\/catalog$/, true),
-  checkpoints: is('rename', /\/catalog\.tmp$/, false),
-  indexesSaved: is('rename', /\/index\.tmp$/),
-  segmentsBegun: is('rename', /\/wal\/.*\.tmp$/),
-  segmentsPurged: is('remove', /\.wal$/),
-  fileTransfers: is('rename', /\/incoming$/),
-  chunksResumed: is('read', /\/incoming\/\w+\.values$/, false),
-  storesReplaced: is('rename', /\/values\.next$/),
-  reserveResized: is('truncate', /\/reserve\/space$/),
-  blocksRewritten: is('sync', valueFile, true),
-  piecesReadAhead: ({ isAhead }) => isAhead === true,
-} satisfies Record<string, Sign>;
+  filesDeleted: matches('remove', valueFile),
+  workerPieces: matches('work', /^/),
+  writesAheadOfCommit: matches('write', valueFile, true),
+  tailsTruncated: matches('truncate', valueFile),
+  catalogsTruncated: matches('truncate', /\/catalog$/, true),
+  checkpoints: matches('rename', /\/catalog\.tmp$/, false),
+  indexesSaved: matches('rename', /\/index\.tmp$/),
+  segmentsBegun: matches('rename', /\/wal\/.*\.tmp$/),
+  segmentsPurged: matches('remove', /\.wal$/),
+  fileTransfers: matches('rename', /\/incoming$/),
+  chunksResumed: matches('read', /\/incoming\/\w+\.values$/, false),
+  storesReplaced: matches('rename', /\/values\.next$/),
+  reserveResized: matches('truncate', /\/reserve\/space$/),
+  blocksRewritten: matches('sync', valueFile, true),
+  piecesReadAhead: ({ isPrefetch }) => isPrefetch === true,
+} satisfies Record<string, CallMatcher>;
 
-export type PathCounts = Record<keyof typeof signs, number>;
-const names = Object.keys(signs) as (keyof PathCounts)[];
+export type PathCounts = Record<keyof typeof matchers, number>;
+const names = Object.keys(matchers) as (keyof PathCounts)[];
 
 export const noPathCounts = () => Object.fromEntries(names.map((name) => [name, 0])) as PathCounts;
 
-export function countPath(counts: PathCounts, call: SimCall, isBlocking: boolean): void {
+export function countPath(counts: PathCounts, call: DiskCall, isBlocking: boolean): void {
   // Most calls are these, and no path is recognized by them.
   if (call.kind === 'open' || (call.kind === 'read' && isBlocking)) return;
-  for (const name of names) if (signs[name](call, isBlocking)) counts[name]++;
+  for (const name of names) if (matchers[name](call, isBlocking)) counts[name]++;
 }
 
 export function addPathCounts(totals: PathCounts, counts: PathCounts): void {

@@ -6,7 +6,7 @@ import { forceAlone } from '../../host/bootstrap/start-state.js';
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
 import type { Entry } from '../../wire/raftpb/types.js';
 import type { WalBatch } from '../../wire/wal/batch.js';
-import { rule } from '../checkers/checker.js';
+import { assert } from '../checkers/checker.js';
 import type { ClusterChecker } from '../checkers/cluster-checker.js';
 
 /** The term of the removals. etcd, and Quorate up to 0.7.0, write them in the term that the member had. */
@@ -21,7 +21,7 @@ export function forcedStart(checker: ClusterChecker, removalTerm: RemovalTerm): 
     // If a power failure has undone the last attempt, the entries that it replaced within their term are back.
     const restored = before.entries.filter((entry) => lastRead.some((other) => isSameEntry(entry, other)));
     checker.allowRewrite(restored);
-    for (const entry of restored) checker.wrote(view.id, entry);
+    for (const entry of restored) checker.onWrite(view.id, entry);
     lastRead = [...before.entries];
     view.recovered(before);
     let appended: WalBatch | undefined;
@@ -38,9 +38,9 @@ export function forcedStart(checker: ClusterChecker, removalTerm: RemovalTerm): 
     const entries = [...forced.entries.slice(0, forced.entries.length - removals.length), ...removals];
     const { committed } = checker.raft;
     const commit = hardState?.commit ?? 0;
-    rule(commit >= committed, () => `the forced log ends at ${commit}, but ${committed} was committed`);
+    assert(commit >= committed, () => `the forced log ends at ${commit}, but ${committed} was committed`);
     // The removals count as committed without a leader. An earlier attempt may have written them before a power failure.
-    checker.founded(entries.filter(({ index }) => index > committed));
+    checker.bootstrap(entries.filter(({ index }) => index > committed));
     storage.takeRecovered = () => ({ ...forced, hardState, entries });
   };
 }

@@ -13,12 +13,12 @@ import { Random } from '../../base/random.js';
 import type { Storage } from '../../disk/storage.js';
 import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
 import { closeStorage, snapshotStoreOf, watchStorage } from '../../host/server-storage.js';
-import type { Assembled } from '../../member/assembly.js';
+import type { AssembledMember } from '../../member/assembly.js';
 import { type MemberOptions, memberDefaults, requestDefaults } from '../../member/config/options.js';
 import type { RepairDirectory } from '../../member/damage/directory.js';
 import type { LifecycleLink } from '../../member/lifecycle/boundary.js';
 import type { RecoveredLog } from '../../member/log/recovered-log.js';
-import type { PeerAnswer, PeerRequest } from '../../member/ports/peers.js';
+import type { PeerRequest, PeerResponse } from '../../member/ports/peers.js';
 import type { World } from '../../member/ports/world.js';
 import type { ValueStore } from '../../mvcc/value-store.js';
 import type { SnapshotInbox } from '../../net/peers/snapshot-inbox.js';
@@ -28,13 +28,13 @@ import { RecordingCall } from '../../server/fixtures/recording-call.js';
 import { Server, type ServerOptions } from '../../server/server.js';
 import type { Message } from '../../wire/raftpb/types.js';
 import { snapDbName } from '../../wire/wal/snap-file.js';
-import { rule } from '../checkers/checker.js';
+import { assert } from '../checkers/checker.js';
 import { HalfReplacedState } from '../checkers/half-replaced-state.js';
 import { MemberInvariants } from '../checkers/member-invariants.js';
 import { simulatedQuotas } from '../checkers/quota-usage.js';
 import { promisesSettled } from '../schedule.js';
 import type { SimIo } from './io.js';
-import { answerPeer, type PeerProcess } from './peer-process.js';
+import { type PeerProcess, servePeer } from './peer-process.js';
 import { snapFolder } from './repairs.js';
 import { openStorage, snapshotInboxOf, watchChanges, watchViews } from './storage.js';
 import { SimThread } from './thread.js';
@@ -48,11 +48,11 @@ export const certificateUser = 'app';
 /** A process that has not started or settled after this many turns never will. */
 const turnsMax = 20_000;
 
-export interface HostParts {
+export interface HostDeps {
   readonly world: SimWorld;
   readonly io: SimIo;
   readonly storage: Storage;
-  readonly witness: LogObserver;
+  readonly observer: LogObserver;
   /** Called with the host before the member does anything. */
   readonly assembled?: (host: SimHost) => void;
   readonly link?: LifecycleLink | undefined;
@@ -72,7 +72,7 @@ export class SimHost implements PeerProcess {
   /** Whether a view of the values has been open since the last call. */
   readonly hasHadView: () => boolean;
   /** The last two snapshots that this process has saved, and the last index up to which it has released its log. */
-  readonly logMarks = { previous: 0, snapshot: 0, released: 0 };
+  readonly logPositions = { previous: 0, snapshot: 0, released: 0 };
   /** How many turns have ended. */
   turns = 0;
   readonly #world: SimWorld;
@@ -80,19 +80,19 @@ export class SimHost implements PeerProcess {
   readonly #directory: RepairDirectory | undefined;
   readonly #startedMs: number;
   /** Undefined until the server has been assembled. */
-  #alive: Assembled | undefined;
+  #assembled: AssembledMember | undefined;
   #nextTickMs: number;
   #stalledToMs = 0;
 
   /** Starts a process that `turn` drives. */
-  static async alone(world: SimWorld, witness: LogObserver, assembled = (_: SimHost) => {}): Promise<SimHost> {
+  static async start(world: SimWorld, observer: LogObserver, assembled = (_: SimHost) => {}): Promise<SimHost> {
     const io = world.newIo();
-    const storage = await driven(world, io, openStorage(world, io));
-    return new SimHost({ world, io, storage, witness, assembled });
+    const storage = await drive(world, io, openStorage(world, io));
+    return new SimHost({ world, io, storage, observer, assembled });
   }
 
-  constructor({ world, io, storage, witness, assembled, link, passwords = plainPasswords }: HostParts) {
-    const { options, site, counts } = world;
+  constructor({ world, io, storage, observer, assembled, link, passwords = plainPasswords }: HostDeps) {
+    const { options, placement, counts } = world;
     const directory = link?.directory;
     this.io = io;
     this.storage = storage;
@@ -102,14 +102,14 @@ export class SimHost implements PeerProcess {
     const logged = storage.takeRecovered();
     const recovered = directory?.opened(storage.identity, logged) ?? logged;
     this.recovered = { ...recovered, entries: [...recovered.entries] };
-    witness.recovered(recovered, directory?.abstains);
+    observer.recovered(recovered, directory?.abstains);
     counts.starts++;
     this.hasHadView = watchViews(storage.values);
-    if (witness.changed !== undefined)
-      watchChanges(storage.values, (digest) => witness.changed?.((this.#alive?.member.applied ?? -1) + 1, digest));
+    if (observer.changed !== undefined)
+      watchChanges(storage.values, (digest) => observer.changed?.((this.#assembled?.member.applied ?? -1) + 1, digest));
     storage.onPersisted(
       io.guard((batches) => {
-        witness.persisted?.(batches);
+        observer.persisted?.(batches);
         world.onDurable('write to the log');
         this.server.persisted(batches);
       }),
@@ -118,15 +118,15 @@ export class SimHost implements PeerProcess {
     // The thread draws from a generator of its own, so that its times change no other draw of a run.
     const random = new Random(world.random.seed + counts.starts);
     this.thread = new SimThread(random, { sliceCost, isSteady: options.slowdown !== undefined });
-    const port = this.#portOf(witness);
+    const port = this.#portOf(observer);
     this.server = new Server(serverOptions(world), {
       world: port,
       log: silentLogger,
       recovered,
-      founders: () => site.founders,
-      known: site.known,
+      founders: () => placement.founders,
+      seedMembers: placement.known,
       index: indexOptions,
-      around: noProcess,
+      processView: noProcess,
       defragment: (done) => storage.defragment(io.guard(done)),
       passwords,
       link,
@@ -141,7 +141,7 @@ export class SimHost implements PeerProcess {
     if (options.fault === 'votesTooEarly') this.assembled.node.abstains = false;
     if (options.fault === 'conflictIgnored') this.assembled.inbox.historyGuard = undefined;
     if (options.fault === 'abstainerCounted') this.assembled.repair.surveyAll = (done) => done(new Map());
-    this.#alive = this.assembled;
+    this.#assembled = this.assembled;
     this.#nextTickMs = world.nowMs + world.random.below(memberDefaults.heartbeatMs);
     watchStorage(storage, this.server, link, { io });
     world.turns.isServing = () => this.ready;
@@ -149,9 +149,9 @@ export class SimHost implements PeerProcess {
     this.server.start();
   }
 
-  #portOf(witness: LogObserver): World {
-    const [world, { io, storage, logMarks }] = [this.#world, this];
-    const within = (done: () => void) => io.guard(() => this.assembled.boundary.run(done));
+  #portOf(observer: LogObserver): World {
+    const [world, { io, storage, logPositions }] = [this.#world, this];
+    const inBoundary = (done: () => void) => io.guard(() => this.assembled.boundary.run(done));
     const files = storage.logFiles?.(() => {});
     return {
       nowMs: () => this.clockMs * (world.options.fault === 'clockTooFast' ? 2 : 1),
@@ -159,19 +159,19 @@ export class SimHost implements PeerProcess {
       wallMs: () => Math.floor(startedWallMs + world.nowMs + world.wallOffsetMs),
       random: (below) => world.random.below(below),
       persist: (batch) => {
-        witness.appended(batch);
+        observer.appended(batch);
         storage.append(batch);
       },
       saveSnapshot: (snapshot, done, failed) => {
         world.counts.snapshots++;
         const saved = () => {
-          Object.assign(logMarks, { previous: logMarks.snapshot, snapshot: snapshot.metadata.index });
+          Object.assign(logPositions, { previous: logPositions.snapshot, snapshot: snapshot.metadata.index });
           done();
         };
-        storage.saveSnapshot(snapshot, within(saved), failed && io.guard(failed));
+        storage.saveSnapshot(snapshot, inBoundary(saved), failed && io.guard(failed));
       },
       release: (index) => {
-        logMarks.released = index;
+        logPositions.released = index;
         storage.release(index);
       },
       sampleReceived: (index, revision) => storage.sampleReceived?.(index, revision),
@@ -181,8 +181,8 @@ export class SimHost implements PeerProcess {
         if (saved !== undefined) world.counts.indexesKept++;
         return saved;
       },
-      restore: (index, done) => storage.restore(index, within(this.#halfReplaced.begin(done))),
-      ...world.site.network.begin(this),
+      restore: (index, done) => storage.restore(index, inBoundary(this.#halfReplaced.startRestore(done))),
+      ...world.placement.network.connect(this),
       values: this.#halfReplaced.guardValues(storage.values),
       logFiles: files && {
         ...files,
@@ -191,7 +191,7 @@ export class SimHost implements PeerProcess {
     };
   }
 
-  get assembled(): Assembled {
+  get assembled(): AssembledMember {
     return this.server.assembled;
   }
 
@@ -205,7 +205,7 @@ export class SimHost implements PeerProcess {
   }
 
   get id(): MemberId {
-    return this.#world.site.own.id;
+    return this.#world.placement.own.id;
   }
 
   /** How far the machine's clock advances while the world's clock advances by 1. */
@@ -224,12 +224,12 @@ export class SimHost implements PeerProcess {
   }
 
   /** Whether no work is in progress. */
-  get atRest(): boolean {
-    return this.quiet && this.assembled.member.pendingProposals === 0;
+  get isIdle(): boolean {
+    return this.isQuiet && this.assembled.member.pendingProposals === 0;
   }
 
   /** Whether no work is in progress except requests that wait for the cluster. */
-  get quiet(): boolean {
+  get isQuiet(): boolean {
     const { member, hub, store, mode } = this.assembled;
     return (
       mode.current !== 'restoring' &&
@@ -259,7 +259,7 @@ export class SimHost implements PeerProcess {
     const { random } = world;
     world.nowMs += random.oneIn(40) ? random.below(2000) : random.below(30);
     this.io.runTimers();
-    await settled(world, this.io);
+    await drainPending(world, this.io);
     if (world.nowMs >= this.#nextTickMs) {
       this.#nextTickMs = world.nowMs + memberDefaults.heartbeatMs;
       this.tick();
@@ -267,31 +267,31 @@ export class SimHost implements PeerProcess {
     // Sometimes the disk stalls for a while, so that many batches are combined into one write.
     if (random.oneIn(30)) this.#stalledToMs = world.nowMs + random.below(600);
     let calls = world.nowMs >= this.#stalledToMs ? random.below(world.options.diskPace) : 0;
-    while (calls-- > 0 && world.disk.turn()) await settled(world, this.io);
+    while (calls-- > 0 && world.disk.turn()) await drainPending(world, this.io);
     this.endTurn();
-    await settled(world, this.io);
+    await drainPending(world, this.io);
   }
 
   /** Runs turns until `holds` returns true. */
   async until(holds: () => boolean, what: string): Promise<void> {
     for (let turns = 0; !holds(); turns++) {
-      rule(turns < turnsMax, () => `timed out waiting for: ${what}`);
+      assert(turns < turnsMax, () => `timed out waiting for: ${what}`);
       await this.turn();
     }
   }
 
-  /** Runs `act` at once, because nothing else runs at the same time. */
-  reach(act: () => void): void {
-    act();
+  /** Runs `fn` at once, because nothing else runs at the same time. */
+  enter(fn: () => void): void {
+    fn();
   }
 
   async settle(): Promise<void> {
-    await this.until(() => this.atRest, 'a member at rest');
+    await this.until(() => this.isIdle, 'a member at rest');
   }
 
   /** Transfers leadership, as the production host does before it stops. */
   beforeStop(done: () => void): void {
-    this.server.handOver(done);
+    this.server.transferLeadership(done);
   }
 
   /** Stops as the production host does. The caller keeps the disk going. */
@@ -301,8 +301,8 @@ export class SimHost implements PeerProcess {
   }
 
   /** Stops a process that `turn` drives. */
-  stopAlone(): Promise<void> {
-    return driven(this.#world, this.io, this.stop());
+  stopSolo(): Promise<void> {
+    return drive(this.#world, this.io, this.stop());
   }
 
   /** Called when one heartbeat interval has passed by the machine's clock. */
@@ -326,8 +326,8 @@ export class SimHost implements PeerProcess {
     return this.storage.exportFiles?.(failed);
   }
 
-  serve(request: PeerRequest, answer: (answer: PeerAnswer) => void): void {
-    answerPeer(this.server.http.peer, request, answer);
+  serve(request: PeerRequest, respond: (response: PeerResponse) => void): void {
+    servePeer(this.server.http.peer, request, respond);
   }
 
   isRemoved(id: MemberId): boolean {
@@ -335,7 +335,7 @@ export class SimHost implements PeerProcess {
   }
 
   removedByPeer(peer: MemberId): void {
-    this.assembled.departure.removedByPeer(peer);
+    this.assembled.permanentStop.removedByPeer(peer);
   }
 
   unreachable(id: MemberId): void {
@@ -364,7 +364,7 @@ export class SimHost implements PeerProcess {
 }
 
 /** Lets a process do all that it can without the disk. Throws if it has ended. */
-async function settled({ disk }: SimWorld, io: SimIo): Promise<void> {
+async function drainPending({ disk }: SimWorld, io: SimIo): Promise<void> {
   do {
     await promisesSettled();
     io.throwIfEnded();
@@ -372,14 +372,14 @@ async function settled({ disk }: SimWorld, io: SimIo): Promise<void> {
 }
 
 /** Runs the disk and the timers of a process until `work` has settled. */
-export async function driven<T>(world: SimWorld, io: SimIo, work: Promise<T>): Promise<T> {
+export async function drive<T>(world: SimWorld, io: SimIo, work: Promise<T>): Promise<T> {
   let isSettled = false;
   const end = () => (isSettled = true);
   work.then(end, end);
   for (let turns = 0; ; turns++) {
-    await settled(world, io);
+    await drainPending(world, io);
     if (isSettled) return work;
-    rule(turns < turnsMax, () => 'timed out waiting for: the storage');
+    assert(turns < turnsMax, () => 'timed out waiting for: the storage');
     // Short timers run as calls of the disk, so work that waits for the clock can keep it busy.
     if (world.disk.turn() && turns % 100 !== 99) continue;
     world.nowMs += 10;
@@ -396,21 +396,21 @@ function serverOptions(world: SimWorld): ServerOptions {
     warningUnaryMs: Number.POSITIVE_INFINITY,
     grpc: { concurrentStreamsMax: world.options.concurrentStreamsMax ?? Number.POSITIVE_INFINITY },
     endpoints: { rules: { cors: ['*'], hostWhitelist: ['*'] }, extensiveMetrics: false, gateway: true, features: [] },
-    httpApart: false,
+    hasHttpPorts: false,
     bodyBytesMax: 1 << 20,
   };
 }
 
-export function memberOptions({ options, site }: SimWorld): MemberOptions {
+export function memberOptions({ options, placement }: SimWorld): MemberOptions {
   const { snapshotCount, catchUpEntries, compactionBatchLimit } = options;
   return {
     ...memberDefaults,
     // Frequent commits make it likely that a fault hits one.
     commitShareMax: 0.1,
     scrubIntervalMs: options.repairs ? 1000 : 20_000,
-    memberId: site.own.id,
-    clusterId: site.clusterId,
-    name: site.own.name,
+    memberId: placement.own.id,
+    clusterId: placement.clusterId,
+    name: placement.own.name,
     clientUrls: ['http://localhost:2379'],
     snapshotCount,
     catchUpEntries,

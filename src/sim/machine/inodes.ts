@@ -89,11 +89,11 @@ export class SimInode {
     this.forget([write]);
   }
 
-  finishWrite(write: FileWrite, isThrough: boolean): void {
+  finishWrite(write: FileWrite, isWriteThrough: boolean): void {
     const end = write.offset + write.bytes.length;
     this.allocatedBytes = Math.max(this.allocatedBytes, end);
     this.now.apply(write);
-    if (!isThrough) return void Object.assign(write, { bytes: new Uint8Array(write.bytes), isInProgress: false });
+    if (!isWriteThrough) return void Object.assign(write, { bytes: new Uint8Array(write.bytes), isInProgress: false });
     this.forget([write]);
     // Such a write also makes the blocks that it needs durable, and with them all earlier changes of the length.
     const truncations = this.#changes.filter((change) => change.kind === 'truncate');
@@ -133,10 +133,10 @@ export class SimInode {
 
   #settle(random: Random, mode: CrashMode): void {
     // Some crashes keep all or nothing, because mixed outcomes alone would hardly ever keep a long write complete.
-    const luck = mode === 'drop' ? 0 : mode === 'keep' ? 1 : random.below(4);
+    const outcome = mode === 'drop' ? 0 : mode === 'keep' ? 1 : random.below(4);
     for (const change of this.#changes) {
-      if (luck === 0 || (luck > 1 && random.oneIn(3))) continue;
-      if (change.kind === 'truncate' || luck === 1) this.durable.apply(change);
+      if (outcome === 0 || (outcome > 1 && random.oneIn(3))) continue;
+      if (change.kind === 'truncate' || outcome === 1) this.durable.apply(change);
       else this.#tear(random, change);
     }
     this.#changes = [];
@@ -198,9 +198,9 @@ export class SimDirectory {
     const copy = Object.assign(new SimDirectory(), { durable: new Map(this.durable), changes: this.changes });
     copy.crash(random, mode);
     for (const [name, node] of copy.durable) {
-      const left = copies.get(node) ?? node.afterCrash(random, mode, copies);
-      copies.set(node, left);
-      copy.now.set(name, left);
+      const survivor = copies.get(node) ?? node.afterCrash(random, mode, copies);
+      copies.set(node, survivor);
+      copy.now.set(name, survivor);
     }
     copy.durable = new Map(copy.now);
     return copy;
@@ -252,20 +252,20 @@ export class FileTree {
   }
 
   add(path: string, node: Node): void {
-    const [parent, name] = this.#place(path);
+    const [parent, name] = this.#parentOf(path);
     if (parent.now.has(name)) throw failure('EEXIST', path);
     parent.change({ kind: 'set', name, node });
   }
 
   remove(path: string): void {
     if (this.find(path) === undefined) return;
-    const [parent, name] = this.#place(path);
+    const [parent, name] = this.#parentOf(path);
     parent.change({ kind: 'remove', name });
   }
 
   rename(from: string, to: string): void {
-    const [parent, name] = this.#place(from);
-    const [target, newName] = this.#place(to);
+    const [parent, name] = this.#parentOf(from);
+    const [target, newName] = this.#parentOf(to);
     const node = parent.now.get(name);
     if (node === undefined) throw failure('ENOENT', from);
     if (parent === target) return parent.change({ kind: 'rename', from: name, to: newName, node });
@@ -276,7 +276,7 @@ export class FileTree {
     parent.change({ kind: 'remove', name });
   }
 
-  #place(path: string): [SimDirectory, string] {
+  #parentOf(path: string): [SimDirectory, string] {
     const cut = path.lastIndexOf('/');
     return [this.directory(path.slice(0, cut)), path.slice(cut + 1)];
   }

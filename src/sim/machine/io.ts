@@ -11,8 +11,8 @@ import type { Io, OpenFile, OpenMode, PathStats, RecodeWorker, VolumeStats } fro
 import { type Piece, recode } from '../../disk/values/recode.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
 import { Violation } from '../checkers/checker.js';
-import { type CodecMeter, type CodecWork, chargePromises, charging, unmetered } from '../checkers/codec-work.js';
-import { type SimCall, SimCrash, type SimDisk } from './disk.js';
+import { type CodecMeter, type CodecWork, chargePromises, unmetered, withMeter } from '../checkers/codec-work.js';
+import { type DiskCall, SimCrash, type SimDisk } from './disk.js';
 import { SimDirectory, SimInode } from './inodes.js';
 
 /** Thrown to the driver when a process has called `exit`. */
@@ -20,7 +20,7 @@ export class SimExit extends Error {
   override readonly name = 'SimExit';
 }
 
-export interface SimIoParts {
+export interface SimIoDeps {
   readonly disk: SimDisk;
   readonly random: Random;
   nowMs(): number;
@@ -28,14 +28,14 @@ export interface SimIoParts {
   /** How long a blocking read of a file takes. */
   readMsOf?(path: string): number;
   /** Called for each call that reaches the disk. */
-  called(call: SimCall, isBlocking: boolean): void;
+  onCall(call: DiskCall, isBlocking: boolean): void;
   /** Called for the work of the codec on the main thread, and when that has waited for the next turn. */
-  worked?(work: CodecWork, bytes: number): void;
+  onCodecWork?(work: CodecWork, bytes: number): void;
   resumed?(): void;
   /** Whether a call gets an I/O error, whatever the disk says. */
-  fails?(call: SimCall): boolean;
+  fails?(call: DiskCall): boolean;
   /** Called when there may be something new for the driver to do. */
-  stirred(): void;
+  wake(): void;
 }
 
 /** Timers are checked once per heartbeat, so shorter ones take their turn with the disk instead. */
@@ -50,23 +50,23 @@ export class SimIo implements Io {
   failedAtMs = Number.NEGATIVE_INFINITY;
   /** The time that blocking calls have taken. The log places its writes by it, and the values are read ahead by it. */
   blockedMs = 0;
-  readonly #parts: SimIoParts;
+  readonly #deps: SimIoDeps;
   readonly #disk: SimDisk;
-  readonly #life: number;
+  readonly #epoch: number;
   readonly #timers = new Set<{ readonly atMs: number; readonly call: () => void }>();
   #nextTimerMs = Number.POSITIVE_INFINITY;
   /** The calls of the worker do not block the main thread. */
   #isInWorker = false;
   #ending: { readonly cause: unknown } | undefined;
 
-  constructor(parts: SimIoParts) {
-    this.#parts = parts;
-    this.#disk = parts.disk;
-    this.#life = parts.disk.life;
+  constructor(deps: SimIoDeps) {
+    this.#deps = deps;
+    this.#disk = deps.disk;
+    this.#epoch = deps.disk.epoch;
   }
 
   get hasEnded(): boolean {
-    return this.#ending !== undefined || this.#disk.isOff || this.#disk.life !== this.#life;
+    return this.#ending !== undefined || this.#disk.isOff || this.#disk.epoch !== this.#epoch;
   }
 
   throwIfEnded(): void {
@@ -77,13 +77,13 @@ export class SimIo implements Io {
   /** Ends the process with an exception that nothing in it may catch. */
   readonly end = (cause: unknown): void => {
     if (!this.hasEnded) this.#ending = { cause };
-    this.#parts.stirred();
+    this.#deps.wake();
   };
 
   /** Like `#count`, it keeps a violation from the engine, which would catch it. */
   readonly meter: CodecMeter = (work, bytes) => {
     try {
-      if (!this.hasEnded) this.#parts.worked?.(work, bytes);
+      if (!this.hasEnded) this.#deps.onCodecWork?.(work, bytes);
     } catch (cause) {
       this.end(cause);
     }
@@ -95,7 +95,7 @@ export class SimIo implements Io {
       if (this.hasEnded) return;
       try {
         call(...args);
-        this.#parts.stirred();
+        this.#deps.wake();
       } catch (cause) {
         this.end(cause);
       }
@@ -111,21 +111,21 @@ export class SimIo implements Io {
   }
 
   /** Makes a blocking call. Returns false if it must have no effect. */
-  begin(call: SimCall): boolean {
+  startBlocking(call: DiskCall): boolean {
     const failure = this.#count(call, true);
-    if (call.kind === 'read') this.blockedMs += this.#parts.readMsOf?.(call.path) ?? 0;
+    if (call.kind === 'read') this.blockedMs += this.#deps.readMsOf?.(call.path) ?? 0;
     if (failure !== undefined) throw failure;
     return !this.hasEnded && !this.#disk.ignores(call);
   }
 
   /** Makes a call that completes in a later turn. */
-  later<T>(call: SimCall, act: () => T, done: (failure: Error | null, result?: T) => void): void {
+  later<T>(call: DiskCall, fn: () => T, done: (failure: Error | null, result?: T) => void): void {
     const failure = this.#count(call, false);
     this.#queue(() => {
       let result: T | undefined;
       try {
         if (failure !== undefined) throw failure;
-        if (!this.#disk.ignores(call)) result = act();
+        if (!this.#disk.ignores(call)) result = fn();
       } catch (cause) {
         if (!(cause instanceof Error && 'code' in cause)) throw cause;
         return done(cause instanceof DiskFailure ? systemError(cause.code, call) : cause);
@@ -134,21 +134,21 @@ export class SimIo implements Io {
     });
   }
 
-  promised<T>(call: SimCall, act: () => T): Promise<T> {
+  promise<T>(call: DiskCall, fn: () => T): Promise<T> {
     return new Promise((resolve, reject) =>
-      this.later(call, act, (failure, result) => (failure ? reject(failure) : resolve(result as T))),
+      this.later(call, fn, (failure, result) => (failure ? reject(failure) : resolve(result as T))),
     );
   }
 
-  #now(call: SimCall, act: () => void): void {
-    if (this.begin(call)) act();
+  #runBlocking(call: DiskCall, fn: () => void): void {
+    if (this.startBlocking(call)) fn();
   }
 
-  #count(call: SimCall, isBlocking: boolean): Error | undefined {
+  #count(call: DiskCall, isBlocking: boolean): Error | undefined {
     if (this.hasEnded) return undefined;
     try {
-      this.#parts.called(call, isBlocking && !this.#isInWorker);
-      const code = this.#disk.count(call)?.code ?? (this.#parts.fails?.(call) ? 'EIO' : undefined);
+      this.#deps.onCall(call, isBlocking && !this.#isInWorker);
+      const code = this.#disk.count(call)?.code ?? (this.#deps.fails?.(call) ? 'EIO' : undefined);
       if (code === undefined) return undefined;
       return this.#failure(code, call);
     } catch (cause) {
@@ -157,13 +157,13 @@ export class SimIo implements Io {
     }
   }
 
-  #queue(act: () => void): void {
+  #queue(fn: () => void): void {
     if (this.hasEnded) return;
     this.#disk.enqueue(() => {
       chargePromises(this.meter);
-      act();
+      fn();
     });
-    this.#parts.stirred();
+    this.#deps.wake();
   }
 
   /** Throws if the disk has no room for the file to reach this size. */
@@ -172,18 +172,18 @@ export class SimIo implements Io {
     throw this.#failure('ENOSPC', { kind: 'write', path });
   }
 
-  #failure(code: string, call: SimCall): Error {
+  #failure(code: string, call: DiskCall): Error {
     this.failures++;
-    this.failedAtMs = this.#parts.nowMs();
+    this.failedAtMs = this.#deps.nowMs();
     return systemError(code, call);
   }
 
   openNow(path: string, mode: OpenMode): OpenFile {
-    return this.begin({ kind: 'open', path }) ? this.#open(path, mode) : this.#openDetached(path, mode);
+    return this.startBlocking({ kind: 'open', path }) ? this.#open(path, mode) : this.#openDetached(path, mode);
   }
 
   open(path: string, mode: OpenMode): Promise<OpenFile> {
-    return this.promised({ kind: 'open', path }, () => this.#open(path, mode));
+    return this.promise({ kind: 'open', path }, () => this.#open(path, mode));
   }
 
   #open(path: string, mode: OpenMode): OpenFile {
@@ -215,42 +215,42 @@ export class SimIo implements Io {
   }
 
   listNow(path: string): string[] {
-    return this.begin({ kind: 'list', path }) ? this.#disk.tree.names(path) : [];
+    return this.startBlocking({ kind: 'list', path }) ? this.#disk.tree.names(path) : [];
   }
 
   list(path: string): Promise<string[]> {
-    return this.promised({ kind: 'list', path }, () => this.#disk.tree.names(path));
+    return this.promise({ kind: 'list', path }, () => this.#disk.tree.names(path));
   }
 
   makeFolderNow(path: string): void {
     if (this.exists(path)) throw systemError('EEXIST', { kind: 'mkdir', path });
-    this.#now({ kind: 'mkdir', path }, () => this.#disk.tree.add(path, new SimDirectory()));
+    this.#runBlocking({ kind: 'mkdir', path }, () => this.#disk.tree.add(path, new SimDirectory()));
   }
 
   removeNow(path: string): void {
-    if (this.exists(path)) this.#now({ kind: 'remove', path }, () => this.#disk.tree.remove(path));
+    if (this.exists(path)) this.#runBlocking({ kind: 'remove', path }, () => this.#disk.tree.remove(path));
   }
 
   remove(path: string): Promise<void> {
-    return this.promised({ kind: 'remove', path }, () => this.#disk.tree.remove(path));
+    return this.promise({ kind: 'remove', path }, () => this.#disk.tree.remove(path));
   }
 
   renameNow(from: string, to: string): void {
-    this.#now({ kind: 'rename', path: from }, () => this.#disk.tree.rename(from, to));
+    this.#runBlocking({ kind: 'rename', path: from }, () => this.#disk.tree.rename(from, to));
   }
 
   rename(from: string, to: string): Promise<void> {
-    return this.promised({ kind: 'rename', path: from }, () => this.#disk.tree.rename(from, to));
+    return this.promise({ kind: 'rename', path: from }, () => this.#disk.tree.rename(from, to));
   }
 
   link(from: string, to: string): Promise<void> {
     const { tree } = this.#disk;
-    return this.promised({ kind: 'link', path: from }, () => tree.add(to, tree.file(from, false)));
+    return this.promise({ kind: 'link', path: from }, () => tree.add(to, tree.file(from, false)));
   }
 
   copy(from: string, to: string): Promise<void> {
     const { tree } = this.#disk;
-    return this.promised({ kind: 'copy', path: from }, () => {
+    return this.promise({ kind: 'copy', path: from }, () => {
       const [{ now }, copy] = [tree.file(from, false), tree.file(to, true)];
       copy.truncate(0);
       this.allocate(copy, now.length, to);
@@ -259,7 +259,7 @@ export class SimIo implements Io {
   }
 
   syncFolderNow(path: string): void {
-    this.#now({ kind: 'syncDirectory', path }, () => this.#disk.tree.directory(path).sync());
+    this.#runBlocking({ kind: 'syncDirectory', path }, () => this.#disk.tree.directory(path).sync());
   }
 
   /** Names that change while the sync is in progress are not covered by it. */
@@ -267,14 +267,14 @@ export class SimIo implements Io {
     if (this.hasEnded) return new Promise(() => {});
     const directory = this.#disk.tree.directory(path);
     const covered = [...directory.changes];
-    await this.promised({ kind: 'syncDirectory', path }, () => directory.sync(covered));
+    await this.promise({ kind: 'syncDirectory', path }, () => directory.sync(covered));
   }
 
-  keepBlocksPrivate(): void {}
+  preventReflinks(): void {}
 
   volumeNow(): VolumeStats {
     const bavail = Math.min(this.#disk.freeBytes, volumeBytes);
-    if (bavail < volumeBytes) this.failedAtMs = this.#parts.nowMs();
+    if (bavail < volumeBytes) this.failedAtMs = this.#deps.nowMs();
     return { type: 0, bsize: 1, blocks: volumeBytes, bavail, files: 0, ffree: 0 };
   }
 
@@ -283,7 +283,7 @@ export class SimIo implements Io {
   }
 
   nowMs(): number {
-    return this.#parts.nowMs() + this.blockedMs;
+    return this.#deps.nowMs() + this.blockedMs;
   }
 
   wallMs(): number {
@@ -309,7 +309,7 @@ export class SimIo implements Io {
   nextTurn(): Promise<void> {
     return new Promise((resolve) =>
       this.#queue(() => {
-        this.#parts.resumed?.();
+        this.#deps.resumed?.();
         resolve();
       }),
     );
@@ -317,12 +317,12 @@ export class SimIo implements Io {
 
   soon(call: () => void): void {
     if (this.hasEnded) return;
-    this.#disk.soon(call);
-    this.#parts.stirred();
+    this.#disk.defer(call);
+    this.#deps.wake();
   }
 
   random(below: number): number {
-    return this.#parts.random.below(Math.min(below, 2 ** 31));
+    return this.#deps.random.below(Math.min(below, 2 ** 31));
   }
 
   startWorker(): RecodeWorker {
@@ -330,10 +330,10 @@ export class SimIo implements Io {
     return {
       next: async (task) => {
         if (task !== undefined) pieces = recode(this, task);
-        await this.promised({ kind: 'work', path: '' }, () => {});
+        await this.promise({ kind: 'work', path: '' }, () => {});
         this.#isInWorker = true;
         try {
-          return charging(unmetered, () => pieces?.next().value);
+          return withMeter(unmetered, () => pieces?.next().value);
         } finally {
           this.#isInWorker = false;
         }
@@ -346,7 +346,7 @@ export class SimIo implements Io {
     this.end(new SimExit(`exit code ${code}`));
   }
 
-  readonly scaled = (bytes: number): number => this.#parts.scaled(bytes);
+  readonly scaled = (bytes: number): number => this.#deps.scaled(bytes);
 }
 
 class SimOpenFile implements OpenFile {
@@ -364,7 +364,7 @@ class SimOpenFile implements OpenFile {
     if (!this.#isOpen) this.io.end(new Violation(`${this.path} is used after it was closed`));
   }
 
-  #call(kind: string, bytes = 0): SimCall {
+  #call(kind: string, bytes = 0): DiskCall {
     this.#checkOpen();
     return { kind, path: this.path, bytes };
   }
@@ -375,20 +375,20 @@ class SimOpenFile implements OpenFile {
   }
 
   readNow(into: Bytes, at: number, length: number, offset: number): number {
-    this.io.begin(this.#call('read', length));
+    this.io.startBlocking(this.#call('read', length));
     return this.inode.now.read(into.subarray(at, at + length), offset);
   }
 
   read(into: Bytes, offset: number): Promise<number> {
     const call = this.#call('read', into.length);
-    return this.io.promised(call, () => {
+    return this.io.promise(call, () => {
       if (!this.#isOpen) throw systemError('EBADF', call);
       return this.inode.now.read(into, offset);
     });
   }
 
   prefetch(_offset: number, length: number): Promise<void> {
-    return this.io.promised({ ...this.#call('read', length), isAhead: true }, () => this.#checkOpen());
+    return this.io.promise({ ...this.#call('read', length), isPrefetch: true }, () => this.#checkOpen());
   }
 
   writeNow(bytes: Bytes, offset: number): void {
@@ -398,7 +398,7 @@ class SimOpenFile implements OpenFile {
     // A process that ends in this call goes on for a moment, and may reuse its buffer.
     const write = this.inode.beginWrite(new Uint8Array(bytes), offset);
     try {
-      if (this.io.begin(this.#call('write', bytes.length))) this.inode.finishWrite(write, this.writesThrough);
+      if (this.io.startBlocking(this.#call('write', bytes.length))) this.inode.finishWrite(write, this.writesThrough);
     } catch (cause) {
       this.inode.cancelWrite(write);
       throw cause;
@@ -424,25 +424,25 @@ class SimOpenFile implements OpenFile {
   }
 
   truncateNow(sizeBytes: number): void {
-    if (this.io.begin(this.#call('truncate'))) this.inode.truncate(sizeBytes);
+    if (this.io.startBlocking(this.#call('truncate'))) this.inode.truncate(sizeBytes);
   }
 
   truncate(sizeBytes: number): Promise<void> {
-    return this.io.promised(this.#call('truncate'), () => {
+    return this.io.promise(this.#call('truncate'), () => {
       this.#checkOpen();
       this.inode.truncate(sizeBytes);
     });
   }
 
   syncNow(): void {
-    if (this.io.begin(this.#call('sync'))) this.inode.sync();
+    if (this.io.startBlocking(this.#call('sync'))) this.inode.sync();
   }
 
   /** As on Linux, the writes of a failed sync stay readable, but no later sync makes them durable. */
   async sync(): Promise<void> {
     const covered = this.inode.completed;
     try {
-      await this.io.promised(this.#call('sync'), () => {
+      await this.io.promise(this.#call('sync'), () => {
         this.#checkOpen();
         this.inode.sync(covered);
       });
@@ -468,7 +468,7 @@ class SimOpenFile implements OpenFile {
 }
 
 /** An error as Node reports it. */
-function systemError(code: string, { kind }: SimCall): Error {
+function systemError(code: string, { kind }: DiskCall): Error {
   const syscall = kind === 'sync' ? 'fdatasync' : kind;
   const text = code === 'ENOSPC' ? 'no space left on device' : 'simulated';
   return Object.assign(new Error(`${code}: ${text}, ${syscall}`), { code, syscall });

@@ -19,14 +19,14 @@ import { codeOf } from '../../disk/platform.js';
 import { damageIn } from '../../disk/repair-directory.js';
 import type { Storage } from '../../disk/storage.js';
 import { memberDefaults } from '../../member/config/options.js';
-import type { Ending } from '../../member/lifecycle/lifecycle.js';
+import type { StopReason } from '../../member/lifecycle/lifecycle.js';
 import { transferTickMs } from '../../member/snapshot/transfer-progress.js';
 import { type SupervisedMachine, Supervisor } from '../../member/supervisor.js';
 import { streamTimeoutMsMin } from '../../net/peers/peer-setup.js';
 import { DiskFailure } from '../../wire/wal/disk.js';
-import { rule, Violation } from '../checkers/checker.js';
+import { assert, Violation } from '../checkers/checker.js';
 import type { ClusterChecker } from '../checkers/cluster-checker.js';
-import { charging } from '../checkers/codec-work.js';
+import { withMeter } from '../checkers/codec-work.js';
 import type { NetworkHost, SimNetwork } from '../network/network.js';
 import type { Schedule } from '../schedule.js';
 import { type CrashMode, SimCrash } from './disk.js';
@@ -40,25 +40,25 @@ import { watchedDecisions, watchedLog } from './watched-lifecycle.js';
 import type { LogObserver, SimWorld } from './world.js';
 
 /** A sleeping process queues at most this much input. The rest is lost with its connections. */
-const heldMax = 2000;
+const queuedMax = 2000;
 
-export interface MachineParts {
+export interface MachineDeps {
   readonly schedule: Schedule;
   readonly random: Random;
   readonly network: SimNetwork;
-  readonly checker: Pick<ClusterChecker, 'begins' | 'look' | 'follow'> & { viewOf(id: MemberId): LogObserver };
+  readonly checker: Pick<ClusterChecker, 'onStart' | 'check' | 'catchUp'> & { viewOf(id: MemberId): LogObserver };
   /** Called when something has happened in the process, so that its output can be read. */
-  readonly looked: (host: SimHost) => void;
-  readonly begun: (host: SimHost) => void;
+  readonly onStep: (host: SimHost) => void;
+  readonly onStart: (host: SimHost) => void;
   /** With it, members run as with `--rejoin-after-removal`. */
   readonly quarantined?: (id: MemberId) => void;
   /** Called when a process has ended. `host` is undefined if the process failed to start. */
-  readonly ended: (machine: Machine, host: SimHost | undefined, how: ExitReason) => void;
+  readonly onEnd: (machine: Machine, host: SimHost | undefined, reason: ExitReason) => void;
 }
 
 interface DeferredAction {
-  readonly act: () => void;
-  readonly ofClient: boolean;
+  readonly fn: () => void;
+  readonly isClient: boolean;
 }
 
 /** `halted` ends only a server. The process goes on. */
@@ -66,7 +66,7 @@ export type ExitReason = 'power failed' | 'killed' | 'disk failed' | 'stopped' |
 
 export class Machine implements NetworkHost {
   host: SimHost | undefined;
-  life = 0;
+  epoch = 0;
   asleep = false;
   /** The member was removed or its disk is lost, so the machine never starts again. */
   retired = false;
@@ -81,36 +81,36 @@ export class Machine implements NetworkHost {
   #busyMs = 0;
   /** The last time at which a fault kept the process from working at full speed. */
   #disturbedMs = 0;
-  readonly #parts: MachineParts;
+  readonly #deps: MachineDeps;
   #io: SimIo | undefined;
   #supervisor: Supervisor | undefined;
   /** Set while the process runs no server. */
   #halted: HaltedProcess | undefined;
   /** What the lifecycle has asked for, to be done once the member's current call has returned. */
   #pending: (() => void) | undefined;
-  #lives = 0;
+  #epochs = 0;
   #ticks = 0;
-  #held: DeferredAction[] = [];
+  #queued: DeferredAction[] = [];
   #tickDue = false;
   #turnDue = false;
-  #stoppingLife = -1;
-  #restedAtMs = Number.POSITIVE_INFINITY;
+  #stoppingEpoch = -1;
+  #wakeAtMs = Number.POSITIVE_INFINITY;
   #diskDue = false;
-  #isLookDue = false;
+  #isCheckDue = false;
   #isRunning = false;
   /** Set while a server that has stopped closes its files. It gets no more input. */
-  #isLeaving = false;
+  #isClosing = false;
 
   constructor(
     readonly world: SimWorld,
-    parts: MachineParts,
+    deps: MachineDeps,
   ) {
-    this.#parts = parts;
+    this.#deps = deps;
     this.slowdown = world.options.slowdown ?? 0;
   }
 
   get id(): MemberId {
-    return this.world.site.own.id;
+    return this.world.placement.own.id;
   }
 
   get readReplica(): boolean {
@@ -134,42 +134,42 @@ export class Machine implements NetworkHost {
   }
 
   /** Since when the process has been awake, at full speed, on a disk that is fast and has room. */
-  get calmSinceMs(): number {
+  get stableSinceMs(): number {
     this.#noteDisturbance();
     return this.#disturbedMs + 1;
   }
 
   #noteDisturbance(): void {
-    const { nowMs } = this.#parts.schedule;
-    const isSlow = this.asleep || this.turnMs > 0 || this.diskMs > 2 || this.diskStallsToMs > nowMs || this.#isLeaving;
+    const { nowMs } = this.#deps.schedule;
+    const isSlow = this.asleep || this.turnMs > 0 || this.diskMs > 2 || this.diskStallsToMs > nowMs || this.#isClosing;
     if (isSlow || Number.isFinite(this.world.disk.capacityBytes)) this.#disturbedMs = nowMs;
   }
 
   describe(): string {
-    const { site, isDamaged } = this.world;
+    const { placement, isDamaged } = this.world;
     const state = this.retired ? 'retired' : this.asleep ? 'asleep' : (this.state ?? 'down');
     const { cause = '', detail = '' } = this.#supervisor?.directory?.progress.status ?? {};
-    return `${site.own.name} ${state}${isDamaged ? ` damaged (${cause}: ${detail})` : ''}`;
+    return `${placement.own.name} ${state}${isDamaged ? ` damaged (${cause}: ${detail})` : ''}`;
   }
 
   /** Starts a process. A disk failure or a power failure may end it at once. */
   start(): void {
     check(!this.up && !this.retired, 'one process at a time');
-    const { schedule, random } = this.#parts;
+    const { schedule, random } = this.#deps;
     const { world } = this;
     const { heartbeatMs, electionMs } = memberDefaults;
-    this.#beginLife();
+    this.#newEpoch();
     world.nowMs = schedule.nowMs;
     try {
-      const io = world.newIo(() => this.#stirred());
+      const io = world.newIo(() => this.#scheduleCheck());
       this.#io = io;
       const machine = this.#supervised(io);
       const files = stoppedFilesOf(io);
       const directory = world.options.repairs ? repairDirectoryOf(world, watchedLog, () => machine.nowMs()) : undefined;
-      const parts = { machine, stored: directory && { directory, files }, log: watchedLog, electionMs };
-      const replaces = this.#parts.quarantined && 'lostOrRemoved';
+      const deps = { machine, storage: directory && { directory, files }, log: watchedLog, electionMs };
+      const replaces = this.#deps.quarantined && 'lostOrRemoved';
       this.#supervisor = new Supervisor({
-        ...parts,
+        ...deps,
         replaces,
         readReplica: this.readReplica,
         decisions: watchedDecisions(world),
@@ -185,11 +185,11 @@ export class Machine implements NetworkHost {
   }
 
   /** Each server, and each time between two, has connections of its own. */
-  #beginLife(): void {
-    this.life = ++this.#lives;
-    this.#held = [];
-    this.asleep = this.#tickDue = this.#turnDue = this.#diskDue = this.#isLookDue = this.#isLeaving = false;
-    this.#restedAtMs = Number.POSITIVE_INFINITY;
+  #newEpoch(): void {
+    this.epoch = ++this.#epochs;
+    this.#queued = [];
+    this.asleep = this.#tickDue = this.#turnDue = this.#diskDue = this.#isCheckDue = this.#isClosing = false;
+    this.#wakeAtMs = Number.POSITIVE_INFINITY;
   }
 
   #supervised(io: SimIo): SupervisedMachine {
@@ -198,7 +198,7 @@ export class Machine implements NetworkHost {
       get member() {
         return host()?.assembled;
       },
-      nowMs: () => this.#parts.schedule.nowMs * this.world.clockRate,
+      nowMs: () => this.#deps.schedule.nowMs * this.world.clockRate,
       damageOf: (cause) => {
         const directory = this.#supervisor?.directory;
         return directory && damageIn(cause, directory);
@@ -208,7 +208,7 @@ export class Machine implements NetworkHost {
       standBy() {},
       connect: () => {
         check(this.#halted !== undefined, 'the server was closed');
-        const { peers, send } = this.world.site.network.begin(this.#halted);
+        const { peers, send } = this.world.placement.network.connect(this.#halted);
         return Object.assign(peers, { send });
       },
       close: (done) => {
@@ -216,9 +216,9 @@ export class Machine implements NetworkHost {
       },
       // Joining under a new ID needs a client, so the machine is retired here.
       quarantine: () => {
-        rule(this.host === undefined, () => 'the files of a running server are set aside');
-        this.#parts.quarantined?.(this.id);
-        this.#pending = () => this.#exit({ why: 'removed' });
+        assert(this.host === undefined, () => 'the files of a running server are set aside');
+        this.#deps.quarantined?.(this.id);
+        this.#pending = () => this.#exit({ kind: 'removed' });
       },
       promote() {},
       end: (ending) => {
@@ -228,14 +228,14 @@ export class Machine implements NetworkHost {
   }
 
   #open(io: SimIo, done: (failure?: { readonly cause: unknown }) => void): void {
-    const { checker, begun } = this.#parts;
+    const { checker, onStart } = this.#deps;
     const { world } = this;
     const assembled = (host: SimHost) => {
       this.#halted?.snapshots?.stop();
       this.host = host;
       this.#halted = undefined;
-      begun(host);
-      checker.begins(host);
+      onStart(host);
+      checker.onStart(host);
     };
     const failed = io.guard((cause: unknown) => {
       if (cause instanceof Violation || cause instanceof SimCrash || isBug(cause)) throw cause;
@@ -243,8 +243,8 @@ export class Machine implements NetworkHost {
     });
     const opened = io.guard((storage: Storage) => {
       try {
-        const witness = checker.viewOf(this.id);
-        new SimHost({ world, io, storage, witness, assembled, link: this.#supervisor, passwords: this.#passwords() });
+        const observer = checker.viewOf(this.id);
+        new SimHost({ world, io, storage, observer, assembled, link: this.#supervisor, passwords: this.#passwords() });
       } catch (cause) {
         if (this.#supervisor?.damageOf(cause) === undefined) throw cause;
         return void storage.close(undefined).then(() => failed(cause), io.end);
@@ -258,7 +258,7 @@ export class Machine implements NetworkHost {
     const { passwordMs } = this.world.options;
     return passwordMs === undefined
       ? undefined
-      : queuedPasswords((act) => this.#after(passwordMs, () => this.enter(act)));
+      : queuedPasswords((fn) => this.#after(passwordMs, () => this.enter(fn)));
   }
 
   #close(io: SimIo, done: () => void): void {
@@ -267,25 +267,25 @@ export class Machine implements NetworkHost {
     (host ?? this.#halted)?.snapshots?.stop();
     this.host = undefined;
     this.#halted = new HaltedProcess(world, io, this.#supervisor);
-    this.#beginLife();
-    this.#parts.network.ended(this.id);
-    this.#parts.ended(this, host, 'halted');
+    this.#newEpoch();
+    this.#deps.network.disconnect(this.id);
+    this.#deps.onEnd(this, host, 'halted');
     host?.server.stop();
     (host?.storage.close(undefined) ?? Promise.resolve()).then(io.guard(done), io.end);
     this.#run(() => {});
   }
 
-  #exit(ending: Ending): void {
-    if (ending.why === 'failed') {
+  #exit(ending: StopReason): void {
+    if (ending.kind === 'failed') {
       // Without its log and its identity file, a member cannot repair itself, and refuses to start.
-      const isHelpless = this.world.hasLostLog && this.#supervisor?.directory?.knowsPeers === false;
-      return isHelpless && ending.cause instanceof Unservable ? this.lose() : this.#failed(ending.cause);
+      const isUnrepairable = this.world.hasLostLog && this.#supervisor?.directory?.knowsPeers === false;
+      return isUnrepairable && ending.cause instanceof Unservable ? this.destroy() : this.#failed(ending.cause);
     }
-    if (ending.why === 'diskFull') return this.#failed(new SimExit('the disk is full'));
-    if (ending.why === 'removed') return this.#end('removed', () => this.world.kill());
-    rule(ending.why !== 'diverged' || this.world.mayDiverge, () => 'a member finds a conflict where there is none');
+    if (ending.kind === 'diskFull') return this.#failed(new SimExit('the disk is full'));
+    if (ending.kind === 'removed') return this.#end('removed', () => this.world.kill());
+    assert(ending.kind !== 'diverged' || this.world.mayDiverge, () => 'a member finds a conflict where there is none');
     // The operator has to replace a member that does not know its peers.
-    if (this.world.isDamaged) this.lose();
+    if (this.world.isDamaged) this.destroy();
     else this.kill();
   }
 
@@ -297,26 +297,26 @@ export class Machine implements NetworkHost {
     return pending !== undefined;
   }
 
-  deliver(act: (process: PeerProcess) => void): void {
+  deliver(fn: (process: PeerProcess) => void): void {
     const halted = this.#halted;
-    if (halted === undefined) this.enter(act);
-    else this.#run(() => act(halted), false);
+    if (halted === undefined) this.enter(fn);
+    else this.#run(() => fn(halted), false);
   }
 
   /** Something has happened in a promise of the process, so the machine must look at it. */
-  #stirred(): void {
-    if (this.#isRunning || this.#isLookDue) return;
-    this.#isLookDue = true;
+  #scheduleCheck(): void {
+    if (this.#isRunning || this.#isCheckDue) return;
+    this.#isCheckDue = true;
     this.#after(0, () => {
-      this.#isLookDue = false;
+      this.#isCheckDue = false;
       this.#inBackground(() => {});
     });
   }
 
   /** Runs work of the storage, which goes on without a server too. */
-  #inBackground(act: () => void): void {
-    if (this.asleep) this.#held.push({ act: () => this.#run(act), ofClient: false });
-    else this.#run(act);
+  #inBackground(fn: () => void): void {
+    if (this.asleep) this.#queued.push({ fn: () => this.#run(fn), isClient: false });
+    else this.#run(fn);
   }
 
   hasRemoved(id: MemberId): boolean {
@@ -324,48 +324,48 @@ export class Machine implements NetworkHost {
   }
 
   /**
-   * Runs something in the process, or queues it while the process sleeps. `ofClient`: it comes from a client, not from
+   * Runs something in the process, or queues it while the process sleeps. `isClient`: it comes from a client, not from
    * a member.
    */
-  enter(act: (host: SimHost) => void, ofClient = false): void {
+  enter(fn: (host: SimHost) => void, isClient = false): void {
     const { host } = this;
-    if (host === undefined || this.#isLeaving) return;
+    if (host === undefined || this.#isClosing) return;
     if (!this.asleep) {
-      this.#run(() => act(host));
+      this.#run(() => fn(host));
       return;
     }
-    if (this.#held.length >= heldMax) return;
-    this.#held.push({ act: () => this.#run(() => act(host)), ofClient });
+    if (this.#queued.length >= queuedMax) return;
+    this.#queued.push({ fn: () => this.#run(() => fn(host)), isClient });
   }
 
   sleep(): void {
-    if (this.host !== undefined && !this.#isLeaving) this.asleep = true;
+    if (this.host !== undefined && !this.#isClosing) this.asleep = true;
   }
 
   /** Wakes the process. Queued input and late timers are handled in a random order. */
   wake(): void {
     if (!this.asleep) return;
     this.asleep = false;
-    const held = this.#held;
-    this.#held = [];
-    const { life } = this;
-    const { random } = this.#parts;
+    const queued = this.#queued;
+    this.#queued = [];
+    const { epoch } = this;
+    const { random } = this.#deps;
     const ticks = () => {
-      if (this.#tickDue && this.life === life) this.#tick();
+      if (this.#tickDue && this.epoch === epoch) this.#tick();
       this.#tickDue = false;
     };
     if (random.oneIn(2)) ticks();
     const doAll = (some: readonly DeferredAction[]) => {
-      for (const { act } of some) if (this.life === life) act();
+      for (const { fn } of some) if (this.epoch === epoch) fn();
     };
     // Each connection keeps its own order, but the order between connections is random.
-    const ofClients = held.filter(({ ofClient }) => ofClient);
-    const ofMembers = held.filter(({ ofClient }) => !ofClient);
-    if (random.oneIn(2)) doAll(ofClients.splice(0));
-    doAll(ofMembers);
-    doAll(ofClients);
+    const fromClients = queued.filter(({ isClient }) => isClient);
+    const fromMembers = queued.filter(({ isClient }) => !isClient);
+    if (random.oneIn(2)) doAll(fromClients.splice(0));
+    doAll(fromMembers);
+    doAll(fromClients);
     ticks();
-    if (this.life === life) this.enter(() => {});
+    if (this.epoch === epoch) this.enter(() => {});
   }
 
   powerFails(mode: CrashMode): void {
@@ -378,13 +378,13 @@ export class Machine implements NetworkHost {
 
   /** Stops the process in an orderly way: it transfers leadership and makes everything applied durable. */
   stop(): void {
-    const { life } = this;
+    const { epoch } = this;
     this.enter((host) => {
-      this.#stoppingLife = life;
+      this.#stoppingEpoch = epoch;
       host.beforeStop(() =>
         // This must not run inside the member's current call.
-        this.#parts.schedule.after(0, () => {
-          if (this.life === life) this.enter(() => this.#leave(host));
+        this.#deps.schedule.after(0, () => {
+          if (this.epoch === epoch) this.enter(() => this.#shutDown(host));
         }),
       );
     });
@@ -392,75 +392,75 @@ export class Machine implements NetworkHost {
 
   /** A transfer of leadership that fails delays a stop by seconds. */
   get isStopping(): boolean {
-    return this.life === this.#stoppingLife;
+    return this.epoch === this.#stoppingEpoch;
   }
 
-  #leave(host: SimHost): void {
-    this.#isLeaving = true;
+  #shutDown(host: SimHost): void {
+    this.#isClosing = true;
     host.snapshots.stop();
-    const left = host.io.guard(() => {
+    const onClosed = host.io.guard(() => {
       this.#pending = () => this.#end('stopped', () => this.world.kill());
     });
-    host.stop().then(left, host.io.end);
+    host.stop().then(onClosed, host.io.end);
   }
 
   /** Destroys the machine and its disk. */
-  lose(): void {
+  destroy(): void {
     this.retired = true;
     this.kill();
   }
 
-  #end(how: ExitReason, then: () => void): void {
+  #end(reason: ExitReason, then: () => void): void {
     const { host } = this;
-    if (this.life === 0) return;
-    this.life = 0;
+    if (this.epoch === 0) return;
+    this.epoch = 0;
     this.host = undefined;
     this.#io = this.#supervisor = this.#halted = this.#pending = undefined;
     this.asleep = false;
     then();
-    this.#parts.network.ended(this.id);
-    if (how === 'removed') this.retired = true;
-    this.#parts.ended(this, host, how);
+    this.#deps.network.disconnect(this.id);
+    if (reason === 'removed') this.retired = true;
+    this.#deps.onEnd(this, host, reason);
   }
 
-  /** `more`: this was input and not the end of a turn, so a turn has to follow. */
-  #run(act: () => void, more = true): void {
-    const { life, world } = this;
+  /** `needsTurn`: this was input and not the end of a turn, so a turn has to follow. */
+  #run(fn: () => void, needsTurn = true): void {
+    const { epoch, world } = this;
     const io = this.#io;
     if (io === undefined) return;
-    world.nowMs = this.#parts.schedule.nowMs;
+    world.nowMs = this.#deps.schedule.nowMs;
     const wasRunning = this.#isRunning;
     this.#isRunning = true;
     try {
       io.throwIfEnded();
-      charging(io.meter, act);
+      withMeter(io.meter, fn);
       while (!io.hasEnded && world.disk.runSoon());
       io.throwIfEnded();
     } catch (error) {
       this.#isRunning = wasRunning;
-      if (this.host !== undefined && !(error instanceof Violation)) this.#parts.looked(this.host);
-      if (this.life === life) this.#failed(error);
+      if (this.host !== undefined && !(error instanceof Violation)) this.#deps.onStep(this.host);
+      if (this.epoch === epoch) this.#failed(error);
       return;
     }
     this.#isRunning = wasRunning;
     const { host } = this;
     if (host !== undefined) {
-      this.#parts.checker.look(host);
-      this.#parts.looked(host);
+      this.#deps.checker.check(host);
+      this.#deps.onStep(host);
     }
-    if (this.life !== life || this.#runPending()) return;
+    if (this.epoch !== epoch || this.#runPending()) return;
     if (this.isServing && world.isDamaged) {
       world.hasLostLog = false;
       world.isDamaged = world.files.damagedBlocks.length > 0;
     }
-    this.#arrange(more);
+    this.#scheduleWork(needsTurn);
   }
 
   #failed(error: unknown): void {
     const { world } = this;
-    if (error instanceof SimCrash) return this.powerFails(this.#parts.random.pick(['drop', 'keep', 'tear', 'tear']));
-    const isOfDisk = error instanceof SimExit || error instanceof DamagedFile || codeOf(error) !== 'UNKNOWN';
-    if (!isOfDisk) throw error;
+    if (error instanceof SimCrash) return this.powerFails(this.#deps.random.pick(['drop', 'keep', 'tear', 'tear']));
+    const isDiskError = error instanceof SimExit || error instanceof DamagedFile || codeOf(error) !== 'UNKNOWN';
+    if (!isDiskError) throw error;
     const hasReason =
       world.isDamaged || (this.#io?.failures ?? 0) > 0 || (error instanceof DiskFailure && error.code !== 'ENOENT');
     if (!hasReason)
@@ -471,9 +471,9 @@ export class Machine implements NetworkHost {
   }
 
   /** Schedules the work that follows from what has just happened. */
-  #arrange(more: boolean): void {
-    const { schedule, random } = this.#parts;
-    if (more && this.host !== undefined && !this.#turnDue) {
+  #scheduleWork(needsTurn: boolean): void {
+    const { schedule, random } = this.#deps;
+    if (needsTurn && this.host !== undefined && !this.#turnDue) {
       this.#turnDue = true;
       const busyMs = this.host.thread.busyMs();
       const workedMs = this.slowdown * Math.max(0, busyMs - this.#busyMs);
@@ -496,24 +496,24 @@ export class Machine implements NetworkHost {
   #endTurn(): void {
     const { host } = this;
     if (this.asleep) this.enter(() => {});
-    else if (host !== undefined && !this.#isLeaving) this.#run(() => this.#restAfter(host.endTurn()), false);
+    else if (host !== undefined && !this.#isClosing) this.#run(() => this.#wakeAfter(host.endTurn()), false);
   }
 
   /** Schedules one turn at the earliest time that any resting work has asked for. */
-  #restAfter(restMs: number): void {
-    const { nowMs } = this.#parts.schedule;
+  #wakeAfter(restMs: number): void {
+    const { nowMs } = this.#deps.schedule;
     const atMs = nowMs + Math.max(0.1, restMs / this.world.clockRate);
-    if (atMs >= this.#restedAtMs) return;
-    this.#restedAtMs = atMs;
+    if (atMs >= this.#wakeAtMs) return;
+    this.#wakeAtMs = atMs;
     this.#after(atMs - nowMs, () => {
-      if (this.#restedAtMs !== atMs) return;
-      this.#restedAtMs = Number.POSITIVE_INFINITY;
+      if (this.#wakeAtMs !== atMs) return;
+      this.#wakeAtMs = Number.POSITIVE_INFINITY;
       this.enter(() => {});
     });
   }
 
   #tickAfter(ms: number, periodMs: number, supervisor: Supervisor): void {
-    this.#parts.schedule.after(ms, () => {
+    this.#deps.schedule.after(ms, () => {
       if (this.#supervisor !== supervisor) return;
       this.#tickAfter(periodMs, periodMs, supervisor);
       this.#noteDisturbance();
@@ -523,9 +523,9 @@ export class Machine implements NetworkHost {
   }
 
   #tick(): void {
-    const { life } = this;
+    const { epoch } = this;
     this.#run(() => this.#io?.runTimers(), false);
-    if (this.life !== life) return;
+    if (this.epoch !== epoch) return;
     this.deliver((running) => {
       running.tick();
       if (++this.#ticks % (transferTickMs / memberDefaults.heartbeatMs) === 0)
@@ -534,10 +534,10 @@ export class Machine implements NetworkHost {
     });
   }
 
-  #after(ms: number, act: () => void): void {
-    const { life } = this;
-    this.#parts.schedule.after(ms, () => {
-      if (this.life === life) act();
+  #after(ms: number, fn: () => void): void {
+    const { epoch } = this;
+    this.#deps.schedule.after(ms, () => {
+      if (this.epoch === epoch) fn();
     });
   }
 }

@@ -3,7 +3,7 @@ import type { PasswordCall, Passwords } from '../../auth/passwords.js';
 import { plainPasswords } from '../../server/fixtures/plain-passwords.js';
 
 /** `later` runs its argument in the process, once a password has had its time. */
-export function queuedPasswords(later: (act: () => void) => void): Passwords {
+export function queuedPasswords(later: (fn: () => void) => void): Passwords {
   const queue: (() => void)[] = [];
   const finishFirst = () => {
     const finish = queue.shift();

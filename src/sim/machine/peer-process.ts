@@ -4,7 +4,7 @@ import type { MemberId } from '../../base/ids.js';
 import type { ExportedFiles } from '../../disk/transfer/exported-files.js';
 import type { Serve } from '../../http/exchange.js';
 import { ask } from '../../http/fixtures/value-exchange.js';
-import type { PeerAnswer, PeerRequest } from '../../member/ports/peers.js';
+import type { PeerRequest, PeerResponse } from '../../member/ports/peers.js';
 import type { SnapshotInbox } from '../../net/peers/snapshot-inbox.js';
 import type { Message } from '../../wire/raftpb/types.js';
 
@@ -19,18 +19,18 @@ export interface PeerProcess {
   /** See `PeerEvents`. */
   exportFiles(): ExportedFiles | undefined;
   /** Handles a request from another member to this one's peer port. */
-  serve(request: PeerRequest, answer: (answer: PeerAnswer) => void): void;
+  serve(request: PeerRequest, respond: (response: PeerResponse) => void): void;
   isRemoved(id: MemberId): boolean;
   removedByPeer(peer: MemberId): void;
   unreachable(id: MemberId): void;
 }
 
-export function answerPeer(port: Serve, request: PeerRequest, answer: (answer: PeerAnswer) => void): void {
+export function servePeer(port: Serve, request: PeerRequest, respond: (response: PeerResponse) => void): void {
   const { method, path, body } = request;
   const headers = Object.fromEntries(
     Object.entries(request.headers).map(([name, value]) => [name.toLowerCase(), value]),
   );
-  ask(port, { method, path, query: '', host: '', headers, body, secure: false }, ({ status, body: answered }) =>
-    answer({ status, body: typeof answered === 'string' ? utf8(answered) : answered }),
+  ask(port, { method, path, query: '', host: '', headers, body, secure: false }, ({ status, body: content }) =>
+    respond({ status, body: typeof content === 'string' ? utf8(content) : content }),
   );
 }

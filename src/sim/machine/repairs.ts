@@ -8,7 +8,7 @@ import { stoppedFiles } from '../../disk/scrub/stopped-files.js';
 import { haltedSnapshotStore } from '../../host/repair/repair-intake.js';
 import { stoppedPeerPort } from '../../http/repair.js';
 import { RepairDirectory } from '../../member/damage/directory.js';
-import type { PeerAnswer, PeerRequest } from '../../member/ports/peers.js';
+import type { PeerRequest, PeerResponse } from '../../member/ports/peers.js';
 import type { StoppedFiles } from '../../member/repair/examination.js';
 import type { Supervisor } from '../../member/supervisor.js';
 import type { SnapshotInbox } from '../../net/peers/snapshot-inbox.js';
@@ -16,7 +16,7 @@ import type { Message } from '../../wire/raftpb/types.js';
 import type { Disk, DiskFile } from '../../wire/wal/disk.js';
 import type { SimDisk } from './disk.js';
 import type { SimIo } from './io.js';
-import { answerPeer, type PeerProcess } from './peer-process.js';
+import { type PeerProcess, servePeer } from './peer-process.js';
 import { snapshotInboxOf } from './storage.js';
 import { dataDir, type SimWorld } from './world.js';
 
@@ -28,7 +28,7 @@ export function repairDirectoryOf(world: SimWorld, log: Logger, nowMs: () => num
   const { disk, options } = world;
   const files = { disk, checksum: crc32c, memberFolder, logFolder, segmentBytes: options.segmentBytes, walDir: '' };
   const clocks = { nowMs, wallMs: () => Math.floor(world.nowMs) };
-  const directory = new RepairDirectory({ ...files, ...clocks, isEnabled: true, log, keepEtcdOut() {} });
+  const directory = new RepairDirectory({ ...files, ...clocks, isEnabled: true, log, lockOutEtcd() {} });
   const { replace } = directory;
   if (options.fault === 'voteNotCopied' || options.fault === 'voteForgotten') directory.recordVote = () => {};
   if (options.fault === 'copyIsWitness') directory.recordCopy = () => {};
@@ -50,12 +50,12 @@ export function stoppedFilesOf(io: SimIo): StoppedFiles {
   return { ...files, examineValues: (reported, done) => files.examineValues(reported, io.guard(done)) };
 }
 
-export function readingOnly(disk: SimDisk): Disk {
+export function readOnlyDisk(disk: SimDisk): Disk {
   const none = () => {};
   const writes = { write: none, truncate: none, writeNow: none, truncateNow: none, syncNow: none };
   const file: DiskFile = { path: '', sizeBytes: 0, ...writes, close: none };
   const changes = { makeDirectoryNow: none, renameNow: none, removeNow: none, syncDirectoryNow: none };
-  const later = { rename: none, remove: none, syncDirectory: none, soon: none };
+  const later = { rename: none, remove: none, syncDirectory: none, defer: none };
   return { list: (path) => disk.list(path), read: (path) => disk.read(path), open: () => file, ...changes, ...later };
 }
 
@@ -74,7 +74,7 @@ export class HaltedProcess implements PeerProcess {
   }
 
   get id(): MemberId {
-    return this.world.site.own.id;
+    return this.world.placement.own.id;
   }
 
   get rate(): number {
@@ -93,8 +93,8 @@ export class HaltedProcess implements PeerProcess {
 
   exportFiles(): undefined {}
 
-  serve(request: PeerRequest, answer: (answer: PeerAnswer) => void): void {
-    answerPeer(stoppedPeerPort(this.supervisor), request, answer);
+  serve(request: PeerRequest, respond: (response: PeerResponse) => void): void {
+    servePeer(stoppedPeerPort(this.supervisor), request, respond);
   }
 
   isRemoved(): boolean {
@@ -102,7 +102,7 @@ export class HaltedProcess implements PeerProcess {
   }
 
   removedByPeer(): void {
-    this.supervisor.report({ kind: 'end', ending: { why: 'removed' } });
+    this.supervisor.report({ kind: 'end', reason: { kind: 'removed' } });
   }
 
   unreachable(): void {}

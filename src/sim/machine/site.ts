@@ -7,7 +7,7 @@ import type { World } from '../../member/ports/world.js';
 import type { PeerProcess } from './peer-process.js';
 
 /** The member of a machine, and the members that it can reach. */
-export interface Site {
+export interface Placement {
   readonly own: ClusterMember;
   readonly clusterId: ClusterId;
   /** Empty if the cluster already exists and the member joins it. */
@@ -20,7 +20,7 @@ export interface Site {
 /** The network as one machine sees it. */
 export interface SimPort {
   /** Called when a process starts. Messages for it are delivered to `host`. */
-  begin(host: PeerProcess): Pick<World, 'send' | 'sendSnapshot' | 'peers'>;
+  connect(host: PeerProcess): Pick<World, 'send' | 'sendSnapshot' | 'peers'>;
 }
 
 export function founder(name: string, peerUrl: string): ClusterMember {
@@ -28,13 +28,13 @@ export function founder(name: string, peerUrl: string): ClusterMember {
   return { id, name, peerUrls: [peerUrl], clientUrls: [], isLearner: false };
 }
 
-const alone = founder('solo', 'http://localhost:2380');
-export const soloSite: Site = {
-  own: alone,
-  clusterId: clusterIdOf([alone.id]),
-  founders: [alone],
+const soloMember = founder('solo', 'http://localhost:2380');
+export const soloPlacement: Placement = {
+  own: soloMember,
+  clusterId: clusterIdOf([soloMember.id]),
+  founders: [soloMember],
   known: [],
   network: {
-    begin: () => ({ send: () => {}, sendSnapshot: (_to, _message, dump) => dump.close(), peers: noPeers }),
+    connect: () => ({ send: () => {}, sendSnapshot: (_to, _message, dump) => dump.close(), peers: noPeers }),
   },
 };

@@ -76,7 +76,7 @@ test('unreadable files are set aside, and snapshots missing from the log are ski
   const directory = new SnapDirectory(disk, path, crc32c, silentLogger);
   for (const index of [5, 6, 7]) directory.save(snapshot(index), () => {});
   while (disk.turn());
-  disk.rot(`${path}/${snapName(2, 7)}`, 20, 1);
+  disk.corrupt(`${path}/${snapName(2, 7)}`, 20, 1);
   equal(text(directory.newest()?.data ?? new Uint8Array(0)), '{"members":6}');
   deepEqual(disk.list(path)?.slice(-1), [`${snapName(2, 7)}.broken`]);
   equal(directory.newest([{ term: 2, index: 5 }])?.metadata.index, 5);

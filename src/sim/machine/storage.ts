@@ -19,13 +19,13 @@ import type { PeerProcess } from './peer-process.js';
 import { dataDir, type SimWorld } from './world.js';
 
 export async function openStorage(world: SimWorld, io: SimIo): Promise<Storage> {
-  const { options, site } = world;
+  const { options, placement } = world;
   const { walsMax, snapshotsMax, cacheBytes } = options;
   const settings = { dir: dataDir, walDir: '', unsafeNoFsync: false, walsMax, snapshotsMax };
-  const parts = { io, log: storageLog(world), counters: new DiskCounters(), pageCacheBytes: () => 1 << 30 };
+  const deps = { io, log: storageLog(world), counters: new DiskCounters(), pageCacheBytes: () => 1 << 30 };
   plantBeforeOpening(world, io);
-  const identity = async () => ({ memberId: site.own.id, clusterId: site.clusterId });
-  const storage = await diskStorage({ ...settings, ...parts, ...(cacheBytes && { cacheBytes }) }, identity).catch(
+  const identity = async () => ({ memberId: placement.own.id, clusterId: placement.clusterId });
+  const storage = await diskStorage({ ...settings, ...deps, ...(cacheBytes && { cacheBytes }) }, identity).catch(
     (cause: unknown) => {
       if (cause instanceof DamagedFile && !world.isDamaged && io.failures === 0)
         throw new Violation(`a start finds damage: ${cause.message}`, { cause });
@@ -59,7 +59,7 @@ function storageLog(world: SimWorld): Logger {
  * Each member records its own progress in the first two buckets, and chooses itself when it writes the third. The
  * users of the v2 store check its content.
  */
-const unshared: ReadonlySet<string> = new Set([buckets.meta, buckets.local, buckets.v2]);
+const localBuckets: ReadonlySet<string> = new Set([buckets.meta, buckets.local, buckets.v2]);
 
 /** Calls `changed` with a digest of each change to the state that all members share. */
 export function watchChanges(values: ValueStore, changed: (digest: number) => void): void {
@@ -70,11 +70,11 @@ export function watchChanges(values: ValueStore, changed: (digest: number) => vo
   };
   values.setRecord = (bucket, key, value) => {
     setRecord.call(values, bucket, key, value);
-    if (!unshared.has(bucket)) changed(crc32c(value, 0, value.length, crc32c(key)));
+    if (!localBuckets.has(bucket)) changed(crc32c(value, 0, value.length, crc32c(key)));
   };
   values.deleteRecord = (bucket, key) => {
     deleteRecord.call(values, bucket, key);
-    if (!unshared.has(bucket)) changed(crc32c(key) + 1);
+    if (!localBuckets.has(bucket)) changed(crc32c(key) + 1);
   };
 }
 

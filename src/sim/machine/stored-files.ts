@@ -9,8 +9,8 @@ import { decodeHeader, headerBytes } from '../../disk/values/manifest-format.js'
 import { readCatalog } from '../../disk/values/stopped-catalog.js';
 import { valueFileName } from '../../disk/values/value-file.js';
 import { appliedKey, buckets } from '../../mvcc/buckets.js';
-import { viewed } from '../../wire/lz.js';
-import { charging, unmetered } from '../checkers/codec-work.js';
+import { byteView } from '../../wire/lz.js';
+import { unmetered, withMeter } from '../checkers/codec-work.js';
 import { SimDisk } from './disk.js';
 import { SimIo } from './io.js';
 
@@ -36,13 +36,13 @@ export type BlockDamage = 'flipped' | 'lost';
 export class StoredFiles {
   /** What the catalog listed before it was damaged. */
   beforeCatalogDamage: StoredState | undefined;
-  #damaged: (StoredBlock & { readonly how: BlockDamage; readonly bytes: Bytes; readonly file: unknown })[] = [];
+  #damaged: (StoredBlock & { readonly damage: BlockDamage; readonly bytes: Bytes; readonly file: unknown })[] = [];
 
   constructor(private readonly disk: SimDisk) {}
 
   /** The committed state, or undefined if the catalog is missing or damaged. */
   read(): StoredState | undefined {
-    return charging(unmetered, () => this.#read());
+    return withMeter(unmetered, () => this.#read());
   }
 
   #read(): StoredState | undefined {
@@ -50,7 +50,7 @@ export class StoredFiles {
     const random = new Random(1);
     const disk = new SimDisk(random);
     disk.tree.root = this.disk.tree.root;
-    const io = new SimIo({ disk, random, nowMs: () => 0, scaled: (bytes) => bytes, called() {}, stirred() {} });
+    const io = new SimIo({ disk, random, nowMs: () => 0, scaled: (bytes) => bytes, onCall() {}, wake() {} });
     let applied = 0;
     const visit = (bucket: string, key: Bytes, value: Bytes) => {
       if (bucket === buckets.meta && equalBytes(key, appliedKey)) applied = uint64Of(value);
@@ -72,12 +72,12 @@ export class StoredFiles {
   }
 
   /** The blocks that were damaged, as they were before. Those that were repaired or deleted since are left out. */
-  get damagedBlocks(): readonly (StoredBlock & { readonly how: BlockDamage })[] {
+  get damagedBlocks(): readonly (StoredBlock & { readonly damage: BlockDamage })[] {
     // A lost block is all zeroes, and a new file of the same name may have those as padding.
     this.#damaged = this.#damaged.filter(
       (block) =>
         equalBytes(this.#bytesOf(block), block.bytes) &&
-        (block.how === 'flipped' || this.disk.tree.find(block.path) === block.file),
+        (block.damage === 'flipped' || this.disk.tree.find(block.path) === block.file),
     );
     return this.#damaged;
   }
@@ -86,11 +86,11 @@ export class StoredFiles {
     return this.disk.peek(path)?.subarray(offset, end) ?? noBytes;
   }
 
-  damageBlock(block: StoredBlock, how: BlockDamage): void {
+  damageBlock(block: StoredBlock, damage: BlockDamage): void {
     const { path, offset } = block;
-    if (how === 'flipped') this.disk.rot(path, offset + blockHeaderBytes + 4, 1);
-    else for (const [at, byte] of this.#bytesOf(block).entries()) this.disk.rot(path, offset + at, byte);
-    this.#damaged.push({ ...block, how, bytes: this.#bytesOf(block), file: this.disk.tree.find(path) });
+    if (damage === 'flipped') this.disk.corrupt(path, offset + blockHeaderBytes + 4, 1);
+    else for (const [at, byte] of this.#bytesOf(block).entries()) this.disk.corrupt(path, offset + at, byte);
+    this.#damaged.push({ ...block, damage, bytes: this.#bytesOf(block), file: this.disk.tree.find(path) });
   }
 
   /** Flips a bit in the synced part of the catalog, while no process runs. Returns false if it is not intact. */
@@ -100,18 +100,18 @@ export class StoredFiles {
     const { syncedBytes = 0 } = decodeHeader(this.disk.peek(path)?.subarray(0, headerBytes) ?? noBytes) ?? {};
     if (state === undefined) return false;
     this.beforeCatalogDamage = state;
-    this.disk.rot(path, random.below(syncedBytes), 1 << random.below(8));
+    this.disk.corrupt(path, random.below(syncedBytes), 1 << random.below(8));
     return true;
   }
 
   /** Replaces a text in an uncompressed block by one of the same length, so that no checksum shows it. */
-  falsify(block: StoredBlock, right: string, wrong: string): void {
+  tamper(block: StoredBlock, from: string, to: string): void {
     const old = this.#bytesOf(block);
-    const { bytes, view } = viewed(old.slice());
-    const at = String.fromCharCode(...old).indexOf(right);
-    if (at >= 0) bytes.set(utf8(wrong), at);
+    const { bytes, view } = byteView(old.slice());
+    const at = String.fromCharCode(...old).indexOf(from);
+    if (at >= 0) bytes.set(utf8(to), at);
     view.setUint32(0, crc32c(bytes, 4, bytes.length, 0), true);
-    for (const [i, byte] of bytes.entries()) this.disk.rot(block.path, block.offset + i, byte ^ (old[i] ?? 0));
+    for (const [i, byte] of bytes.entries()) this.disk.corrupt(block.path, block.offset + i, byte ^ (old[i] ?? 0));
   }
 
   /** Whether all of these texts occur in the value files, which must not be compressed. */

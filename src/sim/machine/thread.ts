@@ -8,7 +8,7 @@
 import type { Random } from '../../base/random.js';
 import { cost } from '../../base/work.js';
 import { workSizes } from '../../base/work-sizes.js';
-import type { Assembled } from '../../member/assembly.js';
+import type { AssembledMember } from '../../member/assembly.js';
 
 const sliceMs = 2;
 /** The cost of a small range, in the steps of `base/work.ts`. */
@@ -27,7 +27,7 @@ export class SimThread {
   readonly #changeMs: number;
   readonly #rangeMs: number;
   readonly #eventMs: number;
-  #member: Pick<Assembled, 'counters' | 'hub'> | undefined;
+  #member: Pick<AssembledMember, 'counters' | 'hub'> | undefined;
   #spentMs = 0;
 
   constructor(random: Random, { sliceCost, isSteady }: ThreadOptions) {
@@ -38,7 +38,7 @@ export class SimThread {
     this.#eventMs = random.pick(isSteady ? [0.001, 0.01] : [0.001, 0.1, 1, 3]);
   }
 
-  follow(member: Pick<Assembled, 'counters' | 'hub'>): void {
+  follow(member: Pick<AssembledMember, 'counters' | 'hub'>): void {
     this.#member = member;
   }
 

@@ -102,9 +102,9 @@ class Oracle {
     const lastSnapshot = wal.snapshots.at(-1)?.index ?? 0;
     const read = { lastIndex, lastSnapshot, snapshotIndex: wal.snapshot.index, hardState, entries };
     for (let count = this.records.length; count >= this.durable; count--)
-      if (same(read, this.state(count))) return count;
-    const wanted = this.records.slice(this.durable - 1).map((_, i) => brief(this.state(this.durable + i)));
-    throw new Error(`read ${brief(read)}, and none of ${wanted.join(' | ')}`);
+      if (isEqual(read, this.state(count))) return count;
+    const expected = this.records.slice(this.durable - 1).map((_, i) => brief(this.state(this.durable + i)));
+    throw new Error(`read ${brief(read)}, and none of ${expected.join(' | ')}`);
   }
 }
 
@@ -113,7 +113,7 @@ function brief({ snapshotIndex, hardState, entries }: State): string {
   return `snapshot ${snapshotIndex} term ${hardState.term} commit ${hardState.commit} [${ends.join(' ')}]`;
 }
 
-function same(a: State, b: State): boolean {
+function isEqual(a: State, b: State): boolean {
   if (a.snapshotIndex !== b.snapshotIndex || a.entries.length !== b.entries.length) return false;
   if (a.lastIndex !== b.lastIndex || a.lastSnapshot !== b.lastSnapshot) return false;
   if (a.hardState.term !== b.hardState.term || a.hardState.commit !== b.hardState.commit) return false;
@@ -330,7 +330,7 @@ test('corruption inside a log is refused, and nothing is truncated', () => {
     const written = bytes.findLastIndex((byte) => byte !== 0) + 1;
     // A flipped bit in padding is not detected, because padding has no meaning. The same holds for the upper bits of
     // its length.
-    disk.rot(path, random.below(written), 1 << random.below(8));
+    disk.corrupt(path, random.below(written), 1 << random.below(8));
     const rotten = disk.peek(path);
     const opening = openWal({ disk, directory, checksum: crc32c, segmentBytes });
     if (opening.ok) oracle.match(opening.wal);

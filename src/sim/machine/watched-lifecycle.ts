@@ -4,24 +4,24 @@
  */
 import { type Fields, type Logger, silentLogger } from '../../base/logger.js';
 import { transition } from '../../member/lifecycle/lifecycle.js';
-import { type Plan, planRepair, type Situation } from '../../member/repair/plan.js';
-import type { SupervisorParts } from '../../member/supervisor.js';
-import { rule } from '../checkers/checker.js';
+import { type PlanInputs, planRepair, type RepairPlan } from '../../member/repair/plan.js';
+import type { SupervisorDeps } from '../../member/supervisor.js';
+import { assert } from '../checkers/checker.js';
 import type { Fault } from '../faults/faults.js';
 import type { SimWorld } from './world.js';
 
 /** Read errors that last this long cannot be told from damage. The fastest clock takes it for three seconds. */
 const outageMs = 2900;
 
-export function watchedDecisions(world: SimWorld): NonNullable<SupervisorParts['decisions']> {
+export function watchedDecisions(world: SimWorld): NonNullable<SupervisorDeps['decisions']> {
   const { fault } = world.options;
   let haltedAtMs = world.nowMs;
   return {
     planRepair: (situation) => plantedPlan(fault, situation) ?? planRepair(situation),
     transition(now, event, facts) {
       if (now.state === 'starting' || now.state === 'serving') haltedAtMs = world.nowMs;
-      const isHasty = fault === 'damageNotProven' && now.state === 'halted' && event.kind === 'examined';
-      const result = isHasty
+      const skipsProof = fault === 'damageNotProven' && now.state === 'halted' && event.kind === 'examined';
+      const result = skipsProof
         ? ([
             { ...now, state: 'rebuilding', retryAtMs: 0 },
             { do: 'rebuild', damage: now.damage },
@@ -29,14 +29,14 @@ export function watchedDecisions(world: SimWorld): NonNullable<SupervisorParts['
         : transition(now, event, facts);
       const [next, ...effects] = result;
       if (next.state === 'diverged' && now.state !== 'diverged')
-        rule(world.mayDiverge, () => `a member finds a conflict where there is none: ${next.conflict.error}`);
+        assert(world.mayDiverge, () => `a member finds a conflict where there is none: ${next.conflict.error}`);
       for (const effect of effects) {
         if (effect.do !== 'rebuild' && effect.do !== 'abstain') continue;
         const { cause, error } = effect.damage;
-        if (cause === 'hash') rule(world.mayBeWrong, () => 'rule 3: a member with the right data is outvoted');
+        if (cause === 'hash') assert(world.mayBeWrong, () => 'rule 3: a member with the right data is outvoted');
         const isOutage = event.kind === 'examined' && event.damage?.isReadError && world.nowMs - haltedAtMs >= outageMs;
         world.isDamaged ||= isOutage === true || cause === 'hash';
-        rule(world.isDamaged, () => `rule 1: a member repairs itself without damage: ${error}`);
+        assert(world.isDamaged, () => `rule 1: a member repairs itself without damage: ${error}`);
       }
       if (event.kind === 'rebuilt') world.counts.rebuilds++;
       if (now.state === 'halted' && next.state === 'starting') world.counts.reloads++;
@@ -45,11 +45,11 @@ export function watchedDecisions(world: SimWorld): NonNullable<SupervisorParts['
   };
 }
 
-function plantedPlan(fault: Fault, { survey, logStart, differs }: Situation): Plan | undefined {
+function plantedPlan(fault: Fault, { survey, logStart, differs }: PlanInputs): RepairPlan | undefined {
   const peers = [...survey];
-  if (fault === 'deletionAdvised') return { kind: 'wait', why: 'delete its data directory' };
+  if (fault === 'deletionAdvised') return { kind: 'wait', reason: 'delete its data directory' };
   if (fault === 'majorityGivesUp' && peers.some(([, { state }]) => state.kind === 'repairing'))
-    return { kind: 'wait', why: 'damage on a majority' };
+    return { kind: 'wait', reason: 'damage on a majority' };
   const sources = peers.flatMap(([id, { state }]) => (state.kind === 'intact' && !state.isLeader ? [id] : []));
   const trusts = fault === 'sourceNotVouched' && logStart !== undefined && !differs && sources.length > 0;
   return trusts ? { kind: 'fetch', sources, isRedundant: true } : undefined;
@@ -57,8 +57,8 @@ function plantedPlan(fault: Fault, { survey, logStart, differs }: Situation): Pl
 
 /** A member that has halted never knows that a quorum has its data. */
 function checkAdvice(message: string, fields: Fields = {}): void {
-  const said = [message, ...Object.values(fields).filter((value) => typeof value === 'string')].join(' ');
-  rule(!/(delete|remove|empty|wipe) (its |the )?(data|files)/.test(said), () => `rule 6: a member says: ${said}`);
+  const text = [message, ...Object.values(fields).filter((value) => typeof value === 'string')].join(' ');
+  assert(!/(delete|remove|empty|wipe) (its |the )?(data|files)/.test(text), () => `rule 6: a member says: ${text}`);
 }
 
 export const watchedLog: Logger = Object.assign(Object.create(silentLogger), {

@@ -19,7 +19,7 @@ import type { Fault } from '../faults/faults.js';
 import { type CrashMode, SimDisk } from './disk.js';
 import { countPath, noPathCounts } from './engine-paths.js';
 import { SimIo } from './io.js';
-import { soloSite } from './site.js';
+import { soloPlacement } from './site.js';
 import { StoredFiles, valuesFolder } from './stored-files.js';
 
 /** Exists and is durable before the member starts for the first time. */
@@ -112,7 +112,7 @@ export class SimWorld {
   constructor(
     readonly random: Random,
     readonly options: WorldOptions,
-    readonly site = soloSite,
+    readonly placement = soloPlacement,
   ) {
     this.disk = new SimDisk(random.fork());
     this.turns = new TurnMeter(turnLimits((bytes) => scaledSize(options, bytes)));
@@ -121,8 +121,8 @@ export class SimWorld {
     this.disk.syncDirectoryNow('/');
   }
 
-  /** Creates the port of a new process. See `SimIoParts` for `stirred`. */
-  newIo(stirred: () => void = () => {}): SimIo {
+  /** Creates the port of a new process. See `SimIoDeps` for `wake`. */
+  newIo(wake: () => void = () => {}): SimIo {
     const { disk, options, paths } = this;
     this.turns.isServing = () => false;
     const sizes = new Map<number, number>();
@@ -136,12 +136,12 @@ export class SimWorld {
       nowMs: () => this.nowMs * this.clockRate,
       readMsOf: (path) => (options.hasColdReads && path.startsWith(`${valuesFolder}/`) ? coldReadMs : 0),
       scaled,
-      stirred,
-      called: (call, isBlocking) => {
+      wake,
+      onCall: (call, isBlocking) => {
         countPath(paths, call, isBlocking);
         if (isBlocking) this.turns.blocked(call, this.nowMs);
       },
-      worked: (work, bytes) => this.turns.add(work, bytes, this.nowMs),
+      onCodecWork: (work, bytes) => this.turns.add(work, bytes, this.nowMs),
       resumed: () => this.turns.resumed(),
       fails: (call) => call.kind === 'read' && call.path.startsWith(`${valuesFolder}/`) && this.#failsRead(),
     });

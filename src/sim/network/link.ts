@@ -4,11 +4,11 @@ import type { StreamDecoder, StreamEncoder } from '../../wire/peer/message-strea
 import { Writer } from '../../wire/proto/writer.js';
 import { decodeMessage, messageSize, writeMessage } from '../../wire/raftpb/codec.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
-import { rule } from '../checkers/checker.js';
+import { assert } from '../checkers/checker.js';
 import type { Link } from './network.js';
 
 /** A reader that receives nothing for this long closes its connection. */
-const silenceMs = 5000;
+const idleTimeoutMs = 5000;
 /** A stream with more waiting bytes than this breaks. */
 const waitingBytesMax = 1 << 20;
 const postsMax = 64;
@@ -26,20 +26,20 @@ interface Chunk {
 export class Stream {
   attachedSinceMs: number | undefined;
   readonly #link: Link;
-  readonly #make: () => StreamCodecs;
+  readonly #newCodecs: () => StreamCodecs;
   #codecs: StreamCodecs | undefined;
   readonly #out = new Writer(1024);
-  #flight: Chunk[] = [];
+  #chunks: Chunk[] = [];
   #waitingBytes = 0;
   #flushing = false;
   #connecting = false;
   /** Incremented when the stream breaks, which cancels everything scheduled for the previous connection. */
   #epoch = 0;
-  #lives = [0, 0];
+  #hostEpochs = [0, 0];
 
-  constructor(link: Link, make: () => StreamCodecs) {
+  constructor(link: Link, newCodecs: () => StreamCodecs) {
     this.#link = link;
-    this.#make = make;
+    this.#newCodecs = newCodecs;
   }
 
   get attached(): boolean {
@@ -53,11 +53,11 @@ export class Stream {
     const { network, from, to } = this.#link;
     network.schedule.after(2 * this.#link.latencyMs() + network.random.below(200), () => {
       this.#connecting = false;
-      if (from.life === 0 || to.life === 0) return;
+      if (from.epoch === 0 || to.epoch === 0) return;
       if (this.#link.blocked || network.isBlocked(to.id, from.id)) return;
       if (from.hasRemoved(to.id)) return to.deliver((host) => host.removedByPeer(from.id));
-      this.#codecs = this.#make();
-      this.#lives = [from.life, to.life];
+      this.#codecs = this.#newCodecs();
+      this.#hostEpochs = [from.epoch, to.epoch];
       this.attachedSinceMs = network.schedule.nowMs;
     });
   }
@@ -68,8 +68,8 @@ export class Stream {
     this.#epoch++;
     this.#codecs = undefined;
     this.attachedSinceMs = undefined;
-    const lost = this.#flight.length > 0 || this.#out.at > 0;
-    this.#flight = [];
+    const lost = this.#chunks.length > 0 || this.#out.at > 0;
+    this.#chunks = [];
     this.#waitingBytes = 0;
     this.#out.reset();
     this.#flushing = false;
@@ -96,18 +96,18 @@ export class Stream {
     const bytes = this.#out.copy();
     this.#out.reset();
     this.#waitingBytes += bytes.length;
-    const dueMs = Math.max(this.#flight.at(-1)?.dueMs ?? 0, schedule.nowMs + this.#link.latencyMs());
+    const dueMs = Math.max(this.#chunks.at(-1)?.dueMs ?? 0, schedule.nowMs + this.#link.latencyMs());
     for (let at = 0; at < bytes.length; ) {
       const rest = bytes.length - at;
       const length = random.oneIn(3) ? 1 + random.below(rest) : rest;
-      this.#flight.push({ bytes: bytes.slice(at, at + length), dueMs });
+      this.#chunks.push({ bytes: bytes.slice(at, at + length), dueMs });
       at += length;
     }
-    this.#later(dueMs);
+    this.#pumpAt(dueMs);
     if (this.#waitingBytes > waitingBytesMax) this.#breakAndReconnect();
   }
 
-  #later(dueMs: number): void {
+  #pumpAt(dueMs: number): void {
     const epoch = this.#epoch;
     const { schedule } = this.#link.network;
     schedule.after(Math.max(0, dueMs - schedule.nowMs), () => {
@@ -119,25 +119,25 @@ export class Stream {
   pump(): void {
     const link = this.#link;
     const { schedule } = link.network;
-    if (this.#flight.length === 0) return;
+    if (this.#chunks.length === 0) return;
     if (link.blocked) {
       const epoch = this.#epoch;
-      const sinceMs = this.#flight[0]?.dueMs ?? 0;
-      schedule.after(silenceMs, () => {
-        if (this.#epoch === epoch && (this.#flight[0]?.dueMs ?? schedule.nowMs) <= sinceMs) this.#breakAndReconnect();
+      const sinceMs = this.#chunks[0]?.dueMs ?? 0;
+      schedule.after(idleTimeoutMs, () => {
+        if (this.#epoch === epoch && (this.#chunks[0]?.dueMs ?? schedule.nowMs) <= sinceMs) this.#breakAndReconnect();
       });
       return;
     }
     const epoch = this.#epoch;
-    for (let chunk = this.#flight[0]; chunk !== undefined && chunk.dueMs <= schedule.nowMs; chunk = this.#flight[0]) {
-      this.#flight.shift();
+    for (let chunk = this.#chunks[0]; chunk !== undefined && chunk.dueMs <= schedule.nowMs; chunk = this.#chunks[0]) {
+      this.#chunks.shift();
       this.#waitingBytes -= chunk.bytes.length;
-      if (link.lost || link.to.life !== this.#lives[1]) return this.#breakAndReconnect();
+      if (link.lost || link.to.epoch !== this.#hostEpochs[1]) return this.#breakAndReconnect();
       this.#read(chunk.bytes);
       if (this.#epoch !== epoch) return;
     }
-    const next = this.#flight[0];
-    if (next !== undefined) this.#later(next.dueMs);
+    const next = this.#chunks[0];
+    if (next !== undefined) this.#pumpAt(next.dueMs);
   }
 
   #read(bytes: Uint8Array): void {
@@ -145,7 +145,7 @@ export class Stream {
     if (decoder === undefined) return;
     decoder.add(bytes, 0, bytes.length);
     for (let message = decoder.next(); message !== undefined; message = decoder.next()) this.#link.arrive(message);
-    rule(decoder.fault === undefined, () => `a stream of ${this.#link.from.id.toString(16)} cannot be read`);
+    assert(decoder.error === undefined, () => `a stream of ${this.#link.from.id.toString(16)} cannot be read`);
   }
 
   #breakAndReconnect(): void {
@@ -157,7 +157,7 @@ export class Stream {
 /** Sends messages as separate posts when no stream is connected. */
 export class Post {
   readonly #link: Link;
-  #underWay = 0;
+  #inFlight = 0;
 
   constructor(link: Link) {
     this.#link = link;
@@ -166,24 +166,24 @@ export class Post {
   send(message: Message): void {
     const link = this.#link;
     const { random, quality } = link.network;
-    if (this.#underWay === postsMax || link.to.life === 0) return link.failed();
+    if (this.#inFlight === postsMax || link.to.epoch === 0) return link.failed();
     const writer = new Writer(messageSize(message));
     writeMessage(writer, message);
     const bytes = writer.copy();
-    this.#underWay++;
-    this.#carry(bytes, true);
+    this.#inFlight++;
+    this.#transmit(bytes, true);
     // Proposals never arrive twice, because a sender does not retry a post that may have arrived.
-    const doubles = quality.doubleOneIn > 0 && random.oneIn(quality.doubleOneIn);
-    if (doubles && message.type !== messageType.prop) this.#carry(bytes.slice(), false);
+    const isDuplicated = quality.duplicateOneIn > 0 && random.oneIn(quality.duplicateOneIn);
+    if (isDuplicated && message.type !== messageType.prop) this.#transmit(bytes.slice(), false);
   }
 
-  #carry(bytes: Uint8Array, first: boolean): void {
+  #transmit(bytes: Uint8Array, first: boolean): void {
     const link = this.#link;
     const { schedule } = link.network;
-    const life = link.to.life;
+    const epoch = link.to.epoch;
     schedule.after(2 * link.latencyMs(), () => {
-      if (first) this.#underWay--;
-      if (link.blocked || link.lost || link.to.life !== life) return first ? link.failed() : undefined;
+      if (first) this.#inFlight--;
+      if (link.blocked || link.lost || link.to.epoch !== epoch) return first ? link.failed() : undefined;
       const message = decodeMessage(bytes, 0, bytes.length);
       check(typeof message !== 'number', 'what was encoded can be decoded');
       link.arrive(message);

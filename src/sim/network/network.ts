@@ -12,7 +12,7 @@
 import type { MemberId } from '../../base/ids.js';
 import type { Random } from '../../base/random.js';
 import type { DatabaseDump } from '../../member/ports/database-dump.js';
-import type { PeerAnswer, PeerFeature, PeerRequest, Peers } from '../../member/ports/peers.js';
+import type { PeerFeature, PeerRequest, PeerResponse, Peers } from '../../member/ports/peers.js';
 import { SendAttempts } from '../../member/snapshot/transfer-progress.js';
 import { AppendDecoder, AppendEncoder } from '../../wire/peer/append-stream.js';
 import { MessageDecoder, MessageEncoder } from '../../wire/peer/message-stream.js';
@@ -32,12 +32,12 @@ export interface NetworkHost {
   /** Whether its processes run with `--replica`. */
   readonly readReplica?: boolean;
   /** Changes with every process; 0 while none is running. */
-  readonly life: number;
+  readonly epoch: number;
   readonly leaderPriority?: number;
   /** Whether the machine's process knows that a member was removed. */
   hasRemoved(id: MemberId): boolean;
   /** Runs something in the process, now or when it wakes. Does nothing if there is no process. */
-  deliver(act: (host: PeerProcess) => void): void;
+  deliver(fn: (host: PeerProcess) => void): void;
 }
 
 /** The present quality of all links. */
@@ -46,7 +46,7 @@ export interface LinkQuality {
   /** On average, one in this many chunks breaks its stream, and one in this many posts is lost. 0: none. */
   lossOneIn: number;
   /** On average, one in this many posts is duplicated. 0: none. */
-  doubleOneIn: number;
+  duplicateOneIn: number;
 }
 
 /** Network faults that a correct member could not tolerate; see `cluster-faults.ts`. */
@@ -60,7 +60,7 @@ export class SimNetwork {
   readonly likeEtcd = new Set<MemberId>();
   /** Snapshots are sent as etcd sends them: in its format, and with no limit on the wait for the answer. */
   sendsLikeEtcd = false;
-  readonly quality: LinkQuality = { latencyMs: 1, lossOneIn: 0, doubleOneIn: 0 };
+  readonly quality: LinkQuality = { latencyMs: 1, lossOneIn: 0, duplicateOneIn: 0 };
   tampering: Tampering = {};
   /** Members do without these, as they do with Go members. */
   unannounced: readonly PeerFeature[] = [];
@@ -73,7 +73,7 @@ export class SimNetwork {
   snapshots = 0;
   /** For each request in flight, what fails it, and the member that is to answer it. */
   readonly requests = new Map<() => void, MemberId>();
-  readonly #stations = new Map<MemberId, NetworkHost>();
+  readonly #hosts = new Map<MemberId, NetworkHost>();
   readonly #links = new Map<string, Link>();
   readonly #blocked = new Set<string>();
 
@@ -82,13 +82,13 @@ export class SimNetwork {
     readonly random: Random,
   ) {}
 
-  attach(station: NetworkHost): SimPort {
-    this.#stations.set(station.id, station);
-    return { begin: (host) => this.#begin(station, host) };
+  attach(machine: NetworkHost): SimPort {
+    this.#hosts.set(machine.id, machine);
+    return { connect: (host) => this.#connect(machine, host) };
   }
 
-  station(id: MemberId): NetworkHost | undefined {
-    return this.#stations.get(id);
+  hostOf(id: MemberId): NetworkHost | undefined {
+    return this.#hosts.get(id);
   }
 
   isBlocked(from: MemberId, to: MemberId): boolean {
@@ -109,7 +109,7 @@ export class SimNetwork {
   }
 
   /** Breaks all connections of a machine whose process has ended. */
-  ended(id: MemberId): void {
+  disconnect(id: MemberId): void {
     for (const [fail, to] of this.requests) if (to === id) this.schedule.after(1, fail);
     for (const link of this.#links.values()) if (link.from.id === id || link.to.id === id) link.cut();
   }
@@ -118,36 +118,36 @@ export class SimNetwork {
     const key = keyOf(from.id, to.id);
     const known = this.#links.get(key);
     if (known !== undefined) return known;
-    const made = new Link(this, from, to);
-    this.#links.set(key, made);
-    return made;
+    const link = new Link(this, from, to);
+    this.#links.set(key, link);
+    return link;
   }
 
-  #begin(station: NetworkHost, host: PeerProcess): ReturnType<SimPort['begin']> {
-    const peers = new SimPeers(this, station, host);
+  #connect(machine: NetworkHost, host: PeerProcess): ReturnType<SimPort['connect']> {
+    const peers = new SimPeers(this, machine, host);
     const send = (to: MemberId, message: Message) => {
-      const other = this.#stations.get(to);
+      const other = this.#hosts.get(to);
       if (other === undefined || peers.removed.has(to)) return;
       this.messages++;
-      this.onSend(station.id, message);
-      this.link(station, other).send(message);
+      this.onSend(machine.id, message);
+      this.link(machine, other).send(message);
     };
     const attemptsByPeer = new Map<MemberId, SendAttempts>();
     const sendSnapshot = (to: MemberId, message: Message, dump: DatabaseDump, done: (arrived: boolean) => void) => {
-      const other = this.#stations.get(to);
+      const other = this.#hosts.get(to);
       if (other === undefined || peers.removed.has(to)) {
         dump.close();
-        station.deliver(() => done(false));
+        machine.deliver(() => done(false));
         return;
       }
       this.snapshots++;
-      this.onSend(station.id, message);
+      this.onSend(machine.id, message);
       const attempts = attemptsByPeer.get(to) ?? this.newAttempts();
       attemptsByPeer.set(to, attempts);
       // The files are exported in the same turn as the dump was opened, so that both show the same state.
-      const sendsFiles = peers.supports(to, 'format-4') && !attempts.lackedRoomForFiles && !this.sendsLikeEtcd;
+      const sendsFiles = peers.supports(to, 'format-4') && !attempts.filesDidNotFit && !this.sendsLikeEtcd;
       const files = sendsFiles ? host.exportFiles() : undefined;
-      this.onTransfer(new SnapshotTransfer(this.link(station, other), { message, dump, files, attempts }, done));
+      this.onTransfer(new SnapshotTransfer(this.link(machine, other), { message, dump, files, attempts }, done));
     };
     return { send, sendSnapshot, peers };
   }
@@ -179,55 +179,57 @@ class SimPeers implements Peers {
     this.#known.delete(id);
     this.removed.add(id);
     // If the removed member reconnects, it learns why it was disconnected.
-    const other = this.network.station(id);
+    const other = this.network.hostOf(id);
     if (other !== undefined) this.network.link(this.own, other).cut();
   }
 
   supports(id: MemberId, feature: PeerFeature): boolean {
-    if (feature === 'replica') return this.network.station(id)?.readReplica === true;
+    if (feature === 'replica') return this.network.hostOf(id)?.readReplica === true;
     return !this.network.likeEtcd.has(id) && !this.network.unannounced.includes(feature);
   }
 
   priorityOf(id: MemberId): number {
-    return this.network.station(id)?.leaderPriority ?? 0;
+    return this.network.hostOf(id)?.leaderPriority ?? 0;
   }
 
   activeSinceMs(id: MemberId): number | undefined {
-    const other = this.network.station(id);
+    const other = this.network.hostOf(id);
     if (other === undefined || !this.#known.has(id)) return undefined;
     const sinceMs = this.network.link(other, this.own).attachedSinceMs;
     // A real member keeps dialing, also to a follower that sends it nothing.
-    if (sinceMs === undefined && other.life !== 0) this.#connect(id);
+    if (sinceMs === undefined && other.epoch !== 0) this.#connect(id);
     return sinceMs === undefined ? undefined : this.host.clockMs - (this.network.schedule.nowMs - sinceMs);
   }
 
-  ask(id: MemberId, request: PeerRequest, answered: (answer: PeerAnswer | undefined) => void): void {
+  request(id: MemberId, request: PeerRequest, done: (response: PeerResponse | undefined) => void): void {
     const { network, own } = this;
-    const other = network.station(id);
-    const { life } = own;
+    const other = network.hostOf(id);
+    const { epoch } = own;
     let open = true;
-    const answer = (found: PeerAnswer | undefined) => {
+    const respond = (reply: PeerResponse | undefined) => {
       network.requests.delete(fail);
-      if (!open || own.life !== life) return;
+      if (!open || own.epoch !== epoch) return;
       open = false;
-      own.deliver(() => answered(found));
+      own.deliver(() => done(reply));
     };
-    const fail = () => answer(undefined);
+    const fail = () => respond(undefined);
     network.requests.set(fail, id);
     network.schedule.after(request.timeoutMs / this.host.rate, fail);
     if (other === undefined || !(this.#known.has(id) || request.triesAnnouncedUrls === true)) {
-      network.schedule.after(0, () => answer(undefined));
+      network.schedule.after(0, () => respond(undefined));
       return;
     }
     network
       .link(own, other)
-      .carry(() =>
-        other.deliver((host) => host.serve(request, (found) => network.link(other, own).carry(() => answer(found)))),
+      .transmit(() =>
+        other.deliver((host) =>
+          host.serve(request, (reply) => network.link(other, own).transmit(() => respond(reply))),
+        ),
       );
   }
 
   #connect(id: MemberId): void {
-    const other = this.network.station(id);
+    const other = this.network.hostOf(id);
     if (other !== undefined) this.network.link(other, this.own).connect();
   }
 }
@@ -309,23 +311,23 @@ class Link {
 
   /** Tells the sender that it was removed, as the response to its message does in production. */
   #notifyRemoved(): void {
-    const { life } = this.from;
+    const { epoch } = this.from;
     this.network.schedule.after(this.latencyMs(), () => {
       const { from, to, network } = this;
-      if (from.life === life && !network.isBlocked(to.id, from.id)) from.deliver((host) => host.removedByPeer(to.id));
+      if (from.epoch === epoch && !network.isBlocked(to.id, from.id)) from.deliver((host) => host.removedByPeer(to.id));
     });
   }
 
   /** Tells the sender after a while that a message was not delivered. */
   failed(): void {
-    const { life } = this.from;
+    const { epoch } = this.from;
     this.network.schedule.after(this.network.random.below(500), () => {
-      if (this.from.life === life) this.from.deliver((host) => host.unreachable(this.to.id));
+      if (this.from.epoch === epoch) this.from.deliver((host) => host.unreachable(this.to.id));
     });
   }
 
   /** Carries a request or a response, which is lost if the link is blocked or loses it. */
-  carry(arrived: () => void): void {
+  transmit(arrived: () => void): void {
     this.network.schedule.after(this.latencyMs(), () => {
       if (!this.blocked && !this.lost) arrived();
     });

@@ -1,7 +1,7 @@
 /** The receiver's end of a request that carries part of a snapshot. Its body arrives piece by piece. */
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import { Exchange, type Receiver } from '../../http/exchange.js';
-import type { PeerAnswer } from '../../member/ports/peers.js';
+import type { PeerResponse } from '../../member/ports/peers.js';
 import type { SnapshotExchange } from '../../net/peers/snapshot-receiver.js';
 
 export class SnapshotPost extends Exchange implements SnapshotExchange {
@@ -18,17 +18,17 @@ export class SnapshotPost extends Exchange implements SnapshotExchange {
   constructor(
     path: string,
     headers: Record<string, string>,
-    private readonly answered: (answer: PeerAnswer) => void,
+    private readonly onResponse: (response: PeerResponse) => void,
   ) {
     super({ method: 'POST', path, query: '', host: '', headers, secure: false }, Number.POSITIVE_INFINITY);
   }
 
-  /** Calls `taken` when the receiver is ready for more. */
-  take(piece: Bytes, taken: () => void): void {
+  /** Calls `onReady` when the receiver is ready for more. */
+  take(piece: Bytes, onReady: () => void): void {
     if (this.ended) return;
     if (piece.length > 0) this.receiver.data?.(piece, 0, piece.length);
-    if (this.isPaused) this.#resumed = taken;
-    else taken();
+    if (this.isPaused) this.#resumed = onReady;
+    else onReady();
   }
 
   complete(): void {
@@ -45,8 +45,8 @@ export class SnapshotPost extends Exchange implements SnapshotExchange {
     this.#resumed?.();
   }
 
-  breakOff(reason: string): void {
-    if (!this.ended) this.receiver.brokenOff?.(reason);
+  failRequest(reason: string): void {
+    if (!this.ended) this.receiver.bodyFailed?.(reason);
   }
 
   retireConnection(): void {}
@@ -55,7 +55,7 @@ export class SnapshotPost extends Exchange implements SnapshotExchange {
     this.socket.destroyed = true;
     if (this.ended) return;
     this.ended = true;
-    this.receiver.gone?.();
+    this.receiver.canceled?.();
   }
 
   protected writeHead(status: number): void {
@@ -67,6 +67,6 @@ export class SnapshotPost extends Exchange implements SnapshotExchange {
   end(body = noBytes): void {
     if (this.ended) return;
     this.ended = true;
-    this.answered({ status: this.#status, body });
+    this.onResponse({ status: this.#status, body });
   }
 }

@@ -42,8 +42,8 @@ export class SnapshotTransfer {
   sentShare = 0;
   outcome: SendOutcome | undefined;
   #isWaitingLikeEtcd = false;
-  readonly #fromLife: number;
-  readonly #toLife: number;
+  readonly #fromEpoch: number;
+  readonly #toEpoch: number;
   readonly #stall = new StallDetector();
   readonly #posts: SnapshotPost[] = [];
 
@@ -52,8 +52,8 @@ export class SnapshotTransfer {
     readonly snapshot: OutgoingSnapshot,
     private readonly done: (arrived: boolean) => void,
   ) {
-    this.#fromLife = link.from.life;
-    this.#toLife = link.to.life;
+    this.#fromEpoch = link.from.epoch;
+    this.#toEpoch = link.to.epoch;
     if (snapshot.files !== undefined) snapshot.dump.omitRevisions();
     snapshot.dump.whenLost(() => this.#end('failed'));
     this.#inSender(link.latencyMs(), () => this.#plan());
@@ -61,7 +61,7 @@ export class SnapshotTransfer {
   }
 
   get isOpen(): boolean {
-    return this.outcome === undefined && this.link.from.life === this.#fromLife;
+    return this.outcome === undefined && this.link.from.epoch === this.#fromEpoch;
   }
 
   /** The sender sees its connections fail, and the receiver hears nothing more. */
@@ -73,7 +73,7 @@ export class SnapshotTransfer {
   #tick(): void {
     this.#inSender(transferTickMs, () => {
       if (this.#isWaitingLikeEtcd && !this.isStalled && !this.link.blocked) this.#stall.progressed();
-      if (!this.isStalled && this.link.to.life !== this.#toLife) this.#end('failed');
+      if (!this.isStalled && this.link.to.epoch !== this.#toEpoch) this.#end('failed');
       else if (this.#stall.tick(this.snapshot.attempts.timeoutMs(streamTimeoutMsMin, 0))) this.#end('stalled');
       else this.#tick();
     });
@@ -96,8 +96,8 @@ export class SnapshotTransfer {
 
   readonly #postFiles: FileLink['post'] = (path, headers, body = noBytes) =>
     new Promise((resolve, reject) => {
-      const post = new SnapshotPost(path, headers, (answer) =>
-        this.#toSender(() => (answer.status === 200 ? resolve(answer.body) : reject(new Error(text(answer.body))))),
+      const post = new SnapshotPost(path, headers, (reply) =>
+        this.#toSender(() => (reply.status === 200 ? resolve(reply.body) : reject(new Error(text(reply.body))))),
       );
       this.#open(post, body, () => post.complete());
     });
@@ -124,13 +124,13 @@ export class SnapshotTransfer {
     this.#open(post, head.subarray(0, cut), () => post.take(head.subarray(cut), next));
   }
 
-  #open(post: SnapshotPost, first: Bytes, taken: () => void): void {
+  #open(post: SnapshotPost, first: Bytes, onReady: () => void): void {
     this.#posts.push(post);
     this.#toReceiver(({ snapshots }) => {
       if (snapshots === undefined) return this.reset();
       if (post.ended) return;
       post.receiver = snapshots.serve(post, this.link.from.id);
-      post.take(first, taken);
+      post.take(first, onReady);
     });
   }
 
@@ -147,30 +147,30 @@ export class SnapshotTransfer {
     });
     network.schedule.after(
       0,
-      () => from.life === this.#fromLife && from.deliver(() => this.done(outcome === 'arrived')),
+      () => from.epoch === this.#fromEpoch && from.deliver(() => this.done(outcome === 'arrived')),
     );
   }
 
-  #toReceiver(act: (process: PeerProcess) => void): void {
+  #toReceiver(fn: (process: PeerProcess) => void): void {
     const { link } = this;
     link.network.schedule.after(link.latencyMs(), () => {
       if (this.isStalled) return;
-      if (link.blocked || link.lost || link.to.life !== this.#toLife || this.#toLife === 0) this.reset();
-      else link.to.deliver(act);
+      if (link.blocked || link.lost || link.to.epoch !== this.#toEpoch || this.#toEpoch === 0) this.reset();
+      else link.to.deliver(fn);
     });
   }
 
-  #toSender(act: () => void): void {
+  #toSender(fn: () => void): void {
     this.#inSender(this.link.latencyMs(), () => {
       if (this.isStalled) return;
       this.#stall.progressed();
-      act();
+      fn();
     });
   }
 
-  #inSender(ms: number, act: () => void): void {
+  #inSender(ms: number, fn: () => void): void {
     const { from, network } = this.link;
-    network.schedule.after(ms, () => this.isOpen && from.deliver(() => this.isOpen && act()));
+    network.schedule.after(ms, () => this.isOpen && from.deliver(() => this.isOpen && fn()));
   }
 }
 

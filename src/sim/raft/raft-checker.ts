@@ -56,7 +56,7 @@ export class Checker {
   }
 
   /** Records the entries that all nodes have in their logs from the start. */
-  founded(entries: readonly Entry[]): void {
+  bootstrap(entries: readonly Entry[]): void {
     for (const entry of entries) {
       this.#committedTerms.push(entry.term);
       this.#committedTexts.push(entryText(entry));
@@ -66,16 +66,16 @@ export class Checker {
   }
 
   /** Checks a node. Must be called after each of its steps. */
-  look(witness: ObservedNode, all: readonly ObservedNode[], thoroughly = true): void {
-    const { raft } = witness.node;
-    const { id } = witness;
+  check(observed: ObservedNode, all: readonly ObservedNode[], thoroughly = true): void {
+    const { raft } = observed.node;
+    const { id } = observed;
     // These messages are built only on failure, because this runs after every step.
     if (raft.term < (this.#lastTerm.get(id) ?? 0)) check(false, `node ${id}: the term never falls`);
     this.#lastTerm.set(id, raft.term);
-    const held = this.#lastVote.get(id);
-    if (held === undefined || held.term !== raft.term || held.vote !== raft.vote) {
+    const lastVote = this.#lastVote.get(id);
+    if (lastVote === undefined || lastVote.term !== raft.term || lastVote.vote !== raft.vote) {
       check(
-        held === undefined || held.term !== raft.term || held.vote === noMember,
+        lastVote === undefined || lastVote.term !== raft.term || lastVote.vote === noMember,
         `node ${id} changes its vote in term ${raft.term}`,
       );
       this.#lastVote.set(id, { term: raft.term, vote: raft.vote });
@@ -86,10 +86,10 @@ export class Checker {
     if (log.committed < last) check(false, `node ${id}: the commit index never falls while it runs`);
     if (log.committed > last) {
       this.#lastCommit.set(id, log.committed);
-      this.#commits(witness, last, all);
+      this.#checkCommits(observed, last, all);
     }
     this.#lastConfiguration.set(id, raft.tracker.configuration);
-    if (raft.role === 'leader') this.#leads(witness);
+    if (raft.role === 'leader') this.#checkLeader(observed);
   }
 
   /** Called when a node restarts. It knows only what was stored, which may be less than it knew before. */
@@ -100,7 +100,7 @@ export class Checker {
   }
 
   /** Checks election safety and leader completeness. */
-  #leads({ id, node }: ObservedNode): void {
+  #checkLeader({ id, node }: ObservedNode): void {
     const { raft } = node;
     const before = this.#leaders.get(raft.term);
     if (before !== undefined && before !== id) check(false, `nodes ${before} and ${id} both lead term ${raft.term}`);
@@ -119,7 +119,7 @@ export class Checker {
   }
 
   /** Checks state-machine safety, and that a quorum has stored what is committed. */
-  #commits({ id, node }: ObservedNode, before: number, all: readonly ObservedNode[]): void {
+  #checkCommits({ id, node }: ObservedNode, before: number, all: readonly ObservedNode[]): void {
     const { log } = node.raft;
     const from = Math.max(before + 1, log.firstIndex());
     const entries = from > log.committed ? [] : log.slice(from, log.committed + 1, Number.POSITIVE_INFINITY);
@@ -148,16 +148,16 @@ export class Checker {
       // One step may both commit entries and apply a membership change, so the configuration before the step counts as
       // well.
       const earlier = this.#lastConfiguration.get(id) ?? configuration;
-      const held = all.filter(({ storage }) => holds(storage, index, term)).map((each) => each.id);
+      const storedBy = all.filter(({ storage }) => hasEntry(storage, index, term)).map((each) => each.id);
       check(
-        isQuorum(held, configuration) || isQuorum(held, earlier),
-        `entry ${index} is committed, but stored by ${held.join()} of ${describeConfiguration(configuration)}`,
+        isQuorum(storedBy, configuration) || isQuorum(storedBy, earlier),
+        `entry ${index} is committed, but stored by ${storedBy.join()} of ${describeConfiguration(configuration)}`,
       );
     }
   }
 
   /** Checks log matching: an entry with a given term and index is the same on all nodes, and follows the same entry. */
-  writes(storage: MemoryStorage, entries: readonly Entry[]): void {
+  checkWrite(storage: MemoryStorage, entries: readonly Entry[]): void {
     let previous = entries[0] === undefined ? 0 : storage.term(entries[0].index - 1);
     for (const entry of entries) {
       const key = `${entry.term}/${entry.index}`;
@@ -170,7 +170,7 @@ export class Checker {
   }
 
   /** Checks that the promise in a message has reached the disk. */
-  sends({ id, storage }: ObservedNode, message: Message): void {
+  checkSend({ id, storage }: ObservedNode, message: Message): void {
     if (message.reject) return;
     if (message.type === messageType.appResp && message.index > 0) {
       this.counts.promises++;
@@ -197,7 +197,7 @@ export class Checker {
     }
   }
 
-  applies(id: MemberId, entry: Entry): void {
+  checkApply(id: MemberId, entry: Entry): void {
     this.counts.applied++;
     check(entry.index <= this.committed, `node ${id} applies ${entry.index}, which is not committed`);
     check(
@@ -206,7 +206,7 @@ export class Checker {
     );
   }
 
-  reconfigures(id: MemberId, index: number, configuration: Configuration): void {
+  checkConfChange(id: MemberId, index: number, configuration: Configuration): void {
     this.counts.configurations++;
     const text = describeConfiguration(configuration);
     const before = this.#configurations.get(index);
@@ -214,16 +214,16 @@ export class Checker {
     this.#configurations.set(index, text);
   }
 
-  asks(mark: string): void {
-    this.#reads.set(mark, this.committed);
+  onReadRequest(context: string): void {
+    this.#reads.set(context, this.committed);
   }
 
   /** Checks linearizability: a read sees everything that was committed when it was requested. */
-  answers(mark: string, index: number): void {
-    const due = this.#reads.get(mark);
-    check(due !== undefined, `read ${mark} was never asked`);
+  checkRead(context: string, index: number): void {
+    const due = this.#reads.get(context);
+    check(due !== undefined, `read ${context} was never asked`);
     this.counts.reads++;
-    check(index >= due, `read ${mark} is answered at ${index}, but ${due} was committed when it was asked`);
+    check(index >= due, `read ${context} is answered at ${index}, but ${due} was committed when it was asked`);
   }
 }
 
@@ -231,13 +231,13 @@ function entryText({ type, data }: Entry): string {
   return `${type} ${data.length < 40 ? String.fromCharCode(...data) : `${data.length} bytes ${crc32c(data)}`}`;
 }
 
-function isQuorum(held: readonly MemberId[], { voters, outgoing }: Configuration): boolean {
-  const most = (of: readonly MemberId[]) =>
-    of.length === 0 || of.filter((id) => held.includes(id)).length > of.length / 2;
-  return most(voters) && most(outgoing);
+function isQuorum(storedBy: readonly MemberId[], { voters, outgoing }: Configuration): boolean {
+  const isMajority = (of: readonly MemberId[]) =>
+    of.length === 0 || of.filter((id) => storedBy.includes(id)).length > of.length / 2;
+  return isMajority(voters) && isMajority(outgoing);
 }
 
-function holds(storage: MemoryStorage, index: number, term: number): boolean {
+function hasEntry(storage: MemoryStorage, index: number, term: number): boolean {
   const stored = storage.term(index);
   return stored === term || stored === 'compacted' || storage.firstIndex() > index;
 }

@@ -82,7 +82,7 @@ export class RaftCluster {
   #quality: 'calm' | 'rough' | 'storm' = 'calm';
   readonly #safeReads: boolean;
   /** This member is never removed or demoted, so at least one voter is left. */
-  readonly #keeper: MemberId;
+  readonly #fixedVoter: MemberId;
   #proposals = 0;
   #reads = 0;
   /** The configuration at the highest index that any node has applied. */
@@ -96,7 +96,7 @@ export class RaftCluster {
     const spare = random.below(3);
     const ids = Array.from({ length: size + spare }, (_, at) => BigInt(at + 1) as MemberId);
     const confState = { ...emptyConfState, voters: ids.slice(0, size) };
-    this.#keeper = random.pick(confState.voters);
+    this.#fixedVoter = random.pick(confState.voters);
     const checkQuorum = random.oneIn(2);
     const readOnly = checkQuorum && random.oneIn(4) ? 'leaseBased' : 'safe';
     // Lease-based reads require clocks that run at the same speed. These do not.
@@ -143,7 +143,7 @@ export class RaftCluster {
     if (random.oneIn(400)) this.#quality = random.pick(['calm', 'rough', 'storm']);
     const member = random.pick(this.#members);
     const kind = random.below(1000);
-    if (kind < 20) this.#trouble(member);
+    if (kind < 20) this.#injectFault(member);
     else if (member.paused) return;
     else if (kind < 80) member.node.tick();
     else if (kind < 520) this.#deliver(this.#quality !== 'calm');
@@ -158,11 +158,11 @@ export class RaftCluster {
     else if (kind < 996) member.node.campaign();
     else if (kind < 997) member.node.forgetLeader();
     else this.#compact(member);
-    this.checker.look(member, this.#members);
+    this.checker.check(member, this.#members);
   }
 
   /** Faults of nodes and links. */
-  #trouble(member: Member): void {
+  #injectFault(member: Member): void {
     const random = this.#random;
     if (this.#quality === 'calm') {
       this.#broken.clear();
@@ -181,12 +181,12 @@ export class RaftCluster {
     else if (kind < 22) {
       // Cuts a node off, in one direction or both. It is often a leader, which then appends entries that no other node
       // receives.
-      const way = random.below(3);
+      const direction = random.below(3);
       const leaders = this.#members.filter(({ node }) => node.raft.role === 'leader');
       const victim = leaders.length > 0 && !random.oneIn(3) ? random.pick(leaders) : member;
       for (const { id } of this.#members) {
-        if (way !== 0) this.#broken.add(Number(victim.id) * 100 + Number(id));
-        if (way !== 1) this.#broken.add(Number(id) * 100 + Number(victim.id));
+        if (direction !== 0) this.#broken.add(Number(victim.id) * 100 + Number(id));
+        if (direction !== 1) this.#broken.add(Number(id) * 100 + Number(victim.id));
       }
       if (random.oneIn(2)) this.#propose(victim);
     } else if (kind < 23) {
@@ -211,7 +211,7 @@ export class RaftCluster {
       settle: () => this.#settle(),
       restart: (id) => this.#restart(this.#member(id)),
     };
-    return new Liveness(cluster, electionTicks).checker();
+    return new Liveness(cluster, electionTicks).run();
   }
 
   #settle(): void {
@@ -225,9 +225,9 @@ export class RaftCluster {
   /** Completes everything that was requested from the node's disk and state machine. */
   #finish(member: Member): void {
     while (member.appends.length > 0) this.#append(member);
-    this.checker.look(member, this.#members);
+    this.checker.check(member, this.#members);
     while (member.applies.length > 0) this.#apply(member);
-    this.checker.look(member, this.#members);
+    this.checker.check(member, this.#members);
   }
 
   /** Describes each node in one line, for debugging. */
@@ -248,7 +248,7 @@ export class RaftCluster {
   }
 
   #send(member: Member, message: Message): void {
-    this.checker.sends(member, message);
+    this.checker.checkSend(member, message);
     if (this.#network.length < networkMax) this.#network.push(message);
     else {
       const at = this.#random.below(networkMax);
@@ -262,17 +262,17 @@ export class RaftCluster {
     if (message.type === messageType.snap) this.#member(message.from).node.reportSnapshot(message.to, 'failed');
   }
 
-  /** Delivers one message, usually one of the oldest. With `trouble` it may be lost or duplicated. */
-  #deliver(trouble: boolean): void {
+  /** Delivers one message, usually one of the oldest. With `isLossy` it may be lost or duplicated. */
+  #deliver(isLossy: boolean): void {
     const random = this.#random;
     const count = this.#network.length;
     if (count === 0) return;
-    const at = trouble ? random.below(random.oneIn(3) ? count : Math.min(count, 4)) : 0;
+    const at = isLossy ? random.below(random.oneIn(3) ? count : Math.min(count, 4)) : 0;
     const message = this.#network[at] as Message;
-    if (!trouble || !random.oneIn(20)) this.#network.splice(at, 1);
+    if (!isLossy || !random.oneIn(20)) this.#network.splice(at, 1);
     const to = this.#member(message.to);
     const broken = to.paused || this.#broken.has(Number(message.from) * 100 + Number(message.to));
-    if (broken || (trouble && random.oneIn(20))) {
+    if (broken || (isLossy && random.oneIn(20))) {
       this.#lost(message);
       return;
     }
@@ -280,7 +280,7 @@ export class RaftCluster {
     if (message.type === messageType.snap) while (to.applies.length > 0) this.#apply(to);
     to.node.step(message);
     if (message.type === messageType.snap) this.#member(message.from).node.reportSnapshot(to.id, 'finished');
-    this.checker.look(to, this.#members);
+    this.checker.check(to, this.#members);
   }
 
   #ready(member: Member): void {
@@ -288,7 +288,7 @@ export class RaftCluster {
     if (!node.hasReady()) return;
     const ready = node.ready();
     for (const { context, index } of ready.readStates) {
-      if (this.#safeReads) this.checker.answers(String.fromCharCode(...context), index);
+      if (this.#safeReads) this.checker.checkRead(String.fromCharCode(...context), index);
     }
     if (!member.config.asyncStorageWrites) {
       this.#store(member, ready.hardState, ready, ready.mustSync);
@@ -316,7 +316,7 @@ export class RaftCluster {
       storage.applied = snapshot.metadata.index;
       storage.confState = snapshot.metadata.confState;
     }
-    this.checker.writes(storage, entries);
+    this.checker.checkWrite(storage, entries);
     storage.append(entries);
     if (synced || snapshot !== undefined) member.synced = storage.initialState().hardState;
   }
@@ -345,7 +345,7 @@ export class RaftCluster {
     for (const response of work.responses) {
       if (response.to !== member.id) this.#send(member, response);
       else {
-        this.checker.sends(member, response);
+        this.checker.checkSend(member, response);
         member.node.step(response);
       }
     }
@@ -356,14 +356,14 @@ export class RaftCluster {
     for (const entry of entries) {
       if (entry.index <= storage.applied) continue;
       check(entry.index === storage.applied + 1, `node ${member.id} applies in order`);
-      this.checker.applies(member.id, entry);
+      this.checker.checkApply(member.id, entry);
       storage.applied = entry.index;
       if (entry.type === entryType.normal) continue;
       const change = decodeConfChange(entry);
       check(change !== undefined, 'a committed change can be read');
       storage.confState = member.node.applyConfChange(change);
       const { configuration } = member.node.raft.tracker;
-      this.checker.reconfigures(member.id, entry.index, configuration);
+      this.checker.checkConfChange(member.id, entry.index, configuration);
       if (entry.index > this.#newestAt) {
         this.#newestAt = entry.index;
         this.#newest = configuration;
@@ -378,9 +378,9 @@ export class RaftCluster {
   }
 
   #read(member: Member): void {
-    const mark = `r${++this.#reads}`;
-    this.checker.asks(mark);
-    member.node.readIndex(utf8(mark));
+    const context = `r${++this.#reads}`;
+    this.checker.onReadRequest(context);
+    member.node.readIndex(utf8(context));
   }
 
   #change(member: Member): void {
@@ -389,7 +389,7 @@ export class RaftCluster {
     const changes: ConfChangeSingle[] = [];
     for (let left = random.pick([0, 1, 1, 1, 2, 3]); left > 0; left--) {
       const nodeId = random.pick(this.#members).id;
-      const type = nodeId === this.#keeper ? addNode : random.pick([addNode, addNode, removeNode, addLearnerNode]);
+      const type = nodeId === this.#fixedVoter ? addNode : random.pick([addNode, addNode, removeNode, addLearnerNode]);
       changes.push({ type, nodeId });
     }
     const { auto, jointImplicit, jointExplicit } = confChangeTransition;

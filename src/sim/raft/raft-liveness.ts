@@ -43,7 +43,7 @@ export class Liveness {
   }
 
   /** Runs the cluster for at most 40 election timeouts. */
-  checker(): 'live' | 'stranded' | 'dead' {
+  run(): 'live' | 'stranded' | 'dead' {
     for (let tick = 1; tick <= 40 * this.#electionTicks; tick++) {
       for (const member of this.#cluster.members) this.#tick(member, tick);
       for (let round = 0; round < roundsPerTick; round++) this.#cluster.settle();
@@ -96,14 +96,14 @@ export class Liveness {
   }
 
   /**
-   * Whether a quorum of the candidate's configuration would vote for it. Members for which `anyway` returns true vote
-   * for it regardless of their logs.
+   * Whether a quorum of the candidate's configuration would vote for it. Members for which `alwaysVotes` returns true
+   * vote for it regardless of their logs.
    */
-  #couldWin({ node }: ClusterNode, anyway: (id: MemberId) => boolean): boolean {
+  #couldWin({ node }: ClusterNode, alwaysVotes: (id: MemberId) => boolean): boolean {
     const { log, tracker, promotable } = node.raft;
     const grants = (id: MemberId) => {
       const other = this.#member(id).node.raft.log;
-      return anyway(id) || other.isUpToDate(log.lastIndex(), log.lastTerm());
+      return alwaysVotes(id) || other.isUpToDate(log.lastIndex(), log.lastTerm());
     };
     const { voters, outgoing } = tracker.configuration;
     return promotable && joint.voteResult(voters.map(grants), outgoing.map(grants)) === 'won';

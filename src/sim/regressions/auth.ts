@@ -1,45 +1,45 @@
 /** A bug that Quorate once had with callers that a certificate identifies. */
 import { create, type DescMessage, type MessageInitShape, toBinary } from '@bufbuild/protobuf';
 import * as pb from '../../gen/etcdserverpb/rpc_pb.js';
-import { same } from '../checkers/checker.js';
+import { assertEq } from '../checkers/checker.js';
 import { DirectCall } from '../clients/calls.js';
 import { certificateUser } from '../machine/host.js';
 import type { Scenario } from '../runs/scenario.js';
 import type { ScriptedCluster } from '../runs/scripted-cluster.js';
 
 async function enableAuth(cluster: ScriptedCluster): Promise<void> {
-  const ask = async <Request extends DescMessage>(
+  const callAuth = async <Request extends DescMessage>(
     method: string,
     schema: Request,
     request: MessageInitShape<Request>,
   ) => {
     const path = `/etcdserverpb.Auth/${method}`;
-    const call = new DirectCall(cluster.hostOf(cluster.leader), (host, act) => cluster.reach(host, act), path, {});
+    const call = new DirectCall(cluster.hostOf(cluster.leader), (host, fn) => cluster.enter(host, fn), path, {});
     call.write(toBinary(schema, create(schema, request)));
     await cluster.until(() => call.ended, method);
-    same(`status of ${method}`, String(call.status?.code), '0');
+    assertEq(`status of ${method}`, String(call.status?.code), '0');
   };
   for (const name of ['root', certificateUser]) {
-    await ask('UserAdd', pb.AuthUserAddRequestSchema, { name, options: { noPassword: true } });
-    await ask('UserGrantRole', pb.AuthUserGrantRoleRequestSchema, { user: name, role: 'root' });
+    await callAuth('UserAdd', pb.AuthUserAddRequestSchema, { name, options: { noPassword: true } });
+    await callAuth('UserGrantRole', pb.AuthUserGrantRoleRequestSchema, { user: name, role: 'root' });
   }
-  await ask('AuthEnable', pb.AuthEnableRequestSchema, {});
+  await callAuth('AuthEnable', pb.AuthEnableRequestSchema, {});
 }
 
 export const auth: readonly Scenario[] = [
   {
-    holds: "a certificate's watch goes on after a snapshot that adds its user and enables authentication",
+    name: "a certificate's watch goes on after a snapshot that adds its user and enables authentication",
     cluster: { member: { usersByCertificate: true } },
     /** The call ends as if its user had logged in with a password that the snapshot may have changed. */
     fault({ assembled }) {
       const { guard } = assembled;
-      const { present } = guard;
-      guard.present = (caller) =>
-        guard.isOpen || assembled.auth.keepsCalls(caller.username, caller.authRevision)
+      const { refresh: present } = guard;
+      guard.refresh = (caller) =>
+        guard.allowsAll || assembled.auth.isCallValid(caller.username, caller.authRevision)
           ? present.call(guard, caller)
           : 'invalidAuthToken';
     },
-    seen: /^the end of the watch: found authentication has changed/,
+    violation: /^the end of the watch: found authentication has changed/,
     async play(cluster) {
       const { follower } = cluster;
       const watch = cluster.clientOf(follower).watch();
@@ -48,7 +48,7 @@ export const auth: readonly Scenario[] = [
       await cluster.fallBehind(follower, () => enableAuth(cluster));
       cluster.network.openAll();
       await cluster.settle();
-      same('the end of the watch', call?.status?.text ?? 'none', 'none');
+      assertEq('the end of the watch', call?.status?.text ?? 'none', 'none');
     },
   },
 ];

@@ -1,11 +1,11 @@
 /** A bug that Quorate once had in the comparison of members' hashes. */
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
-import { same } from '../checkers/checker.js';
+import { assertEq } from '../checkers/checker.js';
 import type { Scenario } from '../runs/scenario.js';
 
 export const hashes: readonly Scenario[] = [
   {
-    holds: 'a compaction of a store without live keys raises no CORRUPT alarm',
+    name: 'a compaction of a store without live keys raises no CORRUPT alarm',
     // Slow compactions and frequent checks, so that hashes are compared while members have dropped different values.
     cluster: { compactionBatchLimit: 1, member: { compactionSleepMs: 100, corruptCheckMs: 130 } },
     /** Hashes of a store without live keys are compared like any others. */
@@ -13,9 +13,9 @@ export const hashes: readonly Scenario[] = [
       const { hashing } = server.services;
       const { hashKv } = hashing;
       hashing.hashKv = (revision, done) =>
-        hashKv.call(hashing, revision, (answer) => done(answer.ok ? { ...answer, ofNothing: false } : answer));
+        hashKv.call(hashing, revision, (result) => done(result.ok ? { ...result, hasNoKeys: false } : result));
     },
-    seen: /alarms: found CORRUPT/,
+    violation: /alarms: found CORRUPT/,
     async play(cluster) {
       const { leader, follower } = cluster;
       const client = cluster.clientOf(leader);
@@ -29,7 +29,7 @@ export const hashes: readonly Scenario[] = [
       follower.wake();
       await cluster.settle();
       const alarms = cluster.hostOf(leader).assembled.alarms.list(AlarmType.NONE);
-      same('alarms', alarms.map(({ alarm }) => AlarmType[alarm]).join(), '');
+      assertEq('alarms', alarms.map(({ alarm }) => AlarmType[alarm]).join(), '');
     },
   },
 ];

@@ -1,6 +1,6 @@
 /** Bugs that Quorate once had in the renewal of leases. */
 import type { LeaseId } from '../../base/ids.js';
-import { rule, same } from '../checkers/checker.js';
+import { assert, assertEq } from '../checkers/checker.js';
 import type { Scenario } from '../runs/scenario.js';
 
 const lease = 7n as LeaseId;
@@ -8,12 +8,12 @@ const lease = 7n as LeaseId;
 export const leases: readonly Scenario[] = [
   ...(['leader', 'follower'] as const).map(
     (role): Scenario => ({
-      holds: `a lease that is revoked ahead of the leader's disk is not renewed through the ${role}`,
+      name: `a lease that is revoked ahead of the leader's disk is not renewed through the ${role}`,
       /** A renewal looks only at what the leader has applied. */
       fault({ assembled: { leaseTasks } }) {
         leaseTasks.revocations.has = () => false;
       },
-      seen: /lease 7 had ended and is renewed/,
+      violation: /lease 7 had ended and is renewed/,
       async play(cluster) {
         const { leader, follower } = cluster;
         const client = cluster.clientOf(cluster[role]);
@@ -21,19 +21,19 @@ export const leases: readonly Scenario[] = [
         await cluster.settle();
         leader.diskStallsToMs = cluster.schedule.nowMs + 700;
         cluster.clientOf(follower).leases.revoke(lease);
-        await cluster.answered();
-        rule(cluster.hostOf(leader).assembled.leases.has(lease), () => 'the leader has applied the revocation');
+        await cluster.awaitResponses();
+        assert(cluster.hostOf(leader).assembled.leases.has(lease), () => 'the leader has applied the revocation');
         client.leases.keepAlive(lease);
-        await cluster.answered();
+        await cluster.awaitResponses();
       },
     }),
   ),
   {
-    holds: "a renewal waits neither for the leader's disk nor for the revocation of another lease",
+    name: "a renewal waits neither for the leader's disk nor for the revocation of another lease",
     fault({ assembled: { leaseTasks } }) {
       leaseTasks.revocations.has = () => true;
     },
-    seen: /a renewal has waited/,
+    violation: /a renewal has waited/,
     async play(cluster) {
       const { leader, follower, schedule } = cluster;
       for (const id of [lease, 8n]) cluster.clientOf(leader).leases.grant(id, 600);
@@ -43,23 +43,23 @@ export const leases: readonly Scenario[] = [
       // By then, the leader has needed a new confirmation.
       await cluster.run(1000);
       for (const machine of [leader, follower]) cluster.clientOf(machine).leases.keepAlive(lease);
-      await cluster.answered();
-      rule(schedule.nowMs < leader.diskStallsToMs, () => 'a renewal has waited for the disk');
+      await cluster.awaitResponses();
+      assert(schedule.nowMs < leader.diskStallsToMs, () => 'a renewal has waited for the disk');
     },
   },
   {
-    holds: 'a leader that stops refuses a waiting renewal, and does not forward it to itself',
+    name: 'a leader that stops refuses a waiting renewal, and does not forward it to itself',
     /** The lessor takes a stop for a lost leadership, and so forwards the renewal to the leader that it knows. */
     fault({ assembled: { leaseTasks } }) {
       const { leadership } = leaseTasks;
-      const { whenSure } = leadership;
-      leadership.whenSure = (waiter) =>
+      const { whenConfirmed: whenSure } = leadership;
+      leadership.whenConfirmed = (waiter) =>
         whenSure.call(leadership, {
           confirmed: () => waiter.confirmed(),
           failed: () => waiter.failed('notPrimaryLessor'),
         });
     },
-    seen: /the leader forwards a renewal to itself/,
+    violation: /the leader forwards a renewal to itself/,
     async play(cluster) {
       const { leader } = cluster;
       const host = cluster.hostOf(leader);
@@ -67,29 +67,29 @@ export const leases: readonly Scenario[] = [
       await cluster.settle();
       // Without a quorum the leader cannot confirm that it still leads, so the renewal has to wait.
       cluster.cutOff(leader);
-      await cluster.until(() => !host.assembled.leaseTasks.leadership.isSure, 'the last confirmation to expire');
+      await cluster.until(() => !host.assembled.leaseTasks.leadership.isConfirmed, 'the last confirmation to expire');
       const { lessor } = host.server.services;
       const results: string[] = [];
-      cluster.reach(host, () =>
+      cluster.enter(host, () =>
         lessor.renew(lease, { renewed: () => results.push('renewed'), failed: (error) => results.push(error) }),
       );
-      rule(host.assembled.member.isLeader && results.length === 0, () => 'the renewal does not wait at the leader');
+      assert(host.assembled.member.isLeader && results.length === 0, () => 'the renewal does not wait at the leader');
       // The bug recurses until the stack overflows. This reports its first round.
-      lessor.renew = () => rule(false, () => 'the leader forwards a renewal to itself');
+      lessor.renew = () => assert(false, () => 'the leader forwards a renewal to itself');
       // A leadership transfer cannot succeed either, so the process stops without one.
       host.server.stop();
       leader.kill();
-      same('result of the renewal', results.join(), 'stopped');
+      assertEq('result of the renewal', results.join(), 'stopped');
     },
   },
   {
-    holds: 'a renewal clears a checkpoint that is proposed but not yet applied',
+    name: 'a renewal clears a checkpoint that is proposed but not yet applied',
     cluster: { member: { leaseCheckpointMs: 5000 } },
     /** A renewal looks only at the checkpoints that have been applied. */
     fault({ assembled: { leaseTasks } }) {
       Object.defineProperty(leaseTasks, 'hasPendingCheckpoint', { get: () => false });
     },
-    seen: /lease 7 ends at/,
+    violation: /lease 7 ends at/,
     async play(cluster) {
       const { leader, follower: next } = cluster;
       const { member, loop, leases: store } = cluster.hostOf(leader).assembled;
@@ -97,7 +97,7 @@ export const leases: readonly Scenario[] = [
       client.leases.grant(lease, 12);
       await cluster.settle();
       await cluster.until(() => member.pendingProposals > 0, 'the proposal of a checkpoint');
-      rule(
+      assert(
         store.checkpointedSecondsOf(store.slotOf(lease)) === 0,
         () => 'the checkpoint was applied before the renewal',
       );

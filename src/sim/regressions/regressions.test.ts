@@ -12,6 +12,6 @@ import { snapshots } from './snapshots.js';
 import { transfers } from './transfers.js';
 
 for (const scenario of [...leases, ...snapshots, ...transfers, ...hashes, ...slowReaders, ...slowInstalls, ...auth]) {
-  test(scenario.holds, () => runScenario(scenario));
-  test(`fails with the mistake planted: ${scenario.holds}`, async () => ok(await detectsMistake(scenario)));
+  test(scenario.name, () => runScenario(scenario));
+  test(`fails with the mistake planted: ${scenario.name}`, async () => ok(await detectsMistake(scenario)));
 }

@@ -1,6 +1,6 @@
 /** Mistakes of a member whose installation of a snapshot takes minutes, beside leaders that drop their log as etcd does. */
 import { messageType } from '../../wire/raftpb/types.js';
-import { rule } from '../checkers/checker.js';
+import { assert } from '../checkers/checker.js';
 import type { SimHost } from '../machine/host.js';
 import type { Machine } from '../machine/machine.js';
 import { dropLogLikeEtcd } from '../network/snapshots.js';
@@ -9,33 +9,33 @@ import type { Plant, ScriptedCluster } from '../runs/scripted-cluster.js';
 import { LaggingFollower, snapshotCluster } from '../runs/snapshot-run.js';
 
 /** Lets a follower get a snapshot, whose installation lasts until `finish` is called. */
-async function installing(cluster: ScriptedCluster): Promise<{ machine: Machine; finish(): void }> {
+async function startInstall(cluster: ScriptedCluster): Promise<{ machine: Machine; finish(): void }> {
   const machine = cluster.follower;
   const host = cluster.hostOf(machine);
   cluster.network.sendsLikeEtcd = true;
   for (const each of cluster.machines) dropLogLikeEtcd(cluster.hostOf(each));
   await cluster.fallBehind(machine);
-  return { machine, finish: await heldInstallation(cluster, host) };
+  return { machine, finish: await holdInstall(cluster, host) };
 }
 
 /** Waits for the member's next installation, and returns the function that lets it go on. */
-async function heldInstallation(cluster: ScriptedCluster, host: SimHost): Promise<() => void> {
+async function holdInstall(cluster: ScriptedCluster, host: SimHost): Promise<() => void> {
   const { storage } = host;
   const { restore } = storage;
-  let goOn: (() => void) | undefined;
+  let resume: (() => void) | undefined;
   storage.restore = (...args) => {
-    goOn = () => restore.apply(storage, args);
+    resume = () => restore.apply(storage, args);
   };
   cluster.network.openAll();
-  await cluster.until(() => goOn !== undefined, 'an installation');
+  await cluster.until(() => resume !== undefined, 'an installation');
   return () => {
     storage.restore = restore;
-    cluster.reach(host, () => goOn?.());
+    cluster.enter(host, () => resume?.());
   };
 }
 
 /** The member answers no append and no vote before its installation has ended. */
-const answersLate: Plant = ({ assembled: { loop } }) => {
+const respondsLate: Plant = ({ assembled: { loop } }) => {
   const { peerMessages, logWriter } = loop;
   const { add } = peerMessages;
   peerMessages.add = (message) => {
@@ -45,7 +45,7 @@ const answersLate: Plant = ({ assembled: { loop } }) => {
 
 export const slowInstalls: readonly Scenario[] = [
   {
-    holds: 'one snapshot is enough, even if the entries that arrive during its installation outgrow the memory',
+    name: 'one snapshot is enough, even if the entries that arrive during its installation outgrow the memory',
     cluster: { member: { bufferScale: 1 / 16_384 } },
     /** etcd gets its answer at once. */
     fault({ snapshots }) {
@@ -55,15 +55,15 @@ export const slowInstalls: readonly Scenario[] = [
         return serve.call(snapshots, exchange, from);
       };
     },
-    seen: /a second snapshot/,
+    violation: /a second snapshot/,
     async play(cluster) {
-      const { machine, finish } = await installing(cluster);
+      const { machine, finish } = await startInstall(cluster);
       const { inbox, budget, node } = cluster.hostOf(machine).assembled;
       const { snapshots } = cluster.network;
       for (let round = 0; round < 8; round++) {
         for (let i = 0; i < 30; i++) {
           cluster.clientOf(cluster.leader).put(`k${i % 7}`, 'v'.repeat(200));
-          await cluster.answered();
+          await cluster.awaitResponses();
         }
         await cluster.run(5000);
       }
@@ -72,51 +72,51 @@ export const slowInstalls: readonly Scenario[] = [
         .slice(unstable.offset, unstable.end)
         .reduce((sum, { data }) => sum + data.length + 512, 0);
       // The last append may overshoot the limit. All entries together are over twenty times as large.
-      rule(heldBytes < 4 * budget.writeBytes, () => `${heldBytes} bytes wait in memory`);
+      assert(heldBytes < 4 * budget.writeBytes, () => `${heldBytes} bytes wait in memory`);
       const { missedBytes } = inbox;
       finish();
       await cluster.settle();
-      rule(cluster.network.snapshots === snapshots, () => 'the member has needed a second snapshot');
-      rule(missedBytes > 0, () => 'all entries have fitted into memory');
+      assert(cluster.network.snapshots === snapshots, () => 'the member has needed a second snapshot');
+      assert(missedBytes > 0, () => 'all entries have fitted into memory');
     },
   },
   {
-    holds: 'the entries that arrive during an installation leave it the disk space that it needs',
+    name: 'the entries that arrive during an installation leave it the disk space that it needs',
     cluster: snapshotCluster,
     /** Only the memory limits them. */
     fault: ({ values }) => void Object.assign(values.space ?? {}, { snapshotStored() {} }),
-    seen: /has not caught up|ended itself/,
+    violation: /has not caught up|ended itself/,
     async play(cluster) {
       const follower = await LaggingFollower.of(cluster, 'etcd');
-      const finish = await heldInstallation(cluster, cluster.hostOf(follower.machine));
+      const finish = await holdInstall(cluster, cluster.hostOf(follower.machine));
       const { member, inbox, node } = cluster.hostOf(follower.machine).assembled;
       for (let bytes = 0; bytes < follower.snapshotBytes; bytes += 1000) {
         cluster.clientOf(cluster.leader).put('later', 'v'.repeat(1000));
-        await cluster.answered();
+        await cluster.awaitResponses();
       }
       await cluster.run(1000);
       const [{ applied }, { missedBytes }] = [member, inbox];
       const isDropping = node.raft.log.lastIndex() < cluster.checker.lastIndex;
       // An etcd leader is told to stop keeping its log by this figure.
-      rule(!isDropping || missedBytes > 0, () => 'the member does not know how much it has missed');
+      assert(!isDropping || missedBytes > 0, () => 'the member does not know how much it has missed');
       finish();
       const isInstalled = await cluster.schedule.run(20_000, () => member.applied > applied);
-      rule(isInstalled, () => `the member has not caught up: ${follower.machine.describe()}`);
+      assert(isInstalled, () => `the member has not caught up: ${follower.machine.describe()}`);
       follower.machine.world.disk.capacityBytes = Number.POSITIVE_INFINITY;
     },
   },
   {
-    holds: 'a member that installs a snapshot counts for the quorum, and what it acknowledges survives a power failure',
-    fault: answersLate,
-    seen: /a response to a write|did not commit/,
+    name: 'a member that installs a snapshot counts for the quorum, and what it acknowledges survives a power failure',
+    fault: respondsLate,
+    violation: /a response to a write|did not commit/,
     async play(cluster) {
-      const { machine } = await installing(cluster);
+      const { machine } = await startInstall(cluster);
       const { leader } = cluster;
       const third = cluster.machines.find((each) => each !== machine && each !== leader) as Machine;
       cluster.cutOff(third);
       const before = cluster.checker.revision;
       await cluster.write(leader, 3);
-      rule(cluster.checker.revision === before + 3, () => 'the leader and the installing member did not commit');
+      assert(cluster.checker.revision === before + 3, () => 'the leader and the installing member did not commit');
       cluster.network.openAll();
       cluster.cutOff(leader);
       await cluster.powerFails(machine, 'drop');

@@ -4,7 +4,7 @@ import { utf8 } from '../../base/bytes.js';
 import { Random } from '../../base/random.js';
 import { RangeRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import { grpcCode } from '../../wire/grpc/service.js';
-import { rule } from '../checkers/checker.js';
+import { assert } from '../checkers/checker.js';
 import { ClientWire } from '../clients/calls.js';
 import { op } from '../clients/random-client.js';
 import { readShapes, SlowReader } from '../clients/slow-reader.js';
@@ -26,7 +26,7 @@ class FirstChoice extends Random {
 
 export const slowReaders: readonly Scenario[] = [
   {
-    holds: 'a range that a snapshot interrupts in the middle of its message ends as Unavailable for its client',
+    name: 'a range that a snapshot interrupts in the middle of its message ends as Unavailable for its client',
     cluster: { world: { blockBytes: 4096, fileBytes: 1 << 20, segmentBytes: 1 << 20 } },
     /** The status is sent although a part of the message is out. */
     fault({ server }) {
@@ -36,14 +36,14 @@ export const slowReaders: readonly Scenario[] = [
       method.message = (call, ...request) =>
         message.call(method, Object.defineProperty(call, 'isInMessage', { value: false }), ...request);
     },
-    seen: /an interrupted range ends with unexpected EOF/,
+    violation: /an interrupted range ends with unexpected EOF/,
     async play(cluster) {
       const { leader, follower, schedule } = cluster;
       for (let i = 0; i < 30; i++) cluster.clientOf(leader).put(`large${i}`, 'v'.repeat(15_000));
       await cluster.settle();
       const host = cluster.hostOf(follower);
-      const reach = cluster.reach.bind(cluster);
-      const wire = new ClientWire(host, { schedule, random: new FirstChoice(1), reach, heard() {} });
+      const enter = cluster.enter.bind(cluster);
+      const wire = new ClientWire(host, { schedule, random: new FirstChoice(1), enter, onReceive() {} });
       const call = wire.call(rangePath, {});
       const everyKey = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0), serializable: true };
       call.write(toBinary(RangeRequestSchema, create(RangeRequestSchema, everyKey)));
@@ -55,41 +55,41 @@ export const slowReaders: readonly Scenario[] = [
         wire.flush();
         await cluster.run(5);
       }
-      rule(call.status?.code === grpcCode.unavailable, () => `an interrupted range ends with ${call.status?.text}`);
+      assert(call.status?.code === grpcCode.unavailable, () => `an interrupted range ends with ${call.status?.text}`);
     },
   },
   {
-    holds: 'a slow reader of any request gets its whole response across several compactions',
+    name: 'a slow reader of any request gets its whole response across several compactions',
     cluster: { size: 1, snapshotCount: 100 },
     /** A reader is given the view of the newest compaction, which lacks what earlier ones have dropped. */
     fault({ assembled: { store } }) {
       store.pins.viewOf = () => store.pins.viewAt(store.keptRevision - 1)?.view;
     },
-    seen: /a view has every value of a detached reader|a slow \w+, line/,
+    violation: /a view has every value of a detached reader|a slow \w+, line/,
     async play(cluster) {
       const { leader, random, checker } = cluster;
       const [host, client] = [cluster.hostOf(leader), cluster.clientOf(leader)];
       // A write's response is read late only if it is large for the member's memory.
-      Object.assign(host.assembled.kv.limits, { heldResponseBytes: 50_000 });
-      const parts = { random, host, keys, store: checker.model.store, reach: cluster.reach.bind(cluster) };
+      Object.assign(host.assembled.kv.limits, { bufferedBytesMax: 50_000 });
+      const deps = { random, host, keys, store: checker.model.store, enter: cluster.enter.bind(cluster) };
       const readers: SlowReader[] = [];
       client.leases.grant(lease, 3600);
       await writeAll(cluster);
       for (let round = 0; round < 3; round++) {
         await writeAll(cluster);
         for (const shape of round < 2 ? readShapes : []) {
-          const reader = new SlowReader(parts, shape);
+          const reader = new SlowReader(deps, shape);
           await cluster.run(300);
           reader.expect();
           readers.push(reader);
         }
-        const oldest = Math.max(1, parts.store.compacted) + 1;
+        const oldest = Math.max(1, deps.store.compacted) + 1;
         client.kv.compact(round === 0 ? oldest + random.below(checker.revision - oldest) : checker.revision, true);
-        for (const reader of readers) if (random.oneIn(2)) reader.takePart();
-        await cluster.answered();
+        for (const reader of readers) if (random.oneIn(2)) reader.readPart();
+        await cluster.awaitResponses();
       }
       while (readers.some(({ ended }) => !ended)) {
-        for (const reader of readers) reader.takePart();
+        for (const reader of readers) reader.readPart();
         await cluster.run(5);
       }
       for (const reader of readers) reader.check();
@@ -107,5 +107,5 @@ async function writeAll(cluster: ScriptedCluster): Promise<void> {
     });
   for (let from = 0; from < keys.length; from += putsPerTxn)
     cluster.clientOf(leader).kv.txn({ success: keys.slice(from, from + putsPerTxn).map(put) });
-  await cluster.answered();
+  await cluster.awaitResponses();
 }

@@ -5,8 +5,8 @@ import { getRequest } from '../../member/ports/peers.js';
 import { repairPath } from '../../member/repair/survey.js';
 import { filePaths } from '../../net/peers/snapshot-files.js';
 import { type Message, messageType } from '../../wire/raftpb/types.js';
-import { rule } from '../checkers/checker.js';
-import { deciding, without } from '../faults/snapshot-faults.js';
+import { assert } from '../checkers/checker.js';
+import { withoutEffect, wrapStep } from '../faults/snapshot-faults.js';
 import type { SimHost } from '../machine/host.js';
 import { SnapshotPost } from '../network/snapshot-post.js';
 import type { Scenario } from '../runs/scenario.js';
@@ -14,9 +14,9 @@ import type { ScriptedCluster } from '../runs/scripted-cluster.js';
 
 const snapFolder = '/data/member/snap';
 
-function offerTooMuch(cluster: ScriptedCluster, host: SimHost): void {
+function offerOversized(cluster: ScriptedCluster, host: SimHost): void {
   const post = new SnapshotPost(filePaths.list, {}, () => {});
-  cluster.reach(host, () => {
+  cluster.enter(host, () => {
     post.receiver = host.snapshots.serve(post, cluster.leader.id);
     post.take(utf8(JSON.stringify({ index: 2 ** 40 })), () => post.complete());
   });
@@ -38,53 +38,53 @@ async function overtakenSnapshot(cluster: ScriptedCluster): Promise<void> {
   const index = held?.snapshot?.metadata.index ?? 0;
   cluster.cutOff(follower);
   await cluster.write(cluster.leader, 5);
-  offerTooMuch(cluster, host);
+  offerOversized(cluster, host);
   await cluster.until(() => !host.hasDatabase(index), 'the unused database to be discarded');
   cluster.network.openAll();
-  cluster.reach(host, () => held && received.call(host, held));
+  cluster.enter(host, () => held && received.call(host, held));
   await cluster.run(3000);
   host.received = received;
 }
 
 export const snapshots: readonly Scenario[] = [
   {
-    holds: 'a member that installs a snapshot tells its peers nothing of the half-loaded state',
+    name: 'a member that installs a snapshot tells its peers nothing of the half-loaded state',
     /** The report says whether the v2 store is missing, from the store itself. */
     fault({ assembled: { repair, v2 } }) {
       const { describe } = repair;
       repair.describe = (mark) => ({ ...describe.call(repair, mark), lacksV2: v2.state === 'lost' });
     },
-    seen: /^half-replaced state: v2.state/,
+    violation: /^half-replaced state: v2.state/,
     async play(cluster) {
       const host = cluster.hostOf(cluster.follower);
       await cluster.fallBehind(cluster.follower);
       cluster.network.openAll();
-      await cluster.until(() => host.assembled.restoring.wantsStep, 'a snapshot to be loaded');
+      await cluster.until(() => host.assembled.restorer.wantsStep, 'a snapshot to be loaded');
       for (const path of [repairPath, '/version']) {
         let status = 0;
-        cluster.reach(host, () => host.serve(getRequest(path, 1000), (answer) => (status = answer.status)));
-        rule(status === 200, () => `${path} answers with ${status} during an installation`);
+        cluster.enter(host, () => host.serve(getRequest(path, 1000), (response) => (status = response.status)));
+        assert(status === 200, () => `${path} answers with ${status} during an installation`);
       }
     },
   },
   {
-    holds: 'a database that raft has not accepted is discarded if another needs its space',
-    fault: without('removeDatabase'),
-    seen: /the unused database to be discarded/,
+    name: 'a database that raft has not accepted is discarded if another needs its space',
+    fault: withoutEffect('removeDatabase'),
+    violation: /the unused database to be discarded/,
     play: overtakenSnapshot,
   },
   {
-    holds: 'raft does not accept a snapshot whose database was discarded',
+    name: 'raft does not accept a snapshot whose database was discarded',
     fault({ storage }) {
       storage.hasReceived = () => true;
     },
-    seen: /a process ended itself/,
+    violation: /a process ended itself/,
     play: overtakenSnapshot,
   },
   {
-    holds: 'the database of an accepted snapshot is not discarded to make room',
-    fault: deciding((step) => (event, raft) => step(event, raft && { ...raft, committed: raft.durable })),
-    seen: /a process ended itself/,
+    name: 'the database of an accepted snapshot is not discarded to make room',
+    fault: wrapStep((step) => (event, raft) => step(event, raft && { ...raft, committed: raft.durable })),
+    violation: /a process ended itself/,
     async play(cluster) {
       const { follower } = cluster;
       const host = cluster.hostOf(follower);
@@ -98,16 +98,16 @@ export const snapshots: readonly Scenario[] = [
       cluster.network.openAll();
       await cluster.until(() => save !== undefined, 'raft to accept a snapshot');
       cluster.cutOff(follower);
-      offerTooMuch(cluster, host);
+      offerOversized(cluster, host);
       await cluster.run(500);
       storage.saveSnapshot = saveSnapshot;
-      cluster.reach(host, () => save?.());
+      cluster.enter(host, () => save?.());
       await cluster.run(3000);
       await cluster.powerFails(follower, 'drop');
     },
   },
   {
-    holds: 'the database of an accepted snapshot is not purged because of a newer one that raft has not seen',
+    name: 'the database of an accepted snapshot is not purged because of a newer one that raft has not seen',
     cluster: { snapshotsMax: 1 },
     /** Databases are purged by count, like snapshot files. */
     fault({ storage, io }) {
@@ -118,7 +118,7 @@ export const snapshots: readonly Scenario[] = [
         saveSnapshot.call(storage, snapshot, done, failed);
       };
     },
-    seen: /a process ended itself/,
+    violation: /a process ended itself/,
     async play(cluster) {
       const { follower } = cluster;
       const host = cluster.hostOf(follower);
@@ -137,9 +137,9 @@ export const snapshots: readonly Scenario[] = [
       await cluster.until(() => indexOf(held.at(-1)) > indexOf(held[0]), 'a newer snapshot');
       cluster.cutOff(follower);
       const [older, newer] = [indexOf(held[0]), indexOf(held.at(-1))];
-      rule(host.hasDatabase(older) && host.hasDatabase(newer), () => 'the follower does not have both databases');
+      assert(host.hasDatabase(older) && host.hasDatabase(newer), () => 'the follower does not have both databases');
       host.received = received;
-      cluster.reach(host, () => {
+      cluster.enter(host, () => {
         for (const message of held.slice(0, 1)) host.received(message);
       });
       await cluster.until(() => host.assembled.member.applied === older, 'the older snapshot to be restored');

@@ -1,15 +1,15 @@
 /** Mistakes with snapshots that stall or overlap on their way to a follower that has room for only one. */
 import { SendAttempts } from '../../member/snapshot/transfer-progress.js';
-import { rule } from '../checkers/checker.js';
-import { deciding, exits, snapshotFaults, staysBehind, without } from '../faults/snapshot-faults.js';
+import { assert } from '../checkers/checker.js';
+import { exits, snapshotFaults, staysBehind, withoutEffect, wrapStep } from '../faults/snapshot-faults.js';
 import type { Scenario } from '../runs/scenario.js';
 import { LaggingFollower, snapshotCluster } from '../runs/snapshot-run.js';
 
 const scenarios: readonly Scenario[] = [
   {
-    holds: "a former leader's stalled snapshot gives way to the next leader's at once",
-    fault: without('ignore'),
-    seen: staysBehind,
+    name: "a former leader's stalled snapshot gives way to the next leader's at once",
+    fault: withoutEffect('ignore'),
+    violation: staysBehind,
     async play(cluster) {
       const follower = await LaggingFollower.of(cluster, 'etcd');
       (await follower.untilSent(0.8)).isStalled = true;
@@ -19,9 +19,9 @@ const scenarios: readonly Scenario[] = [
     },
   },
   {
-    holds: 'a follower does not exit because a stalled snapshot of the same term takes its room',
+    name: 'a follower does not exit because a stalled snapshot of the same term takes its room',
     fault: snapshotFaults.everyRefusalCounts.plant,
-    seen: exits,
+    violation: exits,
     async play(cluster) {
       const follower = await LaggingFollower.of(cluster, 'etcd');
       (await follower.untilSent(0.8)).reset();
@@ -30,11 +30,11 @@ const scenarios: readonly Scenario[] = [
     },
   },
   {
-    holds: 'the leader soon sends again after a stall in both directions',
+    name: 'the leader soon sends again after a stall in both directions',
     fault(_, { network }) {
       network.newAttempts = () => Object.assign(new SendAttempts(), { timeoutMs: () => 120_000 });
     },
-    seen: staysBehind,
+    violation: staysBehind,
     async play(cluster) {
       const follower = await LaggingFollower.of(cluster, 'files');
       (await follower.untilSent(0.1)).isStalled = true;
@@ -42,13 +42,13 @@ const scenarios: readonly Scenario[] = [
     },
   },
   {
-    holds: 'a follower waits for space if the value files fit, but their records do not',
+    name: 'a follower waits for space if the value files fit, but their records do not',
     /** Value files always end the wait. */
-    fault: deciding((step) => (event, raft) => [
+    fault: wrapStep((step) => (event, raft) => [
       ...step(event, raft),
       ...(event.kind === 'filesAccepted' ? [{ do: 'stopWaiting' } as const] : []),
     ]),
-    seen: /has stopped waiting/,
+    violation: /has stopped waiting/,
     // Without its peers' addresses, the follower stays up.
     cluster: {},
     async play(cluster) {
@@ -58,21 +58,21 @@ const scenarios: readonly Scenario[] = [
       cluster.cutOff(follower.machine);
       for (let id = 1n; id <= 600n; id++) {
         cluster.clientOf(cluster.leader).leases.grant(id, 3600);
-        if (id % 50n === 0n) await cluster.answered();
+        if (id % 50n === 0n) await cluster.awaitResponses();
       }
       cluster.network.openAll();
-      follower.leaveRoom(1.3 * follower.snapshotBytes);
+      follower.leaveSpace(1.3 * follower.snapshotBytes);
       await cluster.until(isWaiting, 'the wait for space');
-      rule((follower.transfers[0]?.sentShare ?? 0) > 0, () => 'the value files have not fitted');
-      rule(!(await cluster.schedule.run(4000, () => !isWaiting())), () => 'the follower has stopped waiting');
-      follower.leaveRoom(4 * follower.snapshotBytes);
+      assert((follower.transfers[0]?.sentShare ?? 0) > 0, () => 'the value files have not fitted');
+      assert(!(await cluster.schedule.run(4000, () => !isWaiting())), () => 'the follower has stopped waiting');
+      follower.leaveSpace(4 * follower.snapshotBytes);
       await follower.catchUp(5000);
     },
   },
   {
-    holds: 'a follower whose acknowledgment of a snapshot was lost needs no room for a second one',
-    fault: without('reportPosition'),
-    seen: exits,
+    name: 'a follower whose acknowledgment of a snapshot was lost needs no room for a second one',
+    fault: withoutEffect('reportPosition'),
+    violation: exits,
     async play(cluster) {
       const follower = await LaggingFollower.of(cluster, 'etcd');
       const { machine } = follower;

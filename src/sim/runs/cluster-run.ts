@@ -9,7 +9,7 @@ import {
   type TestedFault,
 } from '../faults/cluster-faults.js';
 import { DamageInjector, noDamageCounts } from '../faults/damage-injector.js';
-import { firstSeedThatShows } from '../faults/detection.js';
+import { firstDetectingSeed } from '../faults/detection.js';
 import { incidentFaults, repairFaults } from '../faults/faults.js';
 import { addPathCounts, noPathCounts, type PathCounts } from '../machine/engine-paths.js';
 import { usesV2 } from '../v2/users.js';
@@ -130,9 +130,9 @@ export type RepairTotals = ReturnType<typeof noRepairTotals>;
  */
 export async function simulateDamage(seed: number, totals: RepairTotals, options: RunOptions = {}): Promise<void> {
   const { fault = 'none' } = options;
-  const ofIncident = incidentFaults.find((each) => each === fault);
-  if (ofIncident !== undefined || fault === 'none') await simulateIncident(seed, ofIncident);
-  if (ofIncident !== undefined) return;
+  const incidentFault = incidentFaults.find((each) => each === fault);
+  if (incidentFault !== undefined || fault === 'none') await simulateIncident(seed, incidentFault);
+  if (incidentFault !== undefined) return;
   totals.incidents++;
   const plan = damagePlanOf(seed);
   await withSizes(plan.sizes, () => runDamaged(new SimCluster(seed, plan, fault), options.ms ?? plan.ms, totals));
@@ -144,7 +144,7 @@ async function runDamaged(cluster: SimCluster, ms: number, totals: RepairTotals)
   try {
     await cluster.heal();
   } catch (cause) {
-    if (!(cause instanceof Violation && cause.message.startsWith('timed out') && damages.isTooMuch)) throw cause;
+    if (!(cause instanceof Violation && cause.message.startsWith('timed out') && damages.isBeyondRepair)) throw cause;
     totals.beyondRepair++;
   }
   add(cluster, totals);
@@ -167,7 +167,7 @@ export async function seedThatShows(fault: TestedFault, seedsMax: number, ms = 6
     ? { profile: profileFaults[fault].profile }
     : { profile: 'broad', ms };
   const violations = isProfileFault(fault) ? profileFaults[fault].violations : clusterViolations[fault];
-  return firstSeedThatShows(violations, seeds, (seed) => simulate(seed, noRepairTotals(), { ...options, fault }));
+  return firstDetectingSeed(violations, seeds, (seed) => simulate(seed, noRepairTotals(), { ...options, fault }));
 }
 
 function add(cluster: SimCluster, totals: ClusterTotals): void {
@@ -176,12 +176,12 @@ function add(cluster: SimCluster, totals: ClusterTotals): void {
   totals.simulatedSeconds += Math.round(cluster.nowMs / 1000);
   let name: keyof RunCounts;
   for (name in counts) totals[name] += counts[name];
-  totals.ambushes += cluster.ambushes.strikes;
+  totals.ambushes += cluster.triggers.injections;
   totals.waitMsMax = Math.max(totals.waitMsMax, Math.round(cluster.waits.longestMs));
   for (const { transfers } of cluster.preferredLeaders ?? []) totals.handOvers += transfers;
   totals.elections += checker.raft.counts.elections;
   totals.entries += checker.lastIndex;
-  totals.answers += clients.answers;
+  totals.answers += clients.responses;
   totals.unknown += clients.unknown;
   for (const { events } of clients.watches.all) totals.watchEvents += events;
   if (checker.model.store.compacted > 0) totals.compactions++;
@@ -199,7 +199,7 @@ function add(cluster: SimCluster, totals: ClusterTotals): void {
   totals.messages += network.messages;
   totals.received += checker.received;
   totals.alarms += checker.model.alarms;
-  totals.refusedForSpace += checker.refusedForSpace;
+  totals.refusedForSpace += checker.noSpaceErrors;
   totals.debtChecks += cluster.debt.checks;
   totals.stateChecks += checker.states.count;
   totals.diskImages += cluster.images.opened;

@@ -20,7 +20,7 @@ test('a cluster keeps its rules under faults, and recovers', async () => {
 // A member rightly refuses requests while the leader changes, and the checker once took that for a fault.
 test('the final inspection waits for the end of a leadership transfer', async () => {
   const operator = { changes: 'any', everyMs: 0 } as const;
-  const cluster = new SimCluster(1, { ...planOf(1, 'broad'), founders: 3, faults: [], ambushes: [], operator });
+  const cluster = new SimCluster(1, { ...planOf(1, 'broad'), founders: 3, faults: [], triggers: [], operator });
   await cluster.run(3000);
   // The clients stop, so that only the transfer can delay the inspection.
   cluster.healing = true;
@@ -32,13 +32,13 @@ test('the final inspection waits for the end of a leadership transfer', async ()
   // The successor is never told to campaign, so the transfer lasts until it times out.
   cluster.network.tampering.arrives = (message) => (message.type === messageType.timeoutNow ? [] : [message]);
   leader.enter(() => loop.transferLeader(next.id));
-  ok(member.isHandingOver);
+  ok(member.isTransferring);
   let calls = 0;
   for (const host of cluster.serving) {
     const { call } = host;
     host.call = (path, headers) => {
       calls++;
-      ok(!member.isHandingOver, `${path} is called during the transfer`);
+      ok(!member.isTransferring, `${path} is called during the transfer`);
       return call.call(host, path, headers);
     };
   }

@@ -10,7 +10,7 @@ import { type Member as ClusterMember, encodeContext } from '../../cluster/membe
 import type { PreferredLeader } from '../../member/preferred-leader.js';
 import { encodeConfChange } from '../../raft/conf-change-codec.js';
 import { confChangeType, type Entry } from '../../wire/raftpb/types.js';
-import { rule } from '../checkers/checker.js';
+import { assert } from '../checkers/checker.js';
 import { ClusterChecker, clockRateMax } from '../checkers/cluster-checker.js';
 import { DebtUnderLoad, sampleMs } from '../checkers/debt-under-load.js';
 import { DiskImages } from '../checkers/disk-images.js';
@@ -18,7 +18,7 @@ import { type Wait, Waits } from '../checkers/waits.js';
 import { ClientWire, DirectCall, type Metadata, type RunInProcess, type SimCall } from '../clients/calls.js';
 import { Clients } from '../clients/clients.js';
 import { Operator } from '../clients/operator.js';
-import { Ambushes } from '../faults/ambushes.js';
+import { FaultTriggers } from '../faults/ambushes.js';
 import { type ClusterFault, plant, tamper, worldFault } from '../faults/cluster-faults.js';
 import { behaveLikeEtcd } from '../faults/damage-injector.js';
 import { FaultInjector } from '../faults/fault-injector.js';
@@ -71,7 +71,7 @@ export class SimCluster {
   readonly images: DiskImages;
   readonly waits = new Waits();
   readonly clients: Clients;
-  readonly ambushes: Ambushes;
+  readonly triggers: FaultTriggers;
   readonly machines: Machine[] = [];
   /** The members whose removal was requested. */
   readonly removals = new Set<MemberId>();
@@ -111,40 +111,40 @@ export class SimCluster {
     this.debt = new DebtUnderLoad(this.checker.model.store);
     this.clients = new Clients(random.fork(), this.checker, nowMs, {
       ordinary: plan.hasOrdinaryClient,
-      isImpatient: plan.isImpatient,
-      after: (ms, act) => schedule.after(ms, act),
+      givesUpEarly: plan.givesUpEarly,
+      after: (ms, fn) => schedule.after(ms, fn),
       open: (host, path, metadata) => this.#open(host, path, metadata),
     });
-    this.network.onSend = (from, message) => this.checker.sends(from, message);
+    this.network.onSend = (from, message) => this.checker.onSend(from, message);
     this.#founders = Array.from({ length: plan.founders }, (_, at) => founder(`m${at + 1}`, `http://m${at + 1}:2380`));
     if (plan.damagesDisks && random.oneIn(4))
       for (const { id } of this.#founders.slice(1 + random.below(2))) this.network.likeEtcd.add(id);
     this.network.sendsLikeEtcd = plan.sendsLikeEtcd;
-    this.checker.founded(this.#founders.map(foundingEntry));
+    this.checker.bootstrap(this.#founders.map(foundingEntry));
     for (const own of this.#founders) this.add(own, this.#founders, []);
     this.operator = new Operator(this);
     this.v2 = plan.hasV2 ? new V2Users(this, seed) : undefined;
-    this.ambushes = new Ambushes(this, new FaultInjector(this));
-    this.#workloads = [this.operator, this.ambushes, ...(this.v2 ? [this.v2] : []), ...startWorkloads(this)];
+    this.triggers = new FaultTriggers(this, new FaultInjector(this));
+    this.#workloads = [this.operator, this.triggers, ...(this.v2 ? [this.v2] : []), ...startWorkloads(this)];
     for (const machine of this.machines) machine.start();
-    this.#beat();
+    this.#scheduleRequests();
     this.#whileLoaded(random.pick([700, 2000, 5000]), () => this.clients.compact());
     this.#whileLoaded(sampleMs, () => {
-      for (const machine of this.machines) this.debt.look(machine, this.nowMs);
+      for (const machine of this.machines) this.debt.sample(machine, this.nowMs);
     });
     if (plan.isHealthy) this.every(100, () => this.#checkWaits());
   }
 
   /** Calls `act` at random intervals until the faults end. */
-  every(meanMs: number, act: () => void): void {
+  every(meanMs: number, fn: () => void): void {
     this.schedule.after(this.random.below(2 * meanMs), () => {
       if (this.healing) return;
-      act();
-      this.every(meanMs, act);
+      fn();
+      this.every(meanMs, fn);
     });
   }
 
-  someHost(random: Random): SimHost | undefined {
+  randomHost(random: Random): SimHost | undefined {
     return random.pick(this.serving);
   }
 
@@ -156,7 +156,7 @@ export class SimCluster {
         : { what: 'the event of a watch', sinceMs: Math.max(openedMs, checker.appliedMsOf(oldestMissing)) },
     );
     const waits = [...clients.exchange.waits(), ...lags, ...this.workloadWaits()];
-    this.waits.look(this.nowMs, this.leader?.host?.assembled.member.term, waits);
+    this.waits.check(this.nowMs, this.leader?.host?.assembled.member.term, waits);
   }
 
   workloadWaits(): Wait[] {
@@ -194,31 +194,31 @@ export class SimCluster {
     const { random, schedule, network, checker } = this;
     const clusterId = clusterIdOf(this.#founders.map(({ id }) => id));
     // The network port exists only after the machine has been attached.
-    const port = { begin: (host: PeerProcess) => attached.begin(host) };
-    const site = { own, clusterId, founders, known, network: port };
+    const port = { connect: (host: PeerProcess) => attached.connect(host) };
+    const placement = { own, clusterId, founders, known, network: port };
     const priority = this.preferredLeaders && { leaderPriority: (this.machines.length % 3) - 1, handOverWaitMs };
     const member = { ...this.#options.member, ...priority, readReplica: own.isLearner && this.plan.replicas > 0 };
-    const world = new SimWorld(random.fork(), { ...this.#options, member }, site);
+    const world = new SimWorld(random.fork(), { ...this.#options, member }, placement);
     world.clockRate = clockRateMax - random.below(60) / 1000;
     const machine = new Machine(world, {
       schedule,
       random: random.fork(),
       network,
       checker,
-      begun: (host) => {
+      onStart: (host) => {
         this.counts.starts++;
         this.#countSlowInstalls(host);
-        for (const workload of this.#workloads) workload.begun?.(host);
+        for (const workload of this.#workloads) workload.onStart?.(host);
         plant(this.#fault, host, random);
         if (network.likeEtcd.has(own.id)) behaveLikeEtcd(host);
         if (network.sendsLikeEtcd) dropLogLikeEtcd(host);
       },
-      looked: (host) => this.#looked(host),
+      onStep: (host) => this.#afterStep(host),
       quarantined: (id) => {
-        rule(this.removals.has(id), () => 'the data of a member that nobody has removed is set aside');
+        assert(this.removals.has(id), () => 'the data of a member that nobody has removed is set aside');
         this.counts.quarantined++;
       },
-      ended: (ended, host, how) => this.#ended(ended, host, how),
+      onEnd: (ended, host, reason) => this.#onEnd(ended, host, reason),
     });
     machine.turnMs = this.plan.turnMs;
     machine.diskMs = random.pick(this.plan.diskMs);
@@ -228,14 +228,14 @@ export class SimCluster {
     return machine;
   }
 
-  #countSlowInstalls({ assembled: { restoring, options } }: SimHost): void {
-    let beganMs = 0;
-    restoring.follow({
-      began: () => {
-        beganMs = this.nowMs;
+  #countSlowInstalls({ assembled: { restorer, options } }: SimHost): void {
+    let startedMs = 0;
+    restorer.addListener({
+      restoreStarted: () => {
+        startedMs = this.nowMs;
       },
-      ended: () => {
-        if (this.nowMs - beganMs > options.electionMs) this.counts.slowInstalls++;
+      restoreEnded: () => {
+        if (this.nowMs - startedMs > options.electionMs) this.counts.slowInstalls++;
       },
     });
   }
@@ -259,9 +259,9 @@ export class SimCluster {
         const named = machine.describe();
         if (member === undefined || node === undefined) return named;
         const { raft } = node;
-        const voters = raft.tracker.configuration.voters.map((id) => this.machine(id)?.world.site.own.name);
+        const voters = raft.tracker.configuration.voters.map((id) => this.machine(id)?.world.placement.own.name);
         return (
-          `${named} ${raft.role} term=${raft.term} lead=${this.machine(raft.lead)?.world.site.own.name} ` +
+          `${named} ${raft.role} term=${raft.term} lead=${this.machine(raft.lead)?.world.placement.own.name} ` +
           `${raft.log} applied=${member.applied} pending=${member.pendingProposals} ready=${machine.host?.ready} voters=${voters}`
         );
       })
@@ -278,34 +278,34 @@ export class SimCluster {
   }
 
   /** Runs something in a process that comes from outside. Does nothing if the process has ended. */
-  reach(host: SimHost, act: () => void): void {
+  enter(host: SimHost, fn: () => void): void {
     const machine = this.machine(host.id);
-    if (machine?.host === host) machine.enter(act, true);
+    if (machine?.host === host) machine.enter(fn, true);
   }
 
   /** Some calls use connections, others go directly into the services. */
   #open(host: SimHost, path: string, metadata: Metadata): SimCall {
     const { random, schedule } = this;
-    const reach: RunInProcess = (to, act) => this.reach(to, act);
+    const enter: RunInProcess = (to, fn) => this.enter(to, fn);
     // A connection may have a tiny window, and delays its bytes.
-    if (this.plan.isHealthy || random.oneIn(2)) return new DirectCall(host, reach, path, metadata);
+    if (this.plan.isHealthy || random.oneIn(2)) return new DirectCall(host, enter, path, metadata);
     const wires = (this.#wires.get(host) ?? []).filter((wire) => !wire.isCut);
     this.#wires.set(host, wires);
     if (wires.length < wiresMax)
-      wires.push(new ClientWire(host, { schedule, random, reach, heard: () => this.#heard(host) }));
+      wires.push(new ClientWire(host, { schedule, random, enter, onReceive: () => this.#onReceive(host) }));
     return random.pick(wires).call(path, metadata);
   }
 
-  #heard(host: SimHost): void {
-    if (this.#serving.has(host)) this.clients.listen(host);
+  #onReceive(host: SimHost): void {
+    if (this.#serving.has(host)) this.clients.poll(host);
   }
 
-  #looked(host: SimHost): void {
-    this.debt.turned(host);
+  #afterStep(host: SimHost): void {
+    this.debt.afterTurn(host);
     for (const wire of this.#wires.get(host) ?? []) wire.flush();
     if (this.#serving.has(host)) {
-      this.clients.listen(host);
-      for (const workload of this.#workloads) workload.listen?.(host);
+      this.clients.poll(host);
+      for (const workload of this.#workloads) workload.poll?.(host);
     } else if (host.ready && this.machine(host.id)?.host === host) {
       this.#serving.add(host);
       if (host.assembled.events.isReadReplica) this.counts.replicasServing++;
@@ -314,12 +314,12 @@ export class SimCluster {
     }
   }
 
-  #ended(machine: Machine, host: SimHost | undefined, how: string): void {
+  #onEnd(machine: Machine, host: SimHost | undefined, reason: string): void {
     const { counts, schedule, random } = this;
-    if (how === 'power failed') counts.powerFailures++;
-    else if (how === 'killed') counts.kills++;
-    else if (how === 'disk failed') counts.diskFailures++;
-    else if (how === 'removed') counts.removed++;
+    if (reason === 'power failed') counts.powerFailures++;
+    else if (reason === 'killed') counts.kills++;
+    else if (reason === 'disk failed') counts.diskFailures++;
+    else if (reason === 'removed') counts.removed++;
     if (host !== undefined) {
       this.#serving.delete(host);
       for (const wire of this.#wires.get(host) ?? []) wire.cut(false);
@@ -327,7 +327,7 @@ export class SimCluster {
       this.clients.leave(host);
       for (const workload of this.#workloads) workload.leave?.(host);
     }
-    if (machine.retired || how === 'halted') return;
+    if (machine.retired || reason === 'halted') return;
     const downMs = this.healing ? 100 : 20 + random.below(random.pick(this.plan.downMs));
     schedule.after(downMs, () => {
       if (!machine.up && !machine.retired) machine.start();
@@ -340,11 +340,11 @@ export class SimCluster {
   }
 
   /** Lets clients send requests at random intervals. */
-  #beat(): void {
+  #scheduleRequests(): void {
     this.schedule.after(this.random.below(2 * this.plan.requestEveryMs), () => {
-      if (this.#isLoaded) this.clients.act();
+      if (this.#isLoaded) this.clients.step();
       if (!this.healing && this.random.oneIn(100)) this.#breakWire();
-      this.#beat();
+      this.#scheduleRequests();
     });
   }
 
@@ -352,10 +352,10 @@ export class SimCluster {
     return !this.healing || this.isProbing;
   }
 
-  #whileLoaded(everyMs: number, act: () => void): void {
+  #whileLoaded(everyMs: number, fn: () => void): void {
     this.schedule.after(everyMs, () => {
-      if (this.#isLoaded) act();
-      this.#whileLoaded(everyMs, act);
+      if (this.#isLoaded) fn();
+      this.#whileLoaded(everyMs, fn);
     });
   }
 }

@@ -20,7 +20,7 @@ const plainFilesOf = (machine: Machine) =>
 async function write(cluster: ScriptedCluster, puts: number, everyMs: number, afterEach = () => {}): Promise<void> {
   for (let i = 1; i <= puts; i++) {
     cluster.clientOf(cluster.leader).put(`k${i % 10}`, `${i}`.padEnd(400, 'value'));
-    await cluster.answered();
+    await cluster.awaitResponses();
     afterEach();
     await cluster.run(everyMs);
   }

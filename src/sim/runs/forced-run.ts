@@ -13,7 +13,7 @@ import { Random } from '../../base/random.js';
 import { MemberAddRequestSchema, MemberUpdateRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { RecordingCall } from '../../server/fixtures/recording-call.js';
 import { entryType } from '../../wire/raftpb/types.js';
-import { same } from '../checkers/checker.js';
+import { assertEq } from '../checkers/checker.js';
 import { forcedStart, type RemovalTerm } from '../machine/forced-start.js';
 import type { Machine } from '../machine/machine.js';
 import { ScriptedCluster, type ScriptedClusterOptions } from './scripted-cluster.js';
@@ -63,10 +63,10 @@ export async function simulateForcing(seed: number, totals: ForcedTotals, mistak
   await cluster.end();
   const sorted = (members: readonly { readonly id: bigint }[]) => String(members.map(({ id }) => id).sort());
   for (const machine of cluster.machines)
-    same('members', sorted(cluster.hostOf(machine).assembled.members.list()), sorted(cluster.machines));
+    assertEq('members', sorted(cluster.hostOf(machine).assembled.members.list()), sorted(cluster.machines));
 }
 
-interface ForcedRunParts {
+interface ForcedRunDeps {
   readonly options: ScriptedClusterOptions;
   readonly totals: ForcedTotals;
   readonly mistake: ForcedMistake | undefined;
@@ -75,20 +75,20 @@ interface ForcedRunParts {
 class ForcedRun {
   readonly #cluster: ScriptedCluster;
   readonly #random: Random;
-  readonly #parts: ForcedRunParts;
+  readonly #deps: ForcedRunDeps;
   #urls = 0;
   /** The index of the first entry that the last forced start has replaced. */
   #forcedIndex = 0;
 
-  constructor(cluster: ScriptedCluster, parts: ForcedRunParts) {
+  constructor(cluster: ScriptedCluster, deps: ForcedRunDeps) {
     this.#cluster = cluster;
     this.#random = cluster.random.fork();
-    this.#parts = parts;
+    this.#deps = deps;
   }
 
   /** Leaves one stopped member, which was a leader or a follower, and may have entries that were never committed. */
   async loseQuorum(): Promise<Machine> {
-    const [cluster, random, { totals }] = [this.#cluster, this.#random, this.#parts];
+    const [cluster, random, { totals }] = [this.#cluster, this.#random, this.#deps];
     await cluster.write(cluster.leader, random.below(8));
     await cluster.settle();
     // A quiet member stores its commit index.
@@ -109,7 +109,7 @@ class ForcedRun {
     const dropped = cluster.checker.viewOf(survivor.id).written.slice(this.#forcedIndex, storage.lastIndex() + 1);
     totals.dropped += dropped.length;
     totals.droppedChanges += dropped.filter((entry) => entry?.type !== entryType.normal).length;
-    for (const machine of cluster.machines.splice(0)) if (machine !== survivor) machine.lose();
+    for (const machine of cluster.machines.splice(0)) if (machine !== survivor) machine.destroy();
     cluster.machines.push(survivor);
     survivor.powerFails(random.pick(crashModes));
     cluster.network.openAll();
@@ -117,7 +117,7 @@ class ForcedRun {
   }
 
   async force(survivor: Machine): Promise<void> {
-    const [cluster, random, { totals, mistake }] = [this.#cluster, this.#random, this.#parts];
+    const [cluster, random, { totals, mistake }] = [this.#cluster, this.#random, this.#deps];
     const { world } = survivor;
     const removalTerm: RemovalTerm = mistake !== undefined || random.oneIn(2) ? 'same' : 'next';
     const force = forcedStart(cluster.checker, removalTerm);
@@ -150,7 +150,7 @@ class ForcedRun {
 
   /** Writes, perhaps restarts a member, and adds a voter. */
   async grow(): Promise<void> {
-    const [cluster, random, { totals, options }] = [this.#cluster, this.#random, this.#parts];
+    const [cluster, random, { totals, options }] = [this.#cluster, this.#random, this.#deps];
     if (cluster.machines.length > 1) await this.#writeLarge(random.below(40));
     if (random.oneIn(6)) await this.#restart(random.pick(cluster.machines));
     const id = await this.#addMember();
@@ -176,7 +176,7 @@ class ForcedRun {
       const { members } = cluster.hostOf(leader).assembled;
       const added = members.list().find(({ id }) => cluster.machines.every((machine) => machine.id !== id));
       if (added !== undefined) return added.id;
-      same('the rejection of a member', String(call.status?.text), 'etcdserver: unhealthy cluster');
+      assertEq('the rejection of a member', String(call.status?.text), 'etcdserver: unhealthy cluster');
       await cluster.run(2000);
     }
   }
@@ -184,7 +184,7 @@ class ForcedRun {
   #request(machine: Machine, method: string, request: Bytes): RecordingCall {
     const host = this.#cluster.hostOf(machine);
     const call = host.call(`/etcdserverpb.Cluster/${method}`);
-    this.#cluster.reach(host, () => call.write(request));
+    this.#cluster.enter(host, () => call.write(request));
     return call;
   }
 
@@ -193,7 +193,7 @@ class ForcedRun {
     const client = cluster.clientOf(cluster.machines[0] as Machine);
     for (let i = 0; i < count; i++) {
       client.put(`large${i % 3}`, `${i}`.padEnd(2000));
-      await cluster.answered();
+      await cluster.awaitResponses();
       await cluster.run(50);
     }
   }

@@ -1,7 +1,7 @@
 // Proves: a cluster that was forced to one member grows again without the dropped entries, also if etcd or 0.7.0 forced it.
 import { ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { firstSeedThatShows } from '../faults/detection.js';
+import { firstDetectingSeed } from '../faults/detection.js';
 import { type ForcedMistake, forcedMistakes, noForcedTotals, simulateForcing } from './forced-run.js';
 import { checkTotals, forRuns, seedsFrom } from './runs.js';
 
@@ -14,5 +14,5 @@ test('forced clusters grow again', async () => {
 for (const mistake of Object.keys(forcedMistakes) as ForcedMistake[])
   test(`a planted mistake is found: ${mistake}`, async () => {
     const run = (seed: number) => simulateForcing(seed, noForcedTotals(), mistake);
-    ok((await firstSeedThatShows(forcedMistakes[mistake], seedsFrom(1, 30), run)) !== undefined);
+    ok((await firstDetectingSeed(forcedMistakes[mistake], seedsFrom(1, 30), run)) !== undefined);
   });

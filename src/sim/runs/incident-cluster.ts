@@ -10,7 +10,7 @@ import { clusterIdOf } from '../../cluster/ids.js';
 import type { Member } from '../../cluster/member.js';
 import { MemberAddRequestSchema, PutRequestSchema } from '../../gen/etcdserverpb/rpc_pb.js';
 import type { RecordingCall } from '../../server/fixtures/recording-call.js';
-import { rule } from '../checkers/checker.js';
+import { assert } from '../checkers/checker.js';
 import type { Fault } from '../faults/faults.js';
 import { Machine } from '../machine/machine.js';
 import type { PeerProcess } from '../machine/peer-process.js';
@@ -20,7 +20,7 @@ import { SimNetwork } from '../network/network.js';
 import { Schedule } from '../schedule.js';
 
 const none = () => {};
-const noChecker = { viewOf: () => ({ appended: none, recovered: none }), begins: none, look: none, follow: none };
+const noChecker = { viewOf: () => ({ appended: none, recovered: none }), onStart: none, check: none, catchUp: none };
 
 export class IncidentCluster {
   readonly schedule = new Schedule();
@@ -97,7 +97,7 @@ export class IncidentCluster {
 
   async until(what: string, holds: () => boolean): Promise<void> {
     const isTrue = await this.within(90_000, holds);
-    rule(isTrue, () => `${what}: timed out\n${this.machines.map((each) => each.describe()).join('\n')}`);
+    assert(isTrue, () => `${what}: timed out\n${this.machines.map((each) => each.describe()).join('\n')}`);
   }
 
   call<Q extends DescMessage>(machine: Machine, name: string, schema: Q, request: MessageInitShape<Q>) {
@@ -107,7 +107,7 @@ export class IncidentCluster {
   }
 
   /** Returns whether the call has succeeded. */
-  async ask<Q extends DescMessage>(
+  async send<Q extends DescMessage>(
     machine: Machine,
     name: string,
     schema: Q,
@@ -124,7 +124,7 @@ export class IncidentCluster {
     const acknowledged: string[] = [];
     for (const [at, value] of values.entries()) {
       const request = { key: utf8(`${this.#writes}/${at}`), value: utf8(value) };
-      if (await this.ask(await this.leader(), 'KV/Put', PutRequestSchema, request)) acknowledged.push(value);
+      if (await this.send(await this.leader(), 'KV/Put', PutRequestSchema, request)) acknowledged.push(value);
     }
     await this.run(500);
     return acknowledged;
@@ -133,7 +133,7 @@ export class IncidentCluster {
   async addLearner(): Promise<void> {
     const request = { peerURLs: ['http://learner:2380'], isLearner: true };
     await this.run(5000);
-    await this.ask(await this.leader(), 'Cluster/MemberAdd', MemberAddRequestSchema, request);
+    await this.send(await this.leader(), 'Cluster/MemberAdd', MemberAddRequestSchema, request);
     const added = (await this.leader()).host?.assembled.members.list().find(({ isLearner }) => isLearner);
     if (added !== undefined) this.start([this.#add({ ...added, name: 'learner' }, [])]);
   }
@@ -141,16 +141,16 @@ export class IncidentCluster {
   #add(own: Member, founders: readonly Member[]): Machine {
     const { random, schedule, network } = this;
     const clusterId = clusterIdOf(this.#founders.map(({ id }) => id));
-    const port = { begin: (host: PeerProcess) => attached.begin(host) };
-    const site = { own, clusterId, founders, known: this.#founders, network: port };
-    const machine: Machine = new Machine(new SimWorld(random.fork(), this.#options, site), {
+    const port = { connect: (host: PeerProcess) => attached.connect(host) };
+    const placement = { own, clusterId, founders, known: this.#founders, network: port };
+    const machine: Machine = new Machine(new SimWorld(random.fork(), this.#options, placement), {
       schedule,
       random: random.fork(),
       network,
       checker: noChecker,
-      looked: none,
-      begun: none,
-      ended: () => schedule.after(100, () => this.down.has(machine) || this.start([machine])),
+      onStep: none,
+      onStart: none,
+      onEnd: () => schedule.after(100, () => this.down.has(machine) || this.start([machine])),
     });
     const attached = network.attach(machine);
     this.machines.push(machine);

@@ -12,7 +12,7 @@ import {
   RangeRequestSchema,
 } from '../../gen/etcdserverpb/rpc_pb.js';
 import { messageType } from '../../wire/raftpb/types.js';
-import { rule } from '../checkers/checker.js';
+import { assert } from '../checkers/checker.js';
 import type { Fault } from '../faults/faults.js';
 import type { Machine } from '../machine/machine.js';
 import { logFolder, memberFolder } from '../machine/repairs.js';
@@ -20,7 +20,7 @@ import { IncidentCluster, stores } from './incident-cluster.js';
 
 /** `written` has been acknowledged, and every member has it. `empty` takes each voter back to before its first start. */
 type Incident = (cluster: IncidentCluster, written: string[], empty: ReadonlyMap<Machine, () => void>) => Promise<void>;
-type Harm = 'flipped' | 'lost' | 'catalog' | 'log';
+type DamageKind = 'flipped' | 'lost' | 'catalog' | 'log';
 
 const everything = { key: Uint8Array.of(0), rangeEnd: Uint8Array.of(0) };
 const readAll = (cluster: IncidentCluster, machine: Machine, serializable = true) =>
@@ -30,7 +30,7 @@ const liveBlocksOf = ({ world }: Machine) =>
   world.files.read()?.blocks.filter(({ liveRows }) => liveRows.length > 0) ?? [];
 
 /** `place` counts the stored revisions. */
-function harm(cluster: IncidentCluster, machine: Machine, kind: Harm, place: number): void {
+function damage(cluster: IncidentCluster, machine: Machine, kind: DamageKind, place: number): void {
   const { world } = machine;
   const { random } = cluster;
   world.isDamaged = true;
@@ -46,31 +46,31 @@ function harm(cluster: IncidentCluster, machine: Machine, kind: Harm, place: num
 }
 
 /** Changes the first or the last value so that no checksum shows it. */
-function falsify(cluster: IncidentCluster, machine: Machine, at: 0 | -1 = 0): void {
+function tamper(cluster: IncidentCluster, machine: Machine, at: 0 | -1 = 0): void {
   const { world } = machine;
   cluster.stop([machine]);
-  for (const block of liveBlocksOf(machine).slice(at).slice(0, 1)) world.files.falsify(block, 'right', 'wrong');
+  for (const block of liveBlocksOf(machine).slice(at).slice(0, 1)) world.files.tamper(block, 'right', 'wrong');
   world.mayBeWrong = true;
   cluster.start([machine]);
 }
 
-const isWhole = (machine: Machine, written: readonly string[]) =>
+const hasAllData = (machine: Machine, written: readonly string[]) =>
   machine.isServing && !machine.world.isDamaged && stores(machine, written);
 
-async function heals(cluster: IncidentCluster, written: readonly string[]): Promise<void> {
+async function awaitRepair(cluster: IncidentCluster, written: readonly string[]): Promise<void> {
   const members = () => cluster.machines.filter((machine) => !machine.retired && !cluster.down.has(machine));
   await cluster.until('rule 2: all members serve all data', () =>
-    members().every((machine) => isWhole(machine, written)),
+    members().every((machine) => hasAllData(machine, written)),
   );
-  rule(!cluster.isAlarmed, () => 'rule 2: an alarm was raised without a conflict');
+  assert(!cluster.isAlarmed, () => 'rule 2: an alarm was raised without a conflict');
 }
 
-async function healsOrAlarms(cluster: IncidentCluster, written: readonly string[]): Promise<void> {
+async function awaitRepairOrAlarm(cluster: IncidentCluster, written: readonly string[]): Promise<void> {
   // Without a quorum, a member that has halted for a conflict is the only alarm there can be.
   const isSettled = () =>
     cluster.isAlarmed ||
     cluster.machines.some(({ state }) => state === 'diverged') ||
-    cluster.machines.every((machine) => isWhole(machine, written));
+    cluster.machines.every((machine) => hasAllData(machine, written));
   await cluster.until('rule 3: the right data everywhere, or an alarm', isSettled);
 }
 
@@ -89,13 +89,13 @@ const incidents = {
       readAll(cluster, machine);
     }
     await cluster.run(ms);
-    await heals(cluster, written);
+    await awaitRepair(cluster, written);
   },
   /** Every member has damaged blocks, each in other places. */
   async damageEverywhere(cluster, written) {
     for (const [place, machine] of cluster.machines.entries())
-      harm(cluster, machine, cluster.random.pick(['flipped', 'lost']), place);
-    await heals(cluster, written);
+      damage(cluster, machine, cluster.random.pick(['flipped', 'lost']), place);
+    await awaitRepair(cluster, written);
   },
   /** Only one member has intact values. It may be a learner. A quorum has its logs. */
   async oneCopyLeft(cluster, written) {
@@ -104,13 +104,13 @@ const incidents = {
       .shuffle([...machines])
       .slice(1)
       .entries())
-      harm(
+      damage(
         cluster,
         machine,
         place === 0 && random.oneIn(2) ? 'log' : random.pick(['flipped', 'lost', 'catalog']),
         place,
       );
-    await heals(cluster, written);
+    await awaitRepair(cluster, written);
   },
   /** One follower is silently wrong when another needs a repair. The leader may be away. */
   async wrongSource(cluster, written) {
@@ -118,21 +118,21 @@ const incidents = {
     const leader = await cluster.leader();
     const [wrong, victim] = await followersOf(cluster);
     if (wrong === undefined || victim === undefined) return;
-    const kind = random.pick<Harm>(['flipped', 'lost', 'catalog', 'log']);
+    const kind = random.pick<DamageKind>(['flipped', 'lost', 'catalog', 'log']);
     const at = random.pick([0, -1] as const);
     // If no entry is left to compare, a wrong last value cannot be told from another history.
     for (const { world } of cluster.machines) world.mayDiverge = at === -1;
-    falsify(cluster, wrong, at);
+    tamper(cluster, wrong, at);
     // Raft sends a snapshot whatever the repair has decided, and the wrong member may come to lead.
     victim.world.mayBeWrong = kind === 'log';
     if (random.oneIn(3)) cluster.stop([leader]);
-    harm(cluster, victim, kind, 1 + random.below(4));
+    damage(cluster, victim, kind, 1 + random.below(4));
     await cluster.within(8000, () => victim.world.counts.rebuilds > 0 && victim.host !== undefined);
-    rule(kind === 'log' || !stores(victim, ['wrong']), () => 'rule 3: a repair has taken wrong data');
+    assert(kind === 'log' || !stores(victim, ['wrong']), () => 'rule 3: a repair has taken wrong data');
     victim.world.mayBeWrong = true;
     cluster.start([leader]);
     leader.world.mayBeWrong = wrong.host?.assembled.member.isLeader === true;
-    await healsOrAlarms(cluster, written);
+    await awaitRepairOrAlarm(cluster, written);
   },
   /** A wrong leader sends its snapshot to enough members for a majority. */
   async wrongMajority(cluster, written) {
@@ -145,28 +145,28 @@ const incidents = {
     written.push(...(await cluster.write(15)));
     const away = cluster.machines.filter((machine) => machine !== wrong && !copies.includes(machine));
     cluster.stop(away);
-    falsify(cluster, wrong);
+    tamper(cluster, wrong);
     for (const { world } of cluster.machines) world.mayBeWrong = true;
     cluster.start(copies);
     await cluster.within(10_000, () => copies.every(({ isServing }) => isServing));
     cluster.start(away);
     await cluster.within(10_000, () => right.isServing);
     right.world.mayBeWrong = stores(right, ['wrong']);
-    if (!right.world.mayBeWrong) await healsOrAlarms(cluster, written);
+    if (!right.world.mayBeWrong) await awaitRepairOrAlarm(cluster, written);
   },
   /** A member replaces data that differs, and is damaged later. */
   async secondRepair(cluster, written) {
     const victim = cluster.random.pick(cluster.voters);
-    falsify(cluster, victim);
-    await heals(cluster, written);
+    tamper(cluster, victim);
+    await awaitRepair(cluster, written);
     const isRepaired = victim.world.counts.rebuilds > 0;
-    harm(cluster, victim, cluster.random.pick(['catalog', 'log']), 0);
-    await heals(cluster, written);
+    damage(cluster, victim, cluster.random.pick(['catalog', 'log']), 0);
+    await awaitRepair(cluster, written);
     // After a power failure in the middle of the move, the rest goes to the next folder.
     const isKept = [1, 2].some((n) =>
       victim.world.disk.peek(`${memberFolder}/damaged/earlier-${n}/member/snap/values/catalog`),
     );
-    rule(!isRepaired || isKept, () => 'rule 4: data that no other member has was deleted');
+    assert(!isRepaired || isKept, () => 'rule 4: data that no other member has was deleted');
   },
   /** The volumes of some followers go back in time, while the leader has everything. */
   async rollback(cluster, written) {
@@ -176,7 +176,7 @@ const incidents = {
     cluster.stop(victims);
     for (const restore of restores) restore();
     cluster.start(victims);
-    await heals(cluster, written);
+    await awaitRepair(cluster, written);
   },
   /** All members but one go back in time or lose everything, and go on without it. */
   async fork(cluster, written, empty) {
@@ -197,23 +197,23 @@ const incidents = {
     if (later.length > 1 && random.oneIn(2)) {
       // Only the revisions of `later` are then left to show the fork, and one of those may be damaged on the survivor.
       for (let i = 0; i < 20; i++)
-        await cluster.ask(await cluster.leader(), 'KV/Put', PutRequestSchema, { key: utf8('hot') });
+        await cluster.send(await cluster.leader(), 'KV/Put', PutRequestSchema, { key: utf8('hot') });
       const revision = BigInt((await cluster.leader()).host?.assembled.store.revision ?? 0);
-      await cluster.ask(await cluster.leader(), 'KV/Compact', CompactionRequestSchema, { revision, physical: true });
+      await cluster.send(await cluster.leader(), 'KV/Compact', CompactionRequestSchema, { revision, physical: true });
     }
     if (sleeps) survivor.wake();
-    else if (random.oneIn(3)) harm(cluster, survivor, random.pick(['flipped', 'catalog', 'log']), 0);
+    else if (random.oneIn(3)) damage(cluster, survivor, random.pick(['flipped', 'catalog', 'log']), 0);
     else cluster.start([survivor]);
     const reads: ReturnType<typeof readAll>[] = [];
     await cluster.until('rule 4: an alarm, or no quorum that could commit one', () => {
       if (reads.length < 50) reads.push(readAll(cluster, survivor, false));
-      rule(!reads.some((read) => read?.status?.code === 0), () => 'rule 4: a read was answered from another history');
-      rule(stores(survivor, written), () => 'rule 4: the last copy of a history was overwritten');
+      assert(!reads.some((read) => read?.status?.code === 0), () => 'rule 4: a read was answered from another history');
+      assert(stores(survivor, written), () => 'rule 4: the last copy of a history was overwritten');
       return cluster.isAlarmed || voters.filter(({ state }) => state !== 'diverged').length < quorumOf(voters.length);
     });
     await cluster.run(3000);
     const isKept = stores(survivor, written) && others.some((machine) => stores(machine, later));
-    rule(isKept, () => 'rule 4: the last copy of a history was overwritten');
+    assert(isKept, () => 'rule 4: the last copy of a history was overwritten');
   },
   /** An operator removes voters while one abstains. */
   async removal(cluster, written) {
@@ -221,17 +221,19 @@ const incidents = {
     if (victim === undefined) return;
     const { tampering } = cluster.network;
     tampering.arrives = (message) => (message.to === victim.id && message.type === messageType.app ? [] : [message]);
-    harm(cluster, victim, 'log', 0);
+    damage(cluster, victim, 'log', 0);
     await cluster.run(9000);
     for (let left = cluster.voters.length; left > 2; left--) {
       const leader = await cluster.leader();
-      const isRemoved = await cluster.ask(leader, 'Cluster/MemberRemove', MemberRemoveRequestSchema, { ID: leader.id });
+      const isRemoved = await cluster.send(leader, 'Cluster/MemberRemove', MemberRemoveRequestSchema, {
+        ID: leader.id,
+      });
       if (!isRemoved) break;
-      rule(left > 3, () => 'rule 5: a removal has left a quorum that needs a member which does not vote');
+      assert(left > 3, () => 'rule 5: a removal has left a quorum that needs a member which does not vote');
       await cluster.until('the end of the removed member', () => leader.retired);
     }
     tampering.arrives = (message) => [message];
-    await heals(cluster, written);
+    await awaitRepair(cluster, written);
   },
   /** A follower needs new values while it has acknowledged an entry that no source has applied. */
   async uncommittedEntry(cluster, written) {
@@ -245,11 +247,11 @@ const incidents = {
     const durable = lastIndex();
     tampering.arrives = (message) =>
       message.type === messageType.app || message.type === messageType.appResp ? [] : [message];
-    harm(cluster, victim, 'catalog', 0);
+    damage(cluster, victim, 'catalog', 0);
     if (await cluster.within(20_000, () => victim.world.counts.rebuilds > 0 && victim.host !== undefined))
-      rule(lastIndex() >= durable, () => `a repair has lost entry ${durable}, which was durable`);
+      assert(lastIndex() >= durable, () => `a repair has lost entry ${durable}, which was durable`);
     tampering.arrives = (message) => [message];
-    await heals(cluster, written);
+    await awaitRepair(cluster, written);
   },
 } satisfies Record<string, Incident>;
 
@@ -262,9 +264,9 @@ export async function simulateIncident(seed: number, fault: Fault = 'none'): Pro
   if (cluster.random.oneIn(4)) await cluster.addLearner();
   const written = await cluster.write(8);
   if (cluster.random.oneIn(2))
-    await cluster.ask(await cluster.leader(), 'KV/Compact', CompactionRequestSchema, { revision: 7n });
+    await cluster.send(await cluster.leader(), 'KV/Compact', CompactionRequestSchema, { revision: 7n });
   await cluster.run(500);
-  await heals(cluster, written);
+  await awaitRepair(cluster, written);
   await cluster.until('confirmed copies', () =>
     cluster.machines.every(({ host }) => host?.assembled.repair.isCopy === false),
   );

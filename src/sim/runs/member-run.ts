@@ -6,14 +6,14 @@
  */
 import { Random } from '../../base/random.js';
 import { DamagedFile } from '../../disk/damage.js';
-import { rule, Violation } from '../checkers/checker.js';
+import { assert, Violation } from '../checkers/checker.js';
 import { debtOf } from '../checkers/debt.js';
 import { Inspection } from '../checkers/inspection.js';
 import { hasQuotas } from '../checkers/quota-usage.js';
 import { SoloChecker } from '../checkers/solo-checker.js';
 import { Clients } from '../clients/clients.js';
 import { isOrdinary, ordinaryOptions } from '../clients/ordinary-client.js';
-import { firstSeedThatShows } from '../faults/detection.js';
+import { firstDetectingSeed } from '../faults/detection.js';
 import { type Fault, type MemberFault, memberViolations } from '../faults/faults.js';
 import { type CrashMode, SimCrash } from '../machine/disk.js';
 import { addPathCounts, noPathCounts, type PathCounts } from '../machine/engine-paths.js';
@@ -82,31 +82,31 @@ class Run {
   }
 
   /** Starts a process and works for some turns, unless the power fails at the disk call `crashAt`, counted from now. */
-  async live(turns: number, crashAt: number, inspect: boolean): Promise<ProcessResult> {
+  async runProcess(turns: number, crashAt: number, inspect: boolean): Promise<ProcessResult> {
     const { world, clients } = this;
     let host: SimHost | undefined;
     world.disk.crashAtCall = world.disk.calls + crashAt;
     try {
-      const begun = await SimHost.alone(world, this.checker, (assembled) => this.checker.states.begins(assembled));
-      host = begun;
-      await begun.until(() => begun.ready, 'a member that serves');
-      clients.meet(begun);
-      if (inspect) await this.inspect(begun);
-      for (let turn = 0; turn < turns; turn++) await this.#turn(begun);
-      return { host: begun };
+      const proc = await SimHost.start(world, this.checker, (assembled) => this.checker.states.onStart(assembled));
+      host = proc;
+      await proc.until(() => proc.ready, 'a member that serves');
+      clients.switchTo(proc);
+      if (inspect) await this.inspect(proc);
+      for (let turn = 0; turn < turns; turn++) await this.#turn(proc);
+      return { host: proc };
     } catch (error) {
       if (!(error instanceof SimCrash)) throw error;
       // Answers given before the power failure count.
-      if (host !== undefined) clients.listen(host);
+      if (host !== undefined) clients.poll(host);
       return 'crashed';
     }
   }
 
   async #turn(host: SimHost): Promise<void> {
-    this.clients.act();
+    this.clients.step();
     await host.turn();
-    this.clients.listen(host);
-    this.checker.states.look(host);
+    this.clients.poll(host);
+    this.checker.states.poll(host);
   }
 
   async inspect(host: SimHost): Promise<void> {
@@ -124,40 +124,40 @@ class Run {
    * clients can go on working.
    */
   async end(turns: number): Promise<void> {
-    const life = await this.live(turns, Number.POSITIVE_INFINITY, true);
-    if (life === 'crashed') throw new Error('the power did not fail');
-    await this.#rest(life.host);
-    const isPaid = () => {
-      this.clients.listen(life.host);
-      return debtOf(life.host, this.world) === undefined;
+    const result = await this.runProcess(turns, Number.POSITIVE_INFINITY, true);
+    if (result === 'crashed') throw new Error('the power did not fail');
+    await this.#awaitIdle(result.host);
+    const hasNoDebt = () => {
+      this.clients.poll(result.host);
+      return debtOf(result.host, this.world) === undefined;
     };
-    await life.host.until(isPaid, 'the end of the background work');
-    await this.#rest(life.host);
-    await life.host.stopAlone();
+    await result.host.until(hasNoDebt, 'the end of the background work');
+    await this.#awaitIdle(result.host);
+    await result.host.stopSolo();
     this.world.kill();
-    const again = await this.live(0, Number.POSITIVE_INFINITY, true);
+    const again = await this.runProcess(0, Number.POSITIVE_INFINITY, true);
     if (again === 'crashed') throw new Error('the power did not fail');
-    await this.#rest(again.host);
-    if (this.random.oneIn(3)) await this.#outliveLeases(again.host);
+    await this.#awaitIdle(again.host);
+    if (this.random.oneIn(3)) await this.#expireLeases(again.host);
   }
 
   /** Lets time pass without renewals. Every lease must expire and delete its keys. */
-  async #outliveLeases(host: SimHost): Promise<void> {
+  async #expireLeases(host: SimHost): Promise<void> {
     this.world.nowMs += 20_000;
     await host.until(() => {
-      this.clients.listen(host);
-      return this.checker.model.leases.size === 0 && host.atRest;
+      this.clients.poll(host);
+      return this.checker.model.leases.size === 0 && host.isIdle;
     }, 'the end of all leases');
   }
 
   /** Waits until all clients have their answers and every watch has caught up. */
-  async #rest(host: SimHost): Promise<void> {
+  async #awaitIdle(host: SimHost): Promise<void> {
     const { clients, checker } = this;
     await host.until(() => {
-      clients.listen(host);
-      return !clients.waiting && host.atRest && clients.watches.all.every((watch) => watch.caughtUp);
+      clients.poll(host);
+      return !clients.waiting && host.isIdle && clients.watches.all.every((watch) => watch.caughtUp);
     }, 'clients that have been answered');
-    rule(checker.revision === host.assembled.member.revision, () => 'revisions differ at the end');
+    assert(checker.revision === host.assembled.member.revision, () => 'revisions differ at the end');
   }
 
   add(totals: Totals): void {
@@ -170,7 +170,7 @@ class Run {
     addPathCounts(totals, world.paths);
     totals.repairs += repairs;
     totals.entries += checker.lastIndex;
-    totals.answers += clients.answers;
+    totals.answers += clients.responses;
     totals.unknown += clients.unknown;
     for (const { events } of clients.watches.all) totals.watchEvents += events;
     if (checker.model.store.compacted > 0) totals.compactions++;
@@ -184,24 +184,24 @@ class Run {
 export async function simulate(seed: number, totals: Totals, fault: Fault = 'none'): Promise<void> {
   try {
     const sizes = drawSizes(new Random(seed + 0x30000), isOrdinary(seed) ? 64 : 1);
-    await withSizes(sizes, () => simulateLives(seed, totals, fault));
+    await withSizes(sizes, () => simulateProcesses(seed, totals, fault));
   } catch (cause) {
     throw cause instanceof DamagedFile ? new Violation(`a read finds damage: ${cause.message}`, { cause }) : cause;
   }
 }
 
-async function simulateLives(seed: number, totals: Totals, fault: Fault): Promise<void> {
+async function simulateProcesses(seed: number, totals: Totals, fault: Fault): Promise<void> {
   const run = new Run(seed, fault);
   const { random } = run;
   const long = random.oneIn(4);
   const calls = long ? [100, 300, 1000, 3000] : [100, 300, 600];
-  for (let lives = 1 + random.below(long ? 6 : 2); lives > 0; lives--) {
+  for (let processes = 1 + random.below(long ? 6 : 2); processes > 0; processes--) {
     const turns = 10 + random.below(long ? 120 : 50);
     if (random.oneIn(3)) failDuringLogWrite(run);
-    const life = await run.live(turns, 1 + random.below(random.pick(calls)), random.oneIn(3));
-    if (life === 'crashed' || random.oneIn(3)) run.crash(random.pick(anyMode));
+    const result = await run.runProcess(turns, 1 + random.below(random.pick(calls)), random.oneIn(3));
+    if (result === 'crashed' || random.oneIn(3)) run.crash(random.pick(anyMode));
     else if (random.oneIn(2)) run.world.kill();
-    else await stop(run, life.host);
+    else await stop(run, result.host);
   }
   run.world.disk.fails = () => undefined;
   await run.end(30);
@@ -210,7 +210,7 @@ async function simulateLives(seed: number, totals: Totals, fault: Fault): Promis
 
 /** Returns the first seed whose run reports a violation expected of the fault. Throws if a run fails in another way. */
 export async function seedThatShows(fault: MemberFault, seeds: Iterable<number>): Promise<number | undefined> {
-  return firstSeedThatShows(memberViolations[fault], seeds, (seed) => simulate(seed, noTotals(), fault));
+  return firstDetectingSeed(memberViolations[fault], seeds, (seed) => simulate(seed, noTotals(), fault));
 }
 
 /**
@@ -227,7 +227,7 @@ function failDuringLogWrite({ world: { disk }, random }: Run): void {
 /** Stops the process. The power may fail during that too. */
 async function stop(run: Run, host: SimHost): Promise<void> {
   try {
-    await host.stopAlone();
+    await host.stopSolo();
     run.world.kill();
   } catch (error) {
     if (!(error instanceof SimCrash)) throw error;
@@ -268,12 +268,12 @@ export async function crashEverywhere(
 /** Returns false if the workload makes fewer calls. */
 async function crashAt(seed: number, { call, mode }: CrashPoint, totals: Totals, fault: Fault): Promise<boolean> {
   const run = new Run(seed, fault);
-  const crashed = (await run.live(40, call, false)) === 'crashed';
+  const crashed = (await run.runProcess(40, call, false)) === 'crashed';
   run.crash(mode);
   // Half of the runs crash a second time, while the member starts or soon after.
   const second = new Random(seed * 1000 + call);
   if (second.oneIn(2)) {
-    await run.live(10, 1 + second.below(80), true);
+    await run.runProcess(10, 1 + second.below(80), true);
     run.crash(second.pick(anyMode));
   }
   await run.end(8);

@@ -16,13 +16,13 @@ const noSpace = errors.noSpace.text;
 const all = [1, 2, 3];
 const keyOf = (n: number) => `pods/${n}`.padEnd(2000, '.');
 
-const roomy = { headroom: 9, growthBytes: 1e9, isExhausted: false, isWaiting: false };
+const ample = { headroom: 9, growthBytes: 1e9, isExhausted: false, isWaiting: false };
 const disks = {
-  roomy,
-  low: { ...roomy, headroom: 0.5 },
-  atMargin: { ...roomy, headroom: 0 },
-  exhausted: { ...roomy, headroom: 0, isExhausted: true },
-  waiting: { ...roomy, headroom: 0, isExhausted: true, isWaiting: true },
+  ample,
+  low: { ...ample, headroom: 0.5 },
+  atMargin: { ...ample, headroom: 0 },
+  exhausted: { ...ample, headroom: 0, isExhausted: true },
+  waiting: { ...ample, headroom: 0, isExhausted: true, isWaiting: true },
 };
 
 class Cluster extends MemoryServers {
@@ -33,12 +33,12 @@ class Cluster extends MemoryServers {
   constructor(small: readonly number[] = [], size = 3) {
     super(size);
     for (const own of this.members) for (const { id } of this.members) if (id !== own.id) own.activeSince.set(id, 0);
-    for (const number of small) Object.assign(this.member(number).parts.resources.budget, { stateBytes: 400_000 });
-    this.answer = ({ id, parts }, request, answered) => {
-      const [prefix, handler] = pressureRoute(parts.member.clusterId, parts.resources);
-      if (!request.path.startsWith(prefix)) return answered(undefined);
+    for (const number of small) Object.assign(this.member(number).assembled.resources.budget, { stateBytes: 400_000 });
+    this.handlePeer = ({ id, assembled }, request, respond) => {
+      const [prefix, handler] = pressureRoute(assembled.member.clusterId, assembled.resources);
+      if (!request.path.startsWith(prefix)) return respond(undefined);
       this.reports.add(`${id}:${request.path.split('/').at(-1)}`);
-      handler({ ...request, query: '', host: '', secure: false }, ({ status }) => answered({ status, body: noBytes }));
+      handler({ ...request, query: '', host: '', secure: false }, ({ status }) => respond({ status, body: noBytes }));
     };
   }
 
@@ -47,7 +47,7 @@ class Cluster extends MemoryServers {
   }
 
   put(number: number, key: string, token?: string): string | undefined {
-    return this.request(number, KV.method.put, { key: utf8(key) }, token).refusal;
+    return this.request(number, KV.method.put, { key: utf8(key) }, token).error;
   }
 
   /** Writes through the first member until it refuses. */
@@ -60,8 +60,8 @@ class Cluster extends MemoryServers {
   }
 
   setDisk(number: number, state: keyof typeof disks, waitMs = 1500): void {
-    const space = { ...disks[state], mayFill: false, admits: () => space.mayFill || space.headroom > 0 };
-    Object.assign(this.member(number).parts.store.values, { space });
+    const space = { ...disks[state], mayUseReserve: false, admits: () => space.mayUseReserve || space.headroom > 0 };
+    Object.assign(this.member(number).assembled.store.values, { space });
     this.wait(waitMs);
   }
 
@@ -77,13 +77,13 @@ class Cluster extends MemoryServers {
     for (const { activeSince } of this.members) activeSince.set(member.id, this.nowMs);
   }
 
-  verdicts(number: number): Record<string, number> {
-    return Object.fromEntries(this.member(number).parts.counters.server.admissionVerdicts);
+  decisions(number: number): Record<string, number> {
+    return Object.fromEntries(this.member(number).assembled.counters.server.admissionDecisions);
   }
 
   get hasAlarm(): boolean {
     this.wait(300);
-    return this.member(1).parts.alarms.noSpace;
+    return this.member(1).assembled.alarms.noSpace;
   }
 }
 
@@ -91,30 +91,30 @@ test('while most members are low on memory, all refuse growth, until Kubernetes 
   const cluster = new Cluster([2, 3]);
   cluster.fill();
   cluster.wait(8000);
-  const { replica } = cluster.member(1);
-  const { committed } = replica;
+  const { localMember } = cluster.member(1);
+  const { committed } = localMember;
   const creation = { request: { case: 'requestPut', value: { key: utf8('new') } } } as const;
   const nested = { request: { case: 'requestTxn' as const, value: { failure: [creation] } } };
   for (const number of all) {
     equal(cluster.put(number, 'new'), noSpace);
-    equal(cluster.request(number, KV.method.txn, { success: [nested] }).refusal, noSpace);
-    equal(cluster.request(number, Lease.method.leaseGrant, { TTL: 60n }).refusal, noSpace);
-    equal(cluster.request(number, Auth.method.roleAdd, { name: 'r' }).refusal, noSpace);
+    equal(cluster.request(number, KV.method.txn, { success: [nested] }).error, noSpace);
+    equal(cluster.request(number, Lease.method.leaseGrant, { TTL: 60n }).error, noSpace);
+    equal(cluster.request(number, Auth.method.roleAdd, { name: 'r' }).error, noSpace);
   }
   equal(cluster.hasAlarm, false);
-  equal(replica.committed, committed);
-  deepEqual(cluster.verdicts(2), { lowResources: 4 });
+  equal(localMember.committed, committed);
+  deepEqual(cluster.decisions(2), { lowResources: 4 });
   for (const number of all) equal(cluster.put(number, keyOf(number)), '');
-  equal(cluster.request(2, KV.method.deleteRange, { key: utf8('pods/'), rangeEnd: utf8('pods0') }).refusal, '');
+  equal(cluster.request(2, KV.method.deleteRange, { key: utf8('pods/'), rangeEnd: utf8('pods0') }).error, '');
   const update = { request: { case: 'requestPut', value: { key: utf8(keyOf(1)) } } } as const;
   const guard = { key: utf8(keyOf(1)), target: 2, targetUnion: { case: 'modRevision', value: 3n } } as const;
-  equal(cluster.request(2, KV.method.txn, { compare: [guard], success: [update] }).answers[0]?.succeeded, false);
-  equal(cluster.request(2, Lease.method.leaseGrant, { TTL: 15n }).refusal, '');
+  equal(cluster.request(2, KV.method.txn, { compare: [guard], success: [update] }).responses[0]?.succeeded, false);
+  equal(cluster.request(2, Lease.method.leaseGrant, { TTL: 15n }).error, '');
   equal(cluster.put(1, 'compact_rev_key'), '');
-  equal(cluster.request(1, KV.method.compact, { revision: BigInt(replica.revision) }).refusal, '');
+  equal(cluster.request(1, KV.method.compact, { revision: BigInt(localMember.revision) }).error, '');
   cluster.wait(300);
-  for (const { parts } of cluster.members)
-    while (!parts.store.compactor.idle) parts.store.compactor.step(cluster.nowMs);
+  for (const { assembled } of cluster.members)
+    while (!assembled.store.compactor.idle) assembled.store.compactor.step(cluster.nowMs);
   cluster.wait(300);
   for (const number of all) equal(cluster.put(number, `new${number}`), '');
   equal(cluster.hasAlarm, false);
@@ -125,12 +125,12 @@ test('updates that use up the reserve raise NOSPACE, and all members have applie
   cluster.fill();
   for (let n = 0; cluster.put(1, keyOf(0)) === ''; n++) ok(n < 5000, 'nothing was refused');
   ok(cluster.hasAlarm);
-  equal(new Set(cluster.members.map(({ replica }) => replica.revision)).size, 1);
+  equal(new Set(cluster.members.map(({ localMember }) => localMember.revision)).size, 1);
   equal(cluster.put(2, keyOf(0)), noSpace);
-  deepEqual(cluster.verdicts(2), { alarmCheck: 1, alarm: 1 });
+  deepEqual(cluster.decisions(2), { alarmCheck: 1, alarm: 1 });
 });
 
-for (const [supported, told] of [
+for (const [supported, reported] of [
   [
     ['pressure', 'room'],
     ['low', 'full'],
@@ -138,15 +138,15 @@ for (const [supported, told] of [
   [['pressure'], ['short']],
   [[], []],
 ] as const)
-  test(`a small minority stops nobody, and tells members with the features [${supported}] only [${told}]`, () => {
+  test(`a small minority stops nobody, and tells members with the features [${supported}] only [${reported}]`, () => {
     const cluster = new Cluster([3]);
-    cluster.member(3).parts.peers.supports = (_, feature) => supported.some((each) => each === feature);
+    cluster.member(3).assembled.peers.supports = (_, feature) => supported.some((each) => each === feature);
     for (let n = 0; n < 300; n++) equal(cluster.put(1 + (n % 3), keyOf(n)), '');
     equal(cluster.hasAlarm, false);
-    equal(cluster.member(3).parts.counters.server.memoryPressure, 3);
+    equal(cluster.member(3).assembled.counters.server.memoryPressure, 3);
     deepEqual(
       [...cluster.reports].filter((report) => report.startsWith('1:')),
-      told.map((report) => `1:${report}`),
+      reported.map((report) => `1:${report}`),
     );
   });
 
@@ -155,13 +155,13 @@ test('a learner that is full tells nobody', () => {
   const change = { context: backgroundContext, changed() {}, failed: (error: string) => ok(false, error) };
   const id = 2n as MemberId;
   const added = { id, name: '', peerUrls: ['http://2'], clientUrls: [], isLearner: true };
-  cluster.member(1).parts.reconfiguration.add(added, change);
+  cluster.member(1).assembled.reconfiguration.add(added, change);
   cluster.wait(300);
   const learner = cluster.join(id);
   learner.activeSince.set(cluster.member(1).id, 0);
-  Object.assign(learner.parts.resources.budget, { stateBytes: 400_000 });
+  Object.assign(learner.assembled.resources.budget, { stateBytes: 400_000 });
   for (let n = 0; n < 300; n++) equal(cluster.put(1, keyOf(n)), '');
-  deepEqual([cluster.hasAlarm, learner.parts.counters.server.memoryPressure, cluster.reports.size], [false, 3, 0]);
+  deepEqual([cluster.hasAlarm, learner.assembled.counters.server.memoryPressure, cluster.reports.size], [false, 3, 0]);
 });
 
 test('a low member that is cut off holds nobody up', () => {
@@ -174,7 +174,7 @@ test('a low member that is cut off holds nobody up', () => {
 
 test('the estimated quota is near when growth is refused, and far before', () => {
   const cluster = new Cluster([1], 1);
-  const { resources, store } = cluster.member(1).parts;
+  const { resources, store } = cluster.member(1).assembled;
   const share = () => store.values.sizeBytes() / resources.estimatedQuotaBytes;
   const shares: number[] = [];
   for (let n = 0; cluster.put(1, keyOf(n)) === ''; n++, cluster.wait(100)) shares.push(share());
@@ -197,13 +197,13 @@ test('a full disk stops the cluster only while no quorum has room', () => {
   cluster.setDisk(3, 'low');
   cluster.setDisk(2, 'low');
   for (const number of all) deepEqual([cluster.put(number, 'b'), cluster.put(number, 'a1')], [noSpace, '']);
-  cluster.setDisk(2, 'roomy');
+  cluster.setDisk(2, 'ample');
   for (const number of all) equal(cluster.put(number, `b${number}`), '');
   cluster.setDisk(2, 'atMargin');
   deepEqual([cluster.put(2, 'a1'), cluster.hasAlarm], ['', false]);
   cluster.setDisk(3, 'atMargin');
   deepEqual([cluster.hasAlarm, cluster.put(1, 'a1')], [true, noSpace]);
-  cluster.setDisk(2, 'roomy');
+  cluster.setDisk(2, 'ample');
   deepEqual([cluster.hasAlarm, cluster.put(3, 'c')], [false, '']);
 });
 
@@ -257,7 +257,7 @@ test('a voter keeps its margin if the absent one was low until just before, and 
   const cluster = new Cluster();
   cluster.setDisk(2, 'low');
   cluster.member(3).activeSince.set(cluster.member(2).id, cluster.nowMs);
-  cluster.setDisk(2, 'roomy', 0);
+  cluster.setDisk(2, 'ample', 0);
   cluster.setDisk(3, 'atMargin');
   cluster.stop(2);
   cluster.wait(5000);
@@ -274,11 +274,11 @@ test('a voter that has left with a full disk is not counted on, whoever restarts
   const hasAlarmThroughout = (ms: number) => {
     for (let i = 0; i < ms; i += 300) ok(cluster.hasAlarm, `after ${i} ms`);
     deepEqual([cluster.put(1, 'a'), cluster.put(3, 'a')], [noSpace, noSpace]);
-    equal(cluster.request(3, KV.method.deleteRange, { key: utf8('a') }).refusal, '');
+    equal(cluster.request(3, KV.method.deleteRange, { key: utf8('a') }).error, '');
   };
   cluster.setDisk(2, 'waiting');
   cluster.stop(2);
-  cluster.untilLed();
+  cluster.untilLeader();
   cluster.setDisk(3, 'atMargin', 500);
   hasAlarmThroughout(12_000);
   for (const number of [3, 1]) {
@@ -294,14 +294,14 @@ test('a voter that has left with a full disk is not counted on, whoever restarts
 
 test('a voter that is connected but takes no entries does not end the alarm', () => {
   const cluster = new Cluster();
-  const leader = Number(cluster.untilLed().id);
+  const leader = Number(cluster.untilLeader().id);
   const [away = 0, needed = 0] = all.filter((number) => number !== leader);
-  const hasAlarm = () => cluster.member(leader).parts.alarms.noSpace;
+  const hasAlarm = () => cluster.member(leader).assembled.alarms.noSpace;
   cluster.setDisk(away, 'waiting');
   cluster.stop(away);
-  cluster.member(leader).parts.loop.unreachable(cluster.member(away).id);
+  cluster.member(leader).assembled.loop.unreachable(cluster.member(away).id);
   cluster.setDisk(needed, 'atMargin');
-  cluster.setDisk(away, 'roomy', 0);
+  cluster.setDisk(away, 'ample', 0);
   cluster.lose = ({ type, to }) => type === messageType.app && to === cluster.member(away).id;
   cluster.start(away);
   cluster.wait(10_000);
@@ -313,11 +313,11 @@ test('a voter that is connected but takes no entries does not end the alarm', ()
 
 test('a full member that is cut off from one other raises no alarm', () => {
   const cluster = new Cluster();
-  const leader = Number(cluster.untilLed().id);
+  const leader = Number(cluster.untilLeader().id);
   const [full = 0, other = 0] = all.filter((number) => number !== leader);
   cluster.member(full).activeSince.delete(cluster.member(other).id);
   cluster.setDisk(full, 'exhausted', 15_000);
-  equal(cluster.member(leader).parts.alarms.list(AlarmType.NONE).length, 0);
+  equal(cluster.member(leader).assembled.alarms.list(AlarmType.NONE).length, 0);
   equal(cluster.put(leader, 'a'), '');
 });
 
@@ -330,7 +330,7 @@ test('no removal makes the quorum depend on a full member, unless it does alread
       changed: () => outcomes.push('removed'),
       failed: (error: string) => outcomes.push(error),
     };
-    cluster.member(1).parts.reconfiguration.remove(cluster.member(number).id, waiter);
+    cluster.member(1).assembled.reconfiguration.remove(cluster.member(number).id, waiter);
     cluster.wait(500);
     return outcomes.join();
   };
@@ -343,8 +343,8 @@ test('no removal makes the quorum depend on a full member, unless it does alread
 test('under a leader of etcd, the full member raises and ends its own alarm', () => {
   const cluster = new Cluster([], 2);
   cluster.hasFeatures = false;
-  const leader = cluster.untilLed();
-  leader.parts.resources.checkAlarm = () => {};
+  const leader = cluster.untilLeader();
+  leader.assembled.resources.checkAlarm = () => {};
   const full = leader.id === 1n ? 2 : 1;
   cluster.setDisk(full, 'exhausted');
   ok(cluster.hasAlarm);
@@ -355,17 +355,17 @@ test('under a leader of etcd, the full member raises and ends its own alarm', ()
 test('the alarm for a disk ends after a restart of all members, and one of another cause stays', () => {
   const cluster = new Cluster();
   for (const number of all) cluster.setDisk(number, 'atMargin');
-  const { alarms } = cluster.member(1).parts;
+  const { alarms } = cluster.member(1).assembled;
   const [raised, ...others] = alarms.list(AlarmType.NOSPACE);
   ok(raised !== undefined && others.length === 0);
   const manual = { memberID: 99n, alarm: AlarmType.NOSPACE, action: AlarmRequest_AlarmAction.ACTIVATE };
   cluster.request(1, Maintenance.method.alarm, manual);
   cluster.wait(500);
   for (const number of all) cluster.stop(number);
-  for (const number of all) cluster.setDisk(number, 'roomy', 0);
+  for (const number of all) cluster.setDisk(number, 'ample', 0);
   for (const number of all) cluster.start(number);
   cluster.wait(6000);
-  deepEqual(cluster.member(1).parts.alarms.list(AlarmType.NONE), [{ memberId: 99n, alarm: AlarmType.NOSPACE }]);
+  deepEqual(cluster.member(1).assembled.alarms.list(AlarmType.NONE), [{ memberId: 99n, alarm: AlarmType.NOSPACE }]);
 });
 
 test('an alarm that is disarmed too early returns with the next write, and not before', () => {
@@ -381,35 +381,35 @@ test('an alarm for a disk stays if it is raised again for another cause', () => 
   cluster.setDisk(1, 'atMargin');
   const manual = { memberID: 1n, alarm: AlarmType.NOSPACE, action: AlarmRequest_AlarmAction.ACTIVATE };
   cluster.request(1, Maintenance.method.alarm, manual);
-  cluster.setDisk(1, 'roomy');
+  cluster.setDisk(1, 'ample');
   ok(cluster.hasAlarm);
 });
 
 test("the quota's alarm stays, whichever request has raised it", () => {
   const cluster = new MemoryServers(1, { quotaBytes: 1 });
-  equal(cluster.request(1, Lease.method.leaseGrant, { TTL: 5n }).refusal, noSpace);
+  equal(cluster.request(1, Lease.method.leaseGrant, { TTL: 5n }).error, noSpace);
   cluster.pass(5000);
-  ok(cluster.member(1).parts.alarms.noSpace);
+  ok(cluster.member(1).assembled.alarms.noSpace);
 });
 
 test('a leader raises no alarm while most voters wait for space, because it would arrive when they have room', () => {
   const cluster = new Cluster();
-  const leader = cluster.untilLed();
-  const { committed } = leader.replica;
+  const leader = cluster.untilLeader();
+  const { committed } = leader.localMember;
   for (const number of all) if (cluster.member(number) !== leader) cluster.setDisk(number, 'waiting', 0);
   cluster.wait(3000);
-  equal(leader.replica.committed, committed);
+  equal(leader.localMember.committed, committed);
 });
 
 test('a follower whose value store is stuck takes a bounded number of entries, and catches up afterwards', () => {
   const cluster = new MemoryServers(3, { bufferScale: 1 / 64 });
-  const leader = all.find((number) => cluster.member(number).replica.isLeader) ?? 0;
-  const { store, storage } = cluster.member((leader % 3) + 1).parts;
+  const leader = all.find((number) => cluster.member(number).localMember.isLeader) ?? 0;
+  const { store, storage } = cluster.member((leader % 3) + 1).assembled;
   const { commit } = store.values;
   const stuck: (() => void)[] = [];
   store.values.commit = (done) => stuck.push(done);
   const value = new Uint8Array(200_000);
-  for (let n = 0; n < 120; n++) equal(cluster.request(leader, KV.method.put, { key: utf8('k'), value }).refusal, '');
+  for (let n = 0; n < 120; n++) equal(cluster.request(leader, KV.method.put, { key: utf8('k'), value }).error, '');
   ok(storage.dataBytes < 15e6, `${storage.dataBytes}`);
   store.values.commit = commit;
   for (const done of stuck) store.values.commit(done);
@@ -421,9 +421,9 @@ test('a put that keeps its value needs disk space for that value', () => {
   const key = utf8('k');
   cluster.request(1, KV.method.put, { key, value: new Uint8Array(10_000) });
   const space = { headroom: 9, admits: (bytes: number) => bytes < 1000 };
-  Object.assign(cluster.member(1).parts.store.values, { space });
+  Object.assign(cluster.member(1).assembled.store.values, { space });
   const value = { key, ignoreValue: true };
-  equal(cluster.request(1, KV.method.put, value).refusal, noSpace);
-  equal(cluster.request(1, KV.method.txn, { success: [{ request: { case: 'requestPut', value } }] }).refusal, noSpace);
-  equal(cluster.request(1, KV.method.put, { key }).refusal, '');
+  equal(cluster.request(1, KV.method.put, value).error, noSpace);
+  equal(cluster.request(1, KV.method.txn, { success: [{ request: { case: 'requestPut', value } }] }).error, noSpace);
+  equal(cluster.request(1, KV.method.put, { key }).error, '');
 });

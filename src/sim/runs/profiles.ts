@@ -10,7 +10,7 @@ import type { MemberOptions } from '../../member/config/options.js';
 import { hasQuotas } from '../checkers/quota-usage.js';
 import type { OperatorPlan } from '../clients/operator.js';
 import { isOrdinary, ordinaryOptions } from '../clients/ordinary-client.js';
-import { type Ambush, allMoments, type Moment } from '../faults/ambushes.js';
+import { allTriggerPoints, type FaultTrigger, type TriggerPoint } from '../faults/ambushes.js';
 import { drawFaultKinds, type FaultKind } from '../faults/fault-injector.js';
 import { storeSizes, type WorldOptions } from '../machine/world.js';
 import { usesV2 } from '../v2/users.js';
@@ -33,7 +33,7 @@ export interface Plan {
   /** One that is listed more often is more likely. */
   readonly faults: readonly FaultKind[];
   readonly faultEveryMs: number;
-  readonly ambushes: readonly Ambush[];
+  readonly triggers: readonly FaultTrigger[];
   /** A process that has ended is started again within one of these times. */
   readonly downMs: readonly number[];
   readonly damagesDisks: boolean;
@@ -45,7 +45,7 @@ export interface Plan {
   readonly requestEveryMs: number;
   readonly workloads: readonly WorkloadName[];
   /** Many clients give up within milliseconds, and try again. */
-  readonly isImpatient: boolean;
+  readonly givesUpEarly: boolean;
   readonly hasAuth: boolean;
   readonly hasOrdinaryClient: boolean;
   readonly hasV2: boolean;
@@ -61,8 +61,8 @@ export interface Plan {
 type Profile = (random: Random, seed: number) => Partial<Omit<Plan, 'world'>> & { world?: Partial<Plan['world']> };
 
 const crashes: readonly FaultKind[] = ['kill', 'kill', 'powerFails', 'stop'];
-const anyStrike: readonly FaultKind[] = [...crashes, 'isolate', 'sleep', 'slowCpu', 'slowDisk', 'takeLead'];
-const ambush = (at: Moment, kinds: readonly FaultKind[], pauseMs: number): Ambush => ({ at, kinds, pauseMs });
+const anyFault: readonly FaultKind[] = [...crashes, 'isolate', 'sleep', 'slowCpu', 'slowDisk', 'takeLead'];
+const on = (at: TriggerPoint, kinds: readonly FaultKind[], pauseMs: number): FaultTrigger => ({ at, kinds, pauseMs });
 const someOf = <T>(random: Random, all: readonly T[]): T[] => all.filter(() => random.oneIn(2));
 /** State that faults must not harm, and that the random client seldom has. */
 const moreState = (random: Random) =>
@@ -79,7 +79,7 @@ const profiles = {
       founders: random.pick([3, 3, 3, 3, 5, 5, 5, 1, 2, 4, 7]),
       faults: drawFaultKinds(random),
       faultEveryMs: random.pick([300, 800, 2000, 5000]),
-      ambushes: random.oneIn(2) ? [ambush(random.pick(allMoments), anyStrike, 5000)] : [],
+      triggers: random.oneIn(2) ? [on(random.pick(allTriggerPoints), anyFault, 5000)] : [],
       downMs: [200, 2000, 8000],
       operator: { changes: 'any', everyMs: random.pick(replicas > 0 ? [1000, 4000] : [0, 1000, 1500, 4000]) },
       world: { hasQuotas: hasQuotas(seed), ...(ordinary && ordinaryOptions) },
@@ -95,12 +95,12 @@ const profiles = {
   /** Members apply more slowly than the cluster commits, and the log is too short to wait for them. */
   slowApplying: (random) => ({
     // Slow reads would earn a member more slices of applying.
-    sizes: drawSizesWith(random, { readCost: sliceCost, keptAfterSnapshotMs: 500 }),
+    sizes: drawSizesWith(random, { readCost: sliceCost, retainAfterSnapshotMs: 500 }),
     world: tinyLog(random),
     member: { sliceCost: random.pick([1, 16]) },
     faults: ['slowThenAway', 'slowThenAway', 'slowThenAway', ...someOf<FaultKind>(random, ['slowCpu'])],
     faultEveryMs: 500,
-    ambushes: someOf(random, [ambush('entryPartlyApplied', crashes, 8000)]),
+    triggers: someOf(random, [on('entryPartlyApplied', crashes, 8000)]),
     operator: { changes: 'learners', everyMs: random.pick([200, 600]) },
     requestEveryMs: 40,
     workloads: random.pick<WorkloadName[]>([[], [], ['longRequests'], ['locks']]),
@@ -110,20 +110,20 @@ const profiles = {
   slowInstalls(random) {
     const hasAuth = random.oneIn(4);
     return {
-      sizes: drawSizesWith(random, { loadedRevisions: 1, keptAfterSnapshotMs: 500 }),
+      sizes: drawSizesWith(random, { loadedRevisions: 1, retainAfterSnapshotMs: 500 }),
       latencyMs: random.pick([1, 10, 20]),
       world: { ...tinyLog(random), progressNotifyMs: random.pick([100, 500]), hasQuotas: !hasAuth && random.oneIn(2) },
       faults: ['away', 'away', 'slowThenAway', ...someOf<FaultKind>(random, ['moveLeader', 'kill'])],
       faultEveryMs: 700,
-      ambushes: [
-        ambush('installBegins', ['slowCpu', 'verySlowCpu', 'verySlowCpu', 'slowDisk'], 0),
-        ...someOf(random, [ambush('installBegins', anyStrike, 6000), ambush('installEnds', anyStrike, 6000)]),
+      triggers: [
+        on('installBegins', ['slowCpu', 'verySlowCpu', 'verySlowCpu', 'slowDisk'], 0),
+        ...someOf(random, [on('installBegins', anyFault, 6000), on('installEnds', anyFault, 6000)]),
       ],
       workloads: [
         'longRequests',
         ...random.pick<WorkloadName[]>([['alarms'], moreState(random), ['locks'], ['elections']]),
       ],
-      isImpatient: random.oneIn(3),
+      givesUpEarly: random.oneIn(3),
       hasAuth,
       hasV2: !hasAuth && random.oneIn(3),
       sendsLikeEtcd: random.oneIn(2),
@@ -137,12 +137,12 @@ const profiles = {
     world: tinyLog(random),
     faults: ['depose', 'depose', 'isolate', 'moveLeader'],
     faultEveryMs: 2000,
-    ambushes: [
-      ambush('snapshotTaken', crashes, 700),
-      ...someOf(random, [ambush('elected', anyStrike, 4000), ambush('callAnswered', crashes, 4000)]),
+    triggers: [
+      on('snapshotTaken', crashes, 700),
+      ...someOf(random, [on('elected', anyFault, 4000), on('callResponded', crashes, 4000)]),
     ],
     requestEveryMs: random.pick([60, 400, 400]),
-    isImpatient: !random.oneIn(3),
+    givesUpEarly: !random.oneIn(3),
     workloads: moreState(random),
   }),
 
@@ -152,7 +152,7 @@ const profiles = {
     member: { strictReconfigCheck: random.oneIn(6) },
     faults: someOf<FaultKind>(random, ['slowDisk', 'slowCpu', 'moveLeader']),
     faultEveryMs: 3000,
-    ambushes: [ambush('membersChange', crashes, random.pick([500, 2000]))],
+    triggers: [on('membersChange', crashes, random.pick([500, 2000]))],
     operator: { changes: 'downToOne', everyMs: random.pick([150, 400]) },
     workloads: moreState(random),
   }),
@@ -166,7 +166,7 @@ const profiles = {
     faults: ['slowDisk', ...someOf<FaultKind>(random, ['sleep', 'slowCpu', 'away', 'moveLeader', 'stop'])],
     faultEveryMs: 3000,
     workloads: random.pick<WorkloadName[]>([['locks'], ['elections'], ['elections'], ['locks', 'elections']]),
-    isImpatient: !random.oneIn(4),
+    givesUpEarly: !random.oneIn(4),
   }),
 
   /** Users, roles and tokens change while they are in use, and passwords queue for their hashes. */
@@ -220,15 +220,15 @@ export const profileOf = (seed: number): ProfileName => mix[seed % mix.length] a
 
 export function planOf(seed: number, profile = profileOf(seed)): Plan {
   const random = new Random(seed + 0x30000);
-  const usual = usualPlan(random);
+  const base = defaultPlan(random);
   const own: ReturnType<Profile> = profiles[profile](random, seed);
-  return { ...usual, ...own, world: { ...usual.world, ...own.world }, member: { ...usual.member, ...own.member } };
+  return { ...base, ...own, world: { ...base.world, ...own.world }, member: { ...base.member, ...own.member } };
 }
 
 /** A broad run in which disks are damaged too. Such runs are many and short, so they have few keys. */
 export function damagePlanOf(seed: number): Plan {
   const random = new Random(seed + 0x40000);
-  const { sizes, world, member } = usualPlan(random);
+  const { sizes, world, member } = defaultPlan(random);
   const broad = planOf(seed, 'broad');
   return {
     ...broad,
@@ -242,7 +242,7 @@ export function damagePlanOf(seed: number): Plan {
   };
 }
 
-function usualPlan(random: Random): Plan {
+function defaultPlan(random: Random): Plan {
   return {
     ms: 10_000,
     founders: 3,
@@ -261,20 +261,20 @@ function usualPlan(random: Random): Plan {
       progressNotifyMs: random.pick([500, 5000]),
       passwordMs: 20,
     },
-    member: usualOptions(random),
+    member: defaultOptions(random),
     turnMs: 0,
     latencyMs: 1,
     diskMs: [0.3],
     faults: [],
     faultEveryMs: 0,
-    ambushes: [],
+    triggers: [],
     downMs: [200, 200, 1000],
     damagesDisks: false,
     isHealthy: false,
     operator: { changes: 'any', everyMs: 0 },
     requestEveryMs: 60,
     workloads: [],
-    isImpatient: false,
+    givesUpEarly: false,
     hasAuth: false,
     hasOrdinaryClient: false,
     hasV2: false,
@@ -284,7 +284,7 @@ function usualPlan(random: Random): Plan {
   };
 }
 
-function usualOptions(random: Random): Partial<MemberOptions> {
+function defaultOptions(random: Random): Partial<MemberOptions> {
   return {
     // With little memory, lagging followers are served from the log's files.
     logBytesMax: random.pick([1500, 1 << 24]),

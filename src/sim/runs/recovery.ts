@@ -5,7 +5,7 @@
 import { noMember } from '../../base/ids.js';
 import { AlarmType } from '../../gen/etcdserverpb/rpc_pb.js';
 import { storeLease } from '../../v2/marker-leases.js';
-import { rule, same } from '../checkers/checker.js';
+import { assert, assertEq } from '../checkers/checker.js';
 import { debtOf } from '../checkers/debt.js';
 import { Inspection } from '../checkers/inspection.js';
 import { checkMember } from '../checkers/member-state.js';
@@ -16,7 +16,7 @@ import type { SimCluster } from './cluster.js';
 /** An election takes one or two seconds, and the first one may end without a leader. */
 const leaderWithinMs = 20_000;
 /** Requests sent while faults are injected time out after some seconds. The rest of the time is for catching up. */
-const restWithinMs = 60_000;
+const idleWithinMs = 60_000;
 /** Each member is asked for this many revisions, and the other members for different ones. */
 const revisionsMax = 6;
 /** The longest lease ends within this time, because nothing renews leases any more. */
@@ -34,7 +34,7 @@ export class Recovery {
     const { network, clients, checker } = this.#cluster;
     this.#cluster.healing = true;
     network.openAll();
-    Object.assign(network.quality, { latencyMs: 1, lossOneIn: 0, doubleOneIn: 0 });
+    Object.assign(network.quality, { latencyMs: 1, lossOneIn: 0, duplicateOneIn: 0 });
     for (const machine of this.#cluster.machines) {
       machine.world.disk.fails = () => undefined;
       machine.world.disk.crashAtCall = Number.POSITIVE_INFINITY;
@@ -45,62 +45,62 @@ export class Recovery {
       machine.wake();
       if (!machine.up && !machine.retired) machine.start();
     }
-    const isLed = () => this.#members().some(({ host }) => host?.assembled.member.isLeader);
+    const hasLeader = () => this.#members().some(({ host }) => host?.assembled.member.isLeader);
     // An election may need members that have been added but not started yet.
     await this.#until(
       () => {
         this.#cluster.operator.startAdded();
-        return isLed();
+        return hasLeader();
       },
       'a leader',
       // Damage is proven and repaired first, by one member after the other.
-      this.#cluster.plan.damagesDisks ? restWithinMs : leaderWithinMs,
+      this.#cluster.plan.damagesDisks ? idleWithinMs : leaderWithinMs,
     );
-    await this.#until(() => this.#cluster.operator.tidy(), 'a machine for each member');
+    await this.#until(() => this.#cluster.operator.reconcile(), 'a machine for each member');
     // A damaged member may be lost only now, and others cannot halt for their repair until it is removed.
-    const answered = () =>
+    const awaitResponses = () =>
       this.#until(
         () =>
-          this.#cluster.operator.tidy() &&
-          this.#atRest() &&
+          this.#cluster.operator.reconcile() &&
+          this.#isIdle() &&
           !clients.waiting &&
           this.#cluster.workloadWaits().length === 0,
         'clients that have been answered, and members at rest',
       );
-    await answered();
+    await awaitResponses();
     // Members measure their free space once a second, and then tell each other.
     const measuredMs = checker.mayLackSpace ? this.#cluster.nowMs + 2000 : 0;
     await this.#until(
       () => this.#cluster.nowMs >= measuredMs && !this.#lacksSpace(),
       'the end of all refusals for space',
     );
-    await answered();
+    await awaitResponses();
     await this.#probe();
-    await answered();
+    await awaitResponses();
     await this.#until(() => clients.watches.all.every((watch) => watch.caughtUp), 'watches that have seen all');
-    await this.#until(() => this.#cluster.v2?.atRest !== false, 'users of the v2 store that know of all events');
-    const settle = () => this.#until(() => this.#atRest(), 'members at rest');
+    await this.#until(() => this.#cluster.v2?.isIdle !== false, 'users of the v2 store that know of all events');
+    const settle = () => this.#until(() => this.#isIdle(), 'members at rest');
     await settle();
     this.#compare();
     const { damagesDisks } = this.#cluster.plan;
     for (const { host, world } of this.#members()) {
       if (host === undefined || (damagesDisks && world.counts.rebuilds === 0)) continue;
       const until = (holds: () => boolean, what: string) => this.#until(holds, what);
-      const reach = (act: () => void) => this.#cluster.reach(host, act);
-      await new Inspection(host, checker, this.#cluster.random, { until, settle, reach, revisionsMax }).run();
+      const enter = (fn: () => void) => this.#cluster.enter(host, fn);
+      await new Inspection(host, checker, this.#cluster.random, { until, settle, enter, revisionsMax }).run();
       await this.#cluster.v2?.inspect(host, until);
     }
     for (const machine of this.#members()) {
       // A removal that was still pending may end the process meanwhile.
       const debt = () => machine.host && debtOf(machine.host, machine.world);
-      rule(
-        await this.#cluster.schedule.run(restWithinMs, () => debt() === undefined),
+      assert(
+        await this.#cluster.schedule.run(idleWithinMs, () => debt() === undefined),
         () => `debt is left at rest: ${debt()}`,
       );
       const left = () => machine.host?.invariants.leftover;
       // A membership change that was lost waits until the operator gives up.
-      const isDrained = () => this.#cluster.operator.tidy() && left() === undefined;
-      rule(await this.#cluster.schedule.run(restWithinMs, isDrained), () => `invariant: ${left()} are left at rest`);
+      const isDrained = () => this.#cluster.operator.reconcile() && left() === undefined;
+      assert(await this.#cluster.schedule.run(idleWithinMs, isDrained), () => `invariant: ${left()} are left at rest`);
     }
     if (damagesDisks) return;
     const isForV2 = (lease: bigint) => lease >> 48n === storeLease >> 48n;
@@ -109,7 +109,7 @@ export class Recovery {
       'the end of all leases',
       leasesEndWithinMs,
     );
-    await this.#cluster.v2?.endAll((holds, what) => this.#until(holds, what));
+    await this.#cluster.v2?.expireAll((holds, what) => this.#until(holds, what));
     await settle();
     this.#compare();
   }
@@ -117,7 +117,7 @@ export class Recovery {
   #lacksSpace(): boolean {
     return (
       this.#cluster.checker.model.isFull ||
-      this.#cluster.serving.some(({ assembled }) => assembled.counters.server.refusesGrowth > 0)
+      this.#cluster.serving.some(({ assembled }) => assembled.counters.server.rejectsGrowth > 0)
     );
   }
 
@@ -132,8 +132,8 @@ export class Recovery {
   }
 
   /** Lets time pass until `holds` returns true. */
-  async #until(holds: () => boolean, what: string, withinMs = restWithinMs): Promise<void> {
-    rule(
+  async #until(holds: () => boolean, what: string, withinMs = idleWithinMs): Promise<void> {
+    assert(
       await this.#cluster.schedule.run(withinMs, holds),
       () => `timed out waiting for: ${what}\n${this.#cluster.dump()}`,
     );
@@ -147,13 +147,13 @@ export class Recovery {
     );
   }
 
-  #atRest(): boolean {
+  #isIdle(): boolean {
     return this.#members().every(
       ({ host, isStopping, world }) =>
         !world.isDamaged &&
         host?.ready === true &&
         !isStopping &&
-        host.quiet &&
+        host.isQuiet &&
         host.assembled.member.applied === this.#cluster.checker.lastIndex &&
         isSettled(host),
     );
@@ -164,10 +164,10 @@ export class Recovery {
     for (const { host } of this.#members()) {
       if (host === undefined) continue;
       checkMember(this.#cluster.checker.model, host, 'at rest');
-      same('applied', String(host.assembled.member.applied), String(this.#cluster.checker.lastIndex));
+      assertEq('applied', String(host.assembled.member.applied), String(this.#cluster.checker.lastIndex));
       const alarms = host.assembled.alarms.list(AlarmType.NONE).map(({ alarm }) => AlarmType[alarm]);
-      same('alarms', alarms.join(), '');
-      same('revision', String(host.assembled.member.revision), String(this.#cluster.checker.revision));
+      assertEq('alarms', alarms.join(), '');
+      assertEq('revision', String(host.assembled.member.revision), String(this.#cluster.checker.revision));
     }
   }
 }

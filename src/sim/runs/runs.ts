@@ -1,5 +1,5 @@
 /** Series of seeded runs in tests: their seeds, the report of a failure, and the least that must happen in them. */
-import { rule } from '../checkers/checker.js';
+import { assert } from '../checkers/checker.js';
 
 /** `count` consecutive seeds. */
 export function seedsFrom(first: number, count: number): number[] {
@@ -29,6 +29,6 @@ export function checkTotals<Name extends string>(
 ): void {
   for (const name in minimums) {
     const minimum = minimums[name];
-    rule(totals[name] >= minimum, () => `${name}: ${totals[name]}, wanted at least ${minimum}`);
+    assert(totals[name] >= minimum, () => `${name}: ${totals[name]}, wanted at least ${minimum}`);
   }
 }

@@ -1,16 +1,16 @@
 /** A scenario: a script of the circumstances in which a bug once broke a promise, and the same mistake to plant. */
-import { firstSeedThatShows } from '../faults/detection.js';
+import { firstDetectingSeed } from '../faults/detection.js';
 import { ScriptedCluster, type ScriptedClusterOptions, type ScriptedFault } from './scripted-cluster.js';
 
 export interface Scenario {
   /** The promise that was broken and that holds now. */
-  readonly holds: string;
+  readonly name: string;
   readonly cluster?: ScriptedClusterOptions;
   play(cluster: ScriptedCluster): Promise<void>;
   /** The planted mistake. A scenario that does not fail with it proves nothing. */
   readonly fault: ScriptedFault;
   /** The violation that is reported when the mistake is planted. */
-  readonly seen: RegExp;
+  readonly violation: RegExp;
 }
 
 /** A scenario of a bug in etcd. */
@@ -30,7 +30,7 @@ export async function runScenario(scenario: Scenario): Promise<void> {
 /** Whether the expected violation is reported with the mistake planted. Throws if a run fails in any other way. */
 export async function detectsMistake(scenario: Scenario): Promise<boolean> {
   return (
-    (await firstSeedThatShows([scenario.seen], seeds, (seed) => run(scenario, seed, scenario.fault))) !== undefined
+    (await firstDetectingSeed([scenario.violation], seeds, (seed) => run(scenario, seed, scenario.fault))) !== undefined
   );
 }
 

@@ -11,7 +11,7 @@ import { type MemberId, noMember } from '../../base/ids.js';
 import { Random } from '../../base/random.js';
 import { clusterIdOf } from '../../cluster/ids.js';
 import type { MemberOptions } from '../../member/config/options.js';
-import { rule, same } from '../checkers/checker.js';
+import { assert, assertEq } from '../checkers/checker.js';
 import { ClusterChecker } from '../checkers/cluster-checker.js';
 import { Inspection } from '../checkers/inspection.js';
 import { ScriptedClient } from '../clients/scripted-client.js';
@@ -20,7 +20,7 @@ import type { CrashMode } from '../machine/disk.js';
 import type { SimHost } from '../machine/host.js';
 import { Machine } from '../machine/machine.js';
 import type { PeerProcess } from '../machine/peer-process.js';
-import { founder, type Site } from '../machine/site.js';
+import { founder, type Placement } from '../machine/site.js';
 import { SimWorld, type WorldOptions } from '../machine/world.js';
 import { SimNetwork } from '../network/network.js';
 import { Schedule } from '../schedule.js';
@@ -66,9 +66,9 @@ export class ScriptedCluster {
     this.#fault = fault;
     this.network = new SimNetwork(this.schedule, this.random.fork());
     this.checker = new ClusterChecker(() => this.schedule.nowMs);
-    this.network.onSend = (from, message) => this.checker.sends(from, message);
+    this.network.onSend = (from, message) => this.checker.onSend(from, message);
     const founders = Array.from({ length: size }, (_, at) => founder(`m${at + 1}`, `http://m${at + 1}:2380`));
-    this.checker.founded(founders.map(foundingEntry));
+    this.checker.bootstrap(founders.map(foundingEntry));
     const clusterId = clusterIdOf(founders.map(({ id }) => id));
     this.machines = founders.map((own) => this.#machineOf({ own, clusterId, founders, known: [] }, options));
     for (const machine of this.machines) machine.start();
@@ -80,7 +80,10 @@ export class ScriptedCluster {
     const added = members.member(id);
     check(added !== undefined, 'the member was added');
     const own = { ...added, name: `m${this.machines.length + 1}` };
-    const machine = this.#machineOf({ ...this.leader.world.site, own, founders: [], known: members.list() }, options);
+    const machine = this.#machineOf(
+      { ...this.leader.world.placement, own, founders: [], known: members.list() },
+      options,
+    );
     this.machines.push(machine);
     machine.start();
     return machine;
@@ -91,7 +94,7 @@ export class ScriptedCluster {
     const leaders = this.machines.filter(({ host }) => host?.assembled.member.isLeader === true);
     const termOf = ({ host }: Machine) => host?.assembled.member.term ?? 0;
     const [newest] = leaders.sort((a, b) => termOf(b) - termOf(a));
-    rule(newest !== undefined, () => 'there is no leader');
+    assert(newest !== undefined, () => 'there is no leader');
     return newest as Machine;
   }
 
@@ -113,7 +116,7 @@ export class ScriptedCluster {
     const client = new ScriptedClient({
       checker: this.checker,
       nowMs: () => this.schedule.nowMs,
-      reach: (host, act) => this.reach(host, act),
+      enter: (host, fn) => this.enter(host, fn),
       firstNumber: (this.#clients.size + 1) * numbersPerClient,
     });
     this.#clients.set(machine, client);
@@ -122,8 +125,8 @@ export class ScriptedCluster {
   }
 
   /** Lets a process handle an external event. Does nothing once the process has ended. */
-  reach(host: SimHost, act: () => void): void {
-    this.machines.find((machine) => machine.host === host)?.enter(act, true);
+  enter(host: SimHost, fn: () => void): void {
+    this.machines.find((machine) => machine.host === host)?.enter(fn, true);
   }
 
   async run(ms: number): Promise<void> {
@@ -131,11 +134,11 @@ export class ScriptedCluster {
   }
 
   async until(holds: () => boolean, what: string): Promise<void> {
-    rule(await this.schedule.run(timeoutMs, holds), () => `timed out waiting for ${what}`);
+    assert(await this.schedule.run(timeoutMs, holds), () => `timed out waiting for ${what}`);
   }
 
   /** Waits until every request has a response. */
-  async answered(): Promise<void> {
+  async awaitResponses(): Promise<void> {
     await this.until(() => [...this.#clients.values()].every(({ waiting }) => !waiting), 'responses');
   }
 
@@ -166,7 +169,7 @@ export class ScriptedCluster {
     await meanwhile?.();
     await this.write(this.leader, 40);
     // The leader keeps entries for a follower while its connections last, and for some time afterwards.
-    this.network.ended(machine.id);
+    this.network.disconnect(machine.id);
     await this.run(2500);
     await this.write(this.leader, 40);
   }
@@ -179,7 +182,7 @@ export class ScriptedCluster {
   }
 
   async settle(): Promise<void> {
-    await this.until(() => this.#atRest(), 'members to settle and watches to catch up');
+    await this.until(() => this.#isIdle(), 'members to settle and watches to catch up');
   }
 
   async end(): Promise<void> {
@@ -191,50 +194,50 @@ export class ScriptedCluster {
     await this.settle();
     for (const machine of this.machines) await this.#inspect(this.hostOf(machine));
     for (const { host } of this.machines)
-      same('revision', String(host?.assembled.member.revision), String(this.checker.revision));
+      assertEq('revision', String(host?.assembled.member.revision), String(this.checker.revision));
   }
 
   async #inspect(host: SimHost): Promise<void> {
     const until = (holds: () => boolean, what: string) => this.until(holds, what);
-    const reach = (act: () => void) => this.reach(host, act);
+    const enter = (fn: () => void) => this.enter(host, fn);
     await new Inspection(host, this.checker, this.random, {
       until,
-      reach,
+      enter,
       settle: () => this.settle(),
       revisionsMax: 6,
     }).run();
   }
 
-  #atRest(): boolean {
+  #isIdle(): boolean {
     const { checker } = this;
     return (
       [...this.#clients.values()].every(({ waiting, caughtUp }) => !waiting && caughtUp) &&
       this.machines.every(({ host }) => {
         const member = host?.assembled.member;
         return (
-          host?.ready === true && host.quiet && member?.leader !== noMember && member?.applied === checker.lastIndex
+          host?.ready === true && host.isQuiet && member?.leader !== noMember && member?.applied === checker.lastIndex
         );
       })
     );
   }
 
-  #machineOf(place: Omit<Site, 'network'>, options: ScriptedClusterOptions): Machine {
+  #machineOf(place: Omit<Placement, 'network'>, options: ScriptedClusterOptions): Machine {
     const { random, schedule, network, checker } = this;
     // The network port is needed before the machine exists, so it is resolved later.
-    const port = { begin: (host: PeerProcess) => attached.begin(host) };
-    const site = { ...place, network: port };
-    const world = new SimWorld(random.fork(), worldOptions(options, this.#fault), site);
+    const port = { connect: (host: PeerProcess) => attached.connect(host) };
+    const placement = { ...place, network: port };
+    const world = new SimWorld(random.fork(), worldOptions(options, this.#fault), placement);
     const machine: Machine = new Machine(world, {
       schedule,
       random: random.fork(),
       network,
       checker,
-      begun: (host) => {
+      onStart: (host) => {
         if (typeof this.#fault === 'function') this.#fault(host, this);
       },
-      looked: (host) => this.#looked(machine, host),
-      ended: (_machine, host, how) => {
-        rule(how !== 'disk failed', () => 'a process ended itself although its disk works');
+      onStep: (host) => this.#afterStep(machine, host),
+      onEnd: (_machine, host, reason) => {
+        assert(reason !== 'disk failed', () => 'a process ended itself although its disk works');
         if (host !== undefined) this.#clients.get(machine)?.leave(host);
         this.onActivity(machine);
       },
@@ -243,12 +246,12 @@ export class ScriptedCluster {
     return machine;
   }
 
-  #looked(machine: Machine, host: SimHost): void {
+  #afterStep(machine: Machine, host: SimHost): void {
     this.onActivity(machine);
     const client = this.#clients.get(machine);
     if (client === undefined) return;
     if (host.ready && machine.host === host) client.join(host);
-    client.listen(host);
+    client.poll(host);
   }
 }
 

@@ -1,7 +1,7 @@
 /** Lowers the sizes of the core's slices for a run, so that its few keys take the paths of a million. */
 import type { Random } from '../../base/random.js';
 import { workSizes } from '../../base/work-sizes.js';
-import { type HubLimits, usualLimits } from '../../mvcc/watch/hub-limits.js';
+import { defaultHubLimits, type HubLimits } from '../../mvcc/watch/hub-limits.js';
 
 type WorkSizes = typeof workSizes;
 
@@ -14,14 +14,14 @@ export interface Sizes {
 const smallestWork: WorkSizes = {
   readCost: 2,
   scannedKeys: 1,
-  wholeRangeKeys: 1,
-  wholeRangeBytes: 16,
+  inlineRangeKeys: 1,
+  inlineRangeBytes: 16,
   windowKeys: 1,
   spareEntries: 1,
   firstChunkKeys: 1,
   smallTxnCost: 1,
   smallTxnRangeBytes: 16,
-  heldTxnBytes: 16,
+  bufferedTxnBytes: 16,
   checkedOps: 1,
   leaseChainKeys: 1,
   recheckedLeaseKeys: 1,
@@ -30,7 +30,7 @@ const smallestWork: WorkSizes = {
   plannedDumpBytes: 200,
   loadedRevisions: 1,
   revisionCompactionMs: 500,
-  keptAfterSnapshotMs: 500,
+  retainAfterSnapshotMs: 500,
   logChunkBytes: 512,
   repairPageBytes: 64,
 };
@@ -43,13 +43,13 @@ const smallestWatch = {
   revisionsMax: 1,
   valuesMax: 1,
   encodedMax: 1,
-  newsMax: 1,
+  liveEventsMax: 1,
   bytesMax: 64,
   sentBytesMax: 64,
   sendsPerClockRead: 1,
 } satisfies Partial<HubLimits>;
 
-const shipped = { work: { ...workSizes }, watch: { ...usualLimits } };
+const defaults = { work: { ...workSizes }, watch: { ...defaultHubLimits } };
 
 function mapSizes<Name extends string>(
   smallest: Record<Name, number>,
@@ -64,7 +64,7 @@ function mapSizes<Name extends string>(
 /** Draws each size by itself, from `stepsMin` steps up to its shipped value. */
 export function drawSizes(random: Random, stepsMin = 1): Sizes {
   const draw = (smallest: number) => smallest * stepsMin * random.pick([1, 1, 1, 2, 4, 16, Number.POSITIVE_INFINITY]);
-  return { work: mapSizes(smallestWork, shipped.work, draw), watch: mapSizes(smallestWatch, shipped.watch, draw) };
+  return { work: mapSizes(smallestWork, defaults.work, draw), watch: mapSizes(smallestWatch, defaults.watch, draw) };
 }
 
 export function drawSizesWith(random: Random, fixed: Sizes['work']): Sizes {
@@ -74,20 +74,20 @@ export function drawSizesWith(random: Random, fixed: Sizes['work']): Sizes {
 
 /** Divides the slices of reads and of watchers alike. Whether these keep up with applying depends on the proportions. */
 export function dividedSizes(divisor: number): Sizes {
-  const watch = mapSizes(smallestWatch, shipped.watch, (_, full) => Math.ceil(full / divisor));
-  return { work: { readCost: shipped.work.readCost / divisor }, watch };
+  const watch = mapSizes(smallestWatch, defaults.watch, (_, full) => Math.ceil(full / divisor));
+  return { work: { readCost: defaults.work.readCost / divisor }, watch };
 }
 
 /** The sizes are those of the whole process, so only one run may be in progress. */
 export async function withSizes(sizes: Sizes, run: () => Promise<void>): Promise<void> {
   const use = ({ work, watch }: Sizes) => {
     Object.assign(workSizes, work);
-    Object.assign(usualLimits, watch);
+    Object.assign(defaultHubLimits, watch);
   };
   use(sizes);
   try {
     await run();
   } finally {
-    use(shipped);
+    use(defaults);
   }
 }

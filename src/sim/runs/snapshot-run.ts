@@ -8,7 +8,7 @@
 
 import { Random } from '../../base/random.js';
 import { transferTickMs } from '../../member/snapshot/transfer-progress.js';
-import { rule } from '../checkers/checker.js';
+import { assert } from '../checkers/checker.js';
 import type { Machine } from '../machine/machine.js';
 import { snapFolder } from '../machine/repairs.js';
 import type { SnapshotTransfer } from '../network/snapshots.js';
@@ -17,7 +17,7 @@ import { ScriptedCluster, type ScriptedClusterOptions, type ScriptedFault } from
 /** Members need their peers' addresses to exit on a full disk. The scrub would only cost time. */
 export const snapshotCluster: ScriptedClusterOptions = { repairs: true, member: { scrubIntervalMs: 0 } };
 /** A database in etcd's format needs twice its size. The rest is for the log. */
-const roomFactor = 2.3;
+const spaceFactor = 2.3;
 /** The read timeout, and a few ticks. */
 const cleanWithinMs = 7000;
 
@@ -32,7 +32,7 @@ export class LaggingFollower {
     const follower = new LaggingFollower(cluster, cluster.follower);
     if (format === 'etcd') cluster.network.unannounced = ['format-4'];
     await follower.#fallBehind();
-    follower.leaveRoom(roomFactor * follower.snapshotBytes);
+    follower.leaveSpace(spaceFactor * follower.snapshotBytes);
     cluster.network.openAll();
     return follower;
   }
@@ -54,7 +54,7 @@ export class LaggingFollower {
     await cluster.fallBehind(this.machine, async () => {
       for (let i = 0; i < 80; i++) {
         cluster.clientOf(leader).put(`large${i}`, Buffer.from(random.bytes(600)).toString('base64'));
-        if (i % 4 === 3) await cluster.answered();
+        if (i % 4 === 3) await cluster.awaitResponses();
       }
     });
     const dump = cluster.hostOf(leader).assembled.beginDump();
@@ -76,7 +76,7 @@ export class LaggingFollower {
     return this.machine.world.disk.peekNames(snapFolder).filter((name) => /^tmp-.*\.db$|^incoming$/.test(name));
   }
 
-  leaveRoom(bytes: number): void {
+  leaveSpace(bytes: number): void {
     const { disk } = this.machine.world;
     disk.capacityBytes = disk.usedBytes + Math.ceil(bytes);
   }
@@ -106,15 +106,15 @@ export class LaggingFollower {
   async catchUp(withinMs: number): Promise<void> {
     const { cluster, machine } = this;
     const hasCaughtUp = await cluster.schedule.run(withinMs, () => this.hasCaughtUp);
-    rule(hasCaughtUp, () => `a member with room for one snapshot has not caught up: ${machine.describe()}`);
+    assert(hasCaughtUp, () => `a member with room for one snapshot has not caught up: ${machine.describe()}`);
     await cluster.until(() => this.open.length === 0, 'the end of all transfers');
     await cluster.run(2 * transferTickMs);
-    rule(machine.host?.values.space?.isWaiting === false, () => 'a member that has caught up waits for space');
+    assert(machine.host?.values.space?.isWaiting === false, () => 'a member that has caught up waits for space');
     // Value files are kept for another attempt until the log grows.
     await cluster.settle();
     await cluster.write(cluster.leader, 1);
     const isClean = await cluster.schedule.run(cleanWithinMs, () => this.partial.length === 0);
-    rule(isClean, () => `a discarded transfer keeps its space: ${this.partial}`);
+    assert(isClean, () => `a discarded transfer keeps its space: ${this.partial}`);
     machine.world.disk.capacityBytes = Number.POSITIVE_INFINITY;
   }
 }
@@ -140,7 +140,7 @@ export async function simulateSnapshots(seed: number, totals: SnapshotTotals, fa
   const { machine, transfers } = follower;
   if (random.oneIn(5)) damage(machine, random);
   let overlaps = false;
-  const pass = (ms: number, holds = () => false) =>
+  const runFor = (ms: number, holds = () => false) =>
     cluster.schedule.run(ms, () => {
       overlaps ||= follower.partial.filter((name) => name !== 'incoming').length > 1;
       return holds();
@@ -148,18 +148,18 @@ export async function simulateSnapshots(seed: number, totals: SnapshotTotals, fa
   for (let round = 0, rounds = 2 + random.below(6); round < rounds && !follower.hasCaughtUp; round++) {
     follower.pieceMs = random.pick([0, 30, 100, 300]);
     const share = random.oneIn(4) ? 0 : random.below(100) / 100;
-    await pass(12_000, () => follower.hasCaughtUp || follower.open.some(({ sentShare }) => sentShare >= share));
-    await pass(random.below(random.pick([5, 150])));
+    await runFor(12_000, () => follower.hasCaughtUp || follower.open.some(({ sentShare }) => sentShare >= share));
+    await runFor(random.below(random.pick([5, 150])));
     await inject(random.pick(faults), follower, totals);
   }
-  await pass(2000);
+  await runFor(2000);
   follower.pieceMs = 10;
   // A sender doubles its timeout after each stall, and a repair asks again within 30 s.
   await follower.catchUp(45_000 + 10_000 * 2 ** transfers.filter(({ outcome }) => outcome === 'stalled').length);
   await cluster.end();
   totals.transfers += transfers.length;
   totals.asFiles += transfers.filter(({ snapshot }) => snapshot.files !== undefined).length;
-  totals.refusedForSpace += transfers.filter(({ outcome }) => outcome === 'noRoom').length;
+  totals.refusedForSpace += transfers.filter(({ outcome }) => outcome === 'noSpace').length;
   totals.overlaps += Number(overlaps);
   totals.repairs += machine.world.counts.rebuilds;
 }

@@ -19,7 +19,7 @@ test('debt is bounded under a steady load', async () => {
   let indexBytes = Number.POSITIVE_INFINITY;
   for (let round = 0; round < rounds; round++) {
     for (let key = 0; key < keys; key++) client.put(`k${key}`, `${round}`.padEnd(200, 'value'));
-    await cluster.answered();
+    await cluster.awaitResponses();
     client.kv.compact(cluster.checker.revision, false);
     await cluster.run(300);
     const { memoryBytes = 0 } = host.assembled.store.index;

@@ -14,7 +14,7 @@ import type { InternalRaftRequest } from '../../gen/etcdserverpb/raft_internal_p
 import { memberMarker, storeLease } from '../../v2/marker-leases.js';
 import type { Entry } from '../../wire/raftpb/types.js';
 import type { MembersModel } from '../checkers/members-model.js';
-import { changed, nodeText, type PlainEvent, type PlainNodes, type PlainWrite, removed } from './plain-nodes.js';
+import { applyWrite, nodeText, type PlainEvent, type PlainNodes, type PlainWrite, removeNode } from './plain-nodes.js';
 
 /** A new store has this index. */
 const firstIndex = 3;
@@ -74,13 +74,13 @@ export class V2Model {
   #applyRequest(request: InternalRaftRequest | undefined, leases: Leases, isFull: boolean): void {
     // Generated code for etcd 3.7 does not know the field.
     const field = request?.$unknown?.find(({ no }) => no === requestField.v2);
-    if (field === undefined || !this.#isKept(leases)) return;
+    if (field === undefined || !this.#isEnabled(leases)) return;
     const write = fromBinary(RequestSchema, new BinaryReader(field.data).bytes());
     if (!isFull || (write.Method !== 'PUT' && write.Method !== 'POST')) this.#apply(write);
   }
 
   /** Writes count only while all members that have started keep the store. */
-  #isKept(leases: Leases): boolean {
+  #isEnabled(leases: Leases): boolean {
     const started = this.#members.now.members.filter(({ name }) => name !== '');
     return leases.has(storeLease) && started.every(({ id }) => leases.has(memberMarker(id as MemberId)));
   }
@@ -89,7 +89,7 @@ export class V2Model {
     const timeMs = Number(request.Time / nsPerMs);
     if (request.Method === 'SYNC') return this.#expire(timeMs);
     const expiresMs = Number(request.Expiration / nsPerMs);
-    const change = changed(this.nodes, this.index + 1, writeOf(request), expiresMs);
+    const change = applyWrite(this.nodes, this.index + 1, writeOf(request), expiresMs);
     if (typeof change === 'number') return;
     this.#states.push(change.nodes);
     this.#events[this.index] = change.event;
@@ -102,7 +102,7 @@ export class V2Model {
       const due = [...this.nodes].filter(([, { expiresMs }]) => expiresMs !== 0 && expiresMs <= untilMs);
       const [first] = due.sort(([a, { expiresMs: aMs }], [b, { expiresMs: bMs }]) => aMs - bMs || (a < b ? -1 : 1));
       if (first === undefined) return;
-      const { nodes, event } = removed(this.nodes, this.index + 1, 'expire', first[0]);
+      const { nodes, event } = removeNode(this.nodes, this.index + 1, 'expire', first[0]);
       this.#states.push(nodes);
       this.#events[this.index] = event;
       this.expired++;

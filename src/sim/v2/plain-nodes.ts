@@ -51,7 +51,7 @@ const codes = {
 export type ErrorCode = (typeof v2Errors)[V2ErrorName]['code'];
 
 /** Does a write whose success gets `index`. Returns the code of the error if it fails. */
-export function changed(nodes: PlainNodes, index: number, write: PlainWrite, expiresMs: number): Change | ErrorCode {
+export function applyWrite(nodes: PlainNodes, index: number, write: PlainWrite, expiresMs: number): Change | ErrorCode {
   const { operation } = write;
   const path = operation === 'createInOrder' ? `${write.path}/${String(index).padStart(20, '0')}` : write.path;
   const before = nodes.get(path);
@@ -60,8 +60,8 @@ export function changed(nodes: PlainNodes, index: number, write: PlainWrite, exp
   const mustExist = operation !== 'create' && operation !== 'createInOrder' && (operation !== 'set' || write.isRefresh);
   if (isBelowFile) return codes.noDirectory;
   if (mustExist && before === undefined) return codes.missing;
-  if (operation === 'delete' || operation === 'deleteIf') return deleted(nodes, index, { ...write, path });
-  if (operation === 'update' || operation === 'swap') return updated(nodes, index, write, expiresMs);
+  if (operation === 'delete' || operation === 'deleteIf') return applyDelete(nodes, index, { ...write, path });
+  if (operation === 'update' || operation === 'swap') return applyUpdate(nodes, index, write, expiresMs);
   if (before !== undefined && operation !== 'set') return codes.exists;
   if (before?.isDirectory === true) return codes.noFile;
   const value = write.isRefresh ? (before?.value ?? '') : write.value;
@@ -75,34 +75,34 @@ export function changed(nodes: PlainNodes, index: number, write: PlainWrite, exp
   return { nodes: after, event: { text: eventText(action, path, node, before), isRefresh } };
 }
 
-function updated(nodes: PlainNodes, index: number, write: PlainWrite, expiresMs: number): Change | ErrorCode {
+function applyUpdate(nodes: PlainNodes, index: number, write: PlainWrite, expiresMs: number): Change | ErrorCode {
   const { path, operation, value, prevValue, isRefresh } = write;
   const before = nodes.get(path) as PlainNode;
   if (before.isDirectory && (operation === 'swap' || value !== '')) return codes.noFile;
   if (operation === 'swap' && prevValue !== before.value) return codes.differs;
   const node = { ...before, modified: index, expiresMs, value: isRefresh || before.isDirectory ? before.value : value };
   // A directory keeps its old index, although the event shows the new one.
-  const kept = before.isDirectory ? { ...node, modified: before.modified } : node;
+  const stored = before.isDirectory ? { ...node, modified: before.modified } : node;
   const action = operation === 'swap' ? 'compareAndSwap' : 'update';
-  return { nodes: new Map(nodes).set(path, kept), event: { text: eventText(action, path, node, before), isRefresh } };
+  return { nodes: new Map(nodes).set(path, stored), event: { text: eventText(action, path, node, before), isRefresh } };
 }
 
-function deleted(nodes: PlainNodes, index: number, write: PlainWrite): Change | ErrorCode {
+function applyDelete(nodes: PlainNodes, index: number, write: PlainWrite): Change | ErrorCode {
   const { path, operation, isDirectory, recursive, prevValue } = write;
   const before = nodes.get(path) as PlainNode;
   if (operation === 'deleteIf') {
     if (before.isDirectory) return codes.noFile;
-    return prevValue === before.value ? removed(nodes, index, 'compareAndDelete', path) : codes.differs;
+    return prevValue === before.value ? removeNode(nodes, index, 'compareAndDelete', path) : codes.differs;
   }
   if (before.isDirectory && !recursive) {
     if (!isDirectory) return codes.noFile;
     if ([...nodes.keys()].some((other) => other.startsWith(`${path}/`))) return codes.notEmpty;
   }
-  return removed(nodes, index, 'delete', path);
+  return removeNode(nodes, index, 'delete', path);
 }
 
 /** Removes a node with everything in it. */
-export function removed(nodes: PlainNodes, index: number, action: string, path: string): Change {
+export function removeNode(nodes: PlainNodes, index: number, action: string, path: string): Change {
   const before = nodes.get(path) as PlainNode;
   const rest = [...nodes].filter(([other]) => other !== path && !other.startsWith(`${path}/`));
   const node = { ...before, value: '', modified: index, expiresMs: 0 };
@@ -119,12 +119,12 @@ export function nodeText(path: string, { expiresMs, ...rest }: PlainNode): strin
   return lineOf(path, { ...rest, until: expiresMs === 0 ? undefined : timeText(expiresMs) });
 }
 
-export interface NodeFacts extends Omit<PlainNode, 'expiresMs'> {
+export interface NodeFields extends Omit<PlainNode, 'expiresMs'> {
   /** In the form of the v2 API. */
   readonly until: string | undefined;
 }
 
-export function lineOf(path: string, { isDirectory, value, created, modified, until }: NodeFacts): string {
+export function lineOf(path: string, { isDirectory, value, created, modified, until }: NodeFields): string {
   const content = isDirectory ? 'directory' : `"${value}"`;
   return `${path} ${content} ${created}/${modified}${until === undefined ? '' : ` until ${until}`}`;
 }

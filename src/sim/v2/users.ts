@@ -12,11 +12,11 @@ import { text, utf8 } from '../../base/bytes.js';
 import { Random } from '../../base/random.js';
 import { ask } from '../../http/fixtures/value-exchange.js';
 import type { HttpResponse } from '../../http/message.js';
-import { rule, same } from '../checkers/checker.js';
+import { assert, assertEq } from '../checkers/checker.js';
 import { type SimHost, startedWallMs } from '../machine/host.js';
 import type { SimCluster } from '../runs/cluster.js';
 import { stateText, type V2Model } from './model.js';
-import { changed, type PlainWrite } from './plain-nodes.js';
+import { applyWrite, type PlainWrite } from './plain-nodes.js';
 import { errorOf, eventOf, listingText } from './responses.js';
 
 /** Every fifth run has such users. */
@@ -32,7 +32,7 @@ const historyEvents = 1000;
 /** The request may or may not have been carried out. */
 const unknownOutcome = 300;
 /** A client sees that a response is incomplete, such as a long listing that a snapshot has interrupted. */
-const brokenOff: HttpResponse = { status: 500, headers: {}, body: `{"errorCode":${unknownOutcome},"index":0}` };
+const truncated: HttpResponse = { status: 500, headers: {}, body: `{"errorCode":${unknownOutcome},"index":0}` };
 
 interface Waiter {
   /** After a response without an event, the user does not ask again before this time. */
@@ -51,7 +51,7 @@ export class V2Users {
   readonly #waiters: readonly Waiter[];
   readonly #open = new Map<SimHost, number>();
   /** Responses of a turn. They are checked when the checker has seen what the process did in that turn. */
-  #heard: { readonly host: SimHost; readonly verify: () => void }[] = [];
+  #responses: { readonly host: SimHost; readonly verify: () => void }[] = [];
   readonly #acknowledged = new Set<number>();
   #values = 0;
   #clocksAreRight = true;
@@ -67,7 +67,7 @@ export class V2Users {
       host: undefined,
       retryAtMs: 0,
     }));
-    this.#later();
+    this.#scheduleNext();
   }
 
   get #model(): V2Model {
@@ -75,17 +75,17 @@ export class V2Users {
   }
 
   /** Whether all requests have been answered, and all users who wait know of all events. */
-  get atRest(): boolean {
+  get isIdle(): boolean {
     return this.#open.size === 0 && this.#waiters.every(({ since }) => this.#model.next(since) === undefined);
   }
 
   /** Checks the responses of a process after its turn. */
-  listen(host: SimHost): void {
+  poll(host: SimHost): void {
     // Users who wait are told of each node that has ended, while the entry that ends many is still being applied.
     if (host.assembled.member.isApplying) return;
-    const heard = this.#heard.filter((each) => each.host === host);
-    this.#heard = this.#heard.filter((each) => each.host !== host);
-    for (const { verify } of heard) verify();
+    const received = this.#responses.filter((each) => each.host === host);
+    this.#responses = this.#responses.filter((each) => each.host !== host);
+    for (const { verify } of received) verify();
     this.#checkClock();
     this.#wait();
   }
@@ -93,7 +93,7 @@ export class V2Users {
   /** A process has ended. Its users go on with another one. */
   leave(host: SimHost): void {
     this.#open.delete(host);
-    this.#heard = this.#heard.filter((each) => each.host !== host);
+    this.#responses = this.#responses.filter((each) => each.host !== host);
     for (const waiter of this.#waiters) if (waiter.host === host) waiter.host = undefined;
   }
 
@@ -101,34 +101,34 @@ export class V2Users {
   async inspect(host: SimHost, until: (holds: () => boolean, what: string) => Promise<void>): Promise<void> {
     let isChecked = false;
     const applied = this.#model.indexAfter(host.assembled.member.applied);
-    this.#ask(host, 'GET', '/', listing, (response) => {
+    this.#request(host, 'GET', '/', listing, (response) => {
       isChecked = true;
-      same('status of a v2 listing at rest', String(response.status), '200');
+      assertEq('status of a v2 listing at rest', String(response.status), '200');
       this.#checkListing(response, applied);
     });
     await until(() => isChecked, 'a listing of the v2 store');
   }
 
   /** Sets the clocks to a time at which every node has expired, and waits until they all have ended. */
-  async endAll(until: (holds: () => boolean, what: string) => Promise<void>): Promise<void> {
+  async expireAll(until: (holds: () => boolean, what: string) => Promise<void>): Promise<void> {
     const { machines, nowMs } = this.#cluster;
     const latestMs = Math.max(...[...this.#model.nodes.values()].map(({ expiresMs }) => expiresMs));
     const offsetMs = Math.max(0, latestMs + 1000 - startedWallMs - nowMs);
     for (const { world } of machines) world.wallOffsetMs = Math.max(world.wallOffsetMs, offsetMs);
-    const isEnded = () => [...this.#model.nodes.values()].every(({ expiresMs }) => expiresMs === 0);
-    await until(isEnded, 'the end of all nodes of the v2 store that have a TTL');
+    const hasExpired = () => [...this.#model.nodes.values()].every(({ expiresMs }) => expiresMs === 0);
+    await until(hasExpired, 'the end of all nodes of the v2 store that have a TTL');
   }
 
-  #later(): void {
+  #scheduleNext(): void {
     this.#cluster.schedule.after(this.#random.below(2 * this.#everyMs), () => {
       if (this.#cluster.healing) return;
       const { serving } = this.#cluster;
-      if (serving.length > 0) this.#act(this.#random.pick(serving));
-      this.#later();
+      if (serving.length > 0) this.#step(this.#random.pick(serving));
+      this.#scheduleNext();
     });
   }
 
-  #act(host: SimHost): void {
+  #step(host: SimHost): void {
     const random = this.#random;
     const file = random.pick(files);
     const directory = random.pick(directories);
@@ -166,42 +166,43 @@ export class V2Users {
     }
   }
 
-  #write(host: SimHost, method: string, path: string, query: string, meant: Partial<PlainWrite>): void {
+  #write(host: SimHost, method: string, path: string, query: string, fields: Partial<PlainWrite>): void {
     const after = this.#model.index;
-    const write = { ...plainWrite, path, ...meant };
-    this.#ask(host, method, path, query, (response) => {
-      if (response.status >= 300) return this.#checkRefusal(response, write, after);
-      const { index, text: found } = eventOf(bodyText(response));
-      rule(index > after, () => `a v2 write got index ${index}, and ${after} was there before it was made`);
-      rule(!this.#acknowledged.has(index), () => `two v2 writes got index ${index}`);
+    const write = { ...plainWrite, path, ...fields };
+    this.#request(host, method, path, query, (response) => {
+      if (response.status >= 300) return this.#checkRejection(response, write, after);
+      const { index, text: actual } = eventOf(bodyText(response));
+      assert(index > after, () => `a v2 write got index ${index}, and ${after} was there before it was made`);
+      assert(!this.#acknowledged.has(index), () => `two v2 writes got index ${index}`);
       this.#acknowledged.add(index);
-      same(`v2 event ${index}`, found, this.#model.event(index)?.text ?? 'nothing');
+      assertEq(`v2 event ${index}`, actual, this.#model.event(index)?.text ?? 'nothing');
     });
   }
 
-  #checkRefusal(response: HttpResponse, write: PlainWrite, after: number): void {
+  #checkRejection(response: HttpResponse, write: PlainWrite, after: number): void {
     const { code, index } = errorOf(bodyText(response));
     if (code === unknownOutcome) return;
-    rule(index >= after, () => `a v2 write was refused at index ${index}, and ${after} was there before it was made`);
-    const outcome = changed(this.#model.at(index), index + 1, write, 0);
-    const wanted = typeof outcome === 'number' ? String(outcome) : outcome.event.text;
-    same(`${write.operation} ${write.path} at v2 index ${index}`, String(code), wanted);
+    assert(index >= after, () => `a v2 write was refused at index ${index}, and ${after} was there before it was made`);
+    const outcome = applyWrite(this.#model.at(index), index + 1, write, 0);
+    const expected = typeof outcome === 'number' ? String(outcome) : outcome.event.text;
+    assertEq(`${write.operation} ${write.path} at v2 index ${index}`, String(code), expected);
   }
 
   #read(host: SimHost): void {
     const isQuorum = this.#random.oneIn(2);
     const after = isQuorum ? this.#model.index : 0;
-    this.#ask(host, 'GET', '/', `${listing}${isQuorum ? '&quorum=true' : ''}`, (response) =>
+    this.#request(host, 'GET', '/', `${listing}${isQuorum ? '&quorum=true' : ''}`, (response) =>
       this.#checkListing(response, after),
     );
   }
 
   #checkListing(response: HttpResponse, after: number): void {
-    if (response.status >= 300) return same('error of a v2 listing', String(errorOf(bodyText(response)).code), '300');
+    if (response.status >= 300)
+      return assertEq('error of a v2 listing', String(errorOf(bodyText(response)).code), '300');
     const index = indexOf(response);
-    rule(index >= after, () => `a v2 listing is from index ${index}, and ${after} was known before`);
-    rule(index <= this.#model.index, () => `v2 index ${index} is not there yet`);
-    same(`v2 state ${index}`, listingText(bodyText(response)), stateText(this.#model.at(index)));
+    assert(index >= after, () => `a v2 listing is from index ${index}, and ${after} was known before`);
+    assert(index <= this.#model.index, () => `v2 index ${index} is not there yet`);
+    assertEq(`v2 state ${index}`, listingText(bodyText(response)), stateText(this.#model.at(index)));
   }
 
   /** Lets every waiter that waits at no member ask one. */
@@ -213,11 +214,11 @@ export class V2Users {
       const host = this.#random.pick(serving);
       waiter.host = host;
       const query = `wait=true&recursive=true&waitIndex=${waiter.since}`;
-      this.#send(host, 'GET', '/', query, (response) => this.#told(waiter, response));
+      this.#send(host, 'GET', '/', query, (response) => this.#checkEvent(waiter, response));
     }
   }
 
-  #told(waiter: Waiter, response: HttpResponse): void {
+  #checkEvent(waiter: Waiter, response: HttpResponse): void {
     const body = bodyText(response);
     const { since } = waiter;
     waiter.host = undefined;
@@ -226,20 +227,20 @@ export class V2Users {
     if (response.status >= 300) {
       const { code, index } = errorOf(body);
       if (code === unknownOutcome) return;
-      rule(index - since >= historyEvents, () => `a v2 member at ${index} has forgotten ${since}: ${body}`);
+      assert(index - since >= historyEvents, () => `a v2 member at ${index} has forgotten ${since}: ${body}`);
       waiter.since = index + 1;
     } else if (body !== '') {
       // An empty response means that a snapshot has replaced the state, or that the member stops.
-      const { index, text: found } = eventOf(body);
-      same(`index of the first v2 event since ${since}`, String(index), String(this.#model.next(since)));
-      same(`v2 event ${index} as somebody waited for it`, found, this.#model.event(index)?.text ?? 'nothing');
+      const { index, text: actual } = eventOf(body);
+      assertEq(`index of the first v2 event since ${since}`, String(index), String(this.#model.next(since)));
+      assertEq(`v2 event ${index} as somebody waited for it`, actual, this.#model.event(index)?.text ?? 'nothing');
       waiter.since = index + 1;
       this.events++;
     }
   }
 
   /** Sends a request that must be answered soon. */
-  #ask(host: SimHost, method: string, path: string, query: string, verify: ResponseCheck): void {
+  #request(host: SimHost, method: string, path: string, query: string, verify: ResponseCheck): void {
     this.#open.set(host, (this.#open.get(host) ?? 0) + 1);
     this.#send(host, method, path, query, (response) => {
       const left = (this.#open.get(host) ?? 0) - 1;
@@ -251,9 +252,9 @@ export class V2Users {
 
   #send(host: SimHost, method: string, path: string, query: string, verify: ResponseCheck): void {
     const head = { method, path: `/v2/keys${path}`, query, host: '', headers: {}, secure: false };
-    const heard = (response: HttpResponse) => this.#heard.push({ host, verify: () => verify(response) });
+    const received = (response: HttpResponse) => this.#responses.push({ host, verify: () => verify(response) });
     const request = { ...head, body: utf8('') };
-    this.#cluster.reach(host, () => ask(host.server.http.client, request, heard, () => heard(brokenOff)));
+    this.#cluster.enter(host, () => ask(host.server.http.client, request, received, () => received(truncated)));
   }
 
   /** Until the first clock jumps, no leader may be ahead of time. */
@@ -262,7 +263,7 @@ export class V2Users {
     this.#clocksAreRight &&= machines.every(({ world }) => world.wallOffsetMs === 0);
     if (!this.#clocksAreRight) return;
     const { expiredToMs } = this.#model;
-    rule(expiredToMs <= startedWallMs + nowMs, () => `v2 nodes ended up to ${expiredToMs}, which is in the future`);
+    assert(expiredToMs <= startedWallMs + nowMs, () => `v2 nodes ended up to ${expiredToMs}, which is in the future`);
   }
 }
 

@@ -10,18 +10,18 @@ import type { SimCluster } from '../runs/cluster.js';
 export function startAlarms(cluster: SimCluster): void {
   const { clients, checker, schedule } = cluster;
   const random = cluster.random.fork();
-  const ask = (action: AlarmAction, memberID: bigint) => {
+  const send = (action: AlarmAction, memberID: bigint) => {
     const request = create(AlarmRequestSchema, { action, memberID, alarm: AlarmType.NOSPACE });
-    clients.exchange.ask('Maintenance/Alarm', toBinary(AlarmRequestSchema, request), () => {});
+    clients.exchange.send('Maintenance/Alarm', toBinary(AlarmRequestSchema, request), () => {});
   };
   cluster.every(2500, () => {
     checker.mayLackSpace = true;
     for (let count = 1 + random.below(2); count > 0; count--)
-      ask(AlarmAction.ACTIVATE, random.pick(cluster.machines).id);
+      send(AlarmAction.ACTIVATE, random.pick(cluster.machines).id);
   });
   // This goes on after the faults have ended. The members disarm their own alarms.
   const disarm = () => {
-    for (const [id, endsWithRoom] of checker.model.spaceAlarms.now) if (!endsWithRoom) ask(AlarmAction.DEACTIVATE, id);
+    for (const [id, autoDisarms] of checker.model.spaceAlarms.now) if (!autoDisarms) send(AlarmAction.DEACTIVATE, id);
     schedule.after(random.below(1000), disarm);
   };
   disarm();

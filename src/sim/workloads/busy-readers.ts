@@ -22,9 +22,9 @@ export class BusyReaders implements Workload {
   }
 
   /** A member sends its answers at the end of a turn. */
-  listen(host: SimHost): void {
+  poll(host: SimHost): void {
     const cluster = this.#cluster;
-    this.#host ??= cluster.someHost(this.#random);
+    this.#host ??= cluster.randomHost(this.#random);
     if (host !== this.#host || host.turns === this.#turns || cluster.healing) return;
     this.#turns = host.turns;
     cluster.schedule.after(0, () => {

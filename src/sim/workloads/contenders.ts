@@ -19,7 +19,7 @@ import {
 import { LockRequestSchema, UnlockRequestSchema } from '../../gen/v3lockpb/v3lock_pb.js';
 import type { RecordingCall } from '../../server/fixtures/recording-call.js';
 import { grpcCode } from '../../wire/grpc/service.js';
-import { rule } from '../checkers/checker.js';
+import { assert } from '../checkers/checker.js';
 import type { LockQueue } from '../checkers/lock-queue.js';
 import type { Wait } from '../checkers/waits.js';
 import { checkIdentified } from '../clients/exchange.js';
@@ -97,17 +97,17 @@ export class Contenders implements Workload {
     const waitingMax = random.pick([0, 0, 2]);
     cluster.every(random.pick([100, 300]), () => {
       if (this.#contenders.size > waitingMax) return;
-      for (let count = 1 + random.below(4); count > 0; count--) this.#begin();
+      for (let count = 1 + random.below(4); count > 0; count--) this.#addContender();
     });
   }
 
-  listen(host: SimHost): void {
+  poll(host: SimHost): void {
     for (const contender of this.#contenders) {
       const { attempt } = contender;
-      if (attempt?.host === host && attempt.call?.ended === true) this.#answered(contender, attempt, attempt.call);
+      if (attempt?.host === host && attempt.call?.ended === true) this.#onResponse(contender, attempt, attempt.call);
       if (!contender.isHolder || contender.mayLoseKey || !this.#hasLease(contender)) continue;
       const { key } = this.#queue.current;
-      rule(key === contender.key, () => `${contender.key} was granted and not released, but the holder is ${key}`);
+      assert(key === contender.key, () => `${contender.key} was granted and not released, but the holder is ${key}`);
     }
   }
 
@@ -129,33 +129,33 @@ export class Contenders implements Workload {
     return this.#cluster.checker.model.leases.has(lease);
   }
 
-  #begin(): void {
+  #addContender(): void {
     const { clients, schedule } = this.#cluster;
-    const host = this.#cluster.someHost(this.#random);
+    const host = this.#cluster.randomHost(this.#random);
     if (host === undefined) return;
     // The order of the keys must not be that of their creation.
     const lease = (BigInt(1 + this.#random.below(255)) << 32n) + BigInt(clients.exchange.number);
     const key = `${this.#queue.name}/${lease.toString(16)}`;
     const contender = { lease, key, attempt: undefined, isHolder: false, mayLoseKey: false };
     this.#contenders.add(contender);
-    clients.leases.grant(lease, leaseSeconds, { host, ended: () => schedule.after(0, () => this.#ask(contender)) });
+    clients.leases.grant(lease, leaseSeconds, { host, ended: () => schedule.after(0, () => this.#acquire(contender)) });
   }
 
-  #ask(contender: Contender): void {
+  #acquire(contender: Contender): void {
     const cluster = this.#cluster;
     const random = this.#random;
-    const host = cluster.someHost(random);
+    const host = cluster.randomHost(random);
     if (host === undefined || cluster.healing || !this.#hasLease(contender))
       return void this.#contenders.delete(contender);
     const attempt: Attempt = { host, floor: cluster.checker.floor, sinceMs: cluster.nowMs };
     const [path, request] = this.#service.acquire(this.#queue.name, contender.lease, ++this.#attempts >> 2);
     contender.attempt = attempt;
-    cluster.reach(host, () => {
+    cluster.enter(host, () => {
       attempt.call = host.call(path);
       attempt.call.write(request);
     });
     // Some give up about when their entry is committed.
-    const isHasty = cluster.plan.isImpatient && random.oneIn(3);
+    const isHasty = cluster.plan.givesUpEarly && random.oneIn(3);
     const timeoutMs = isHasty ? random.below(5 + 4 * cluster.plan.turnMs) : cluster.clients.exchange.drawTimeoutMs();
     if (Number.isFinite(timeoutMs)) cluster.schedule.after(timeoutMs, () => this.#giveUp(contender, attempt));
   }
@@ -164,7 +164,7 @@ export class Contenders implements Workload {
     if (contender.attempt !== attempt) return;
     const { host } = attempt;
     this.#retry(contender);
-    this.#cluster.reach(host, () => {
+    this.#cluster.enter(host, () => {
       contender.mayLoseKey ||= this.#queue.wasQueuedBy(contender.key, this.#cluster.checker.revisionOn(host));
       if (attempt.call?.ended === false) attempt.call.cancel();
     });
@@ -172,22 +172,22 @@ export class Contenders implements Workload {
 
   #retry(contender: Contender): void {
     contender.attempt = undefined;
-    this.#cluster.schedule.after(this.#random.below(this.#random.pick([1, 1, 50])), () => this.#ask(contender));
+    this.#cluster.schedule.after(this.#random.below(this.#random.pick([1, 1, 50])), () => this.#acquire(contender));
   }
 
-  #answered(contender: Contender, { floor }: Attempt, call: RecordingCall): void {
+  #onResponse(contender: Contender, { floor }: Attempt, call: RecordingCall): void {
     const { clients, schedule, counts } = this.#cluster;
     const { key } = contender;
     checkIdentified(call);
     if (call.status?.code !== grpcCode.ok) return this.#retry(contender);
-    rule(this.#queue.heldSince(key, floor), () => `${key} is granted, but was never the oldest key since ${floor}`);
+    assert(this.#queue.heldSince(key, floor), () => `${key} is granted, but was never the oldest key since ${floor}`);
     counts.locksGranted++;
     contender.attempt = undefined;
     contender.isHolder = true;
     schedule.after(this.#random.below(this.#random.pick([20, 100, 300])), () => {
       this.#contenders.delete(contender);
       const [path, request] = this.#service.release(key, call.sent[0] ?? noBytes);
-      clients.exchange.ask(path, request, checkIdentified, { host: this.#cluster.someHost(this.#random) });
+      clients.exchange.send(path, request, checkIdentified, { host: this.#cluster.randomHost(this.#random) });
     });
   }
 }

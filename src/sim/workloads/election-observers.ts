@@ -5,7 +5,7 @@ import type { Random } from '../../base/random.js';
 import { LeaderRequestSchema, LeaderResponseSchema } from '../../gen/v3electionpb/v3election_pb.js';
 import { errors } from '../../wire/errors.js';
 import { grpcCode } from '../../wire/grpc/service.js';
-import { rule } from '../checkers/checker.js';
+import { assert } from '../checkers/checker.js';
 import type { LockQueue } from '../checkers/lock-queue.js';
 import type { SimCall } from '../clients/calls.js';
 import { revisionOf } from '../clients/kv-client.js';
@@ -33,10 +33,10 @@ export class ElectionObservers implements Workload {
     this.#queue = queue;
     this.#request = toBinary(LeaderRequestSchema, create(LeaderRequestSchema, { name: utf8(queue.name) }));
     cluster.every(400, () => this.#observe());
-    for (let pollers = 2; pollers > 0; pollers--) this.#poll();
+    for (let pollers = 2; pollers > 0; pollers--) this.#query();
   }
 
-  listen(host: SimHost): void {
+  poll(host: SimHost): void {
     for (const observer of this.#observers) {
       const { call, floor } = observer;
       if (observer.host !== host) continue;
@@ -50,23 +50,24 @@ export class ElectionObservers implements Workload {
   }
 
   /** Asks again a few turns after each answer. */
-  #poll(): void {
+  #query(): void {
     const { clients, checker, schedule, plan, healing } = this.#cluster;
     const { floor } = checker;
-    const host = this.#cluster.someHost(this.#random);
-    const again = () => schedule.after(this.#random.below(plan.turnMs > 0 ? 2 * plan.turnMs : 200), () => this.#poll());
+    const host = this.#cluster.randomHost(this.#random);
+    const again = () =>
+      schedule.after(this.#random.below(plan.turnMs > 0 ? 2 * plan.turnMs : 200), () => this.#query());
     if (healing) return;
     if (host === undefined) return schedule.after(100, again);
-    const answered = ({ status, sent }: SimCall) => {
+    const onResponse = ({ status, sent }: SimCall) => {
       if (status?.code === grpcCode.ok) this.#check(sent[0], floor);
       else if (status?.text === errors.electionNoLeader.text) this.#checkLeader(undefined, floor);
     };
-    clients.exchange.ask('/v3electionpb.Election/Leader', this.#request, answered, { host, ended: again });
+    clients.exchange.send('/v3electionpb.Election/Leader', this.#request, onResponse, { host, ended: again });
   }
 
   #observe(): void {
     const { clients, checker, schedule } = this.#cluster;
-    const host = this.#cluster.someHost(this.#random);
+    const host = this.#cluster.randomHost(this.#random);
     if (host === undefined) return;
     const call = clients.exchange.open(host, '/v3electionpb.Election/Observe', {});
     const observer = { host, call, floor: checker.floor, read: 0 };
@@ -76,14 +77,14 @@ export class ElectionObservers implements Workload {
   }
 
   #check(response: Bytes | undefined, floor: number): void {
-    const answer = fromBinary(LeaderResponseSchema, response ?? noBytes);
-    this.#cluster.checker.saw(revisionOf(answer), floor);
-    this.#checkLeader(text(answer.kv?.key ?? noBytes), floor);
+    const reply = fromBinary(LeaderResponseSchema, response ?? noBytes);
+    this.#cluster.checker.checkRevision(revisionOf(reply), floor);
+    this.#checkLeader(text(reply.kv?.key ?? noBytes), floor);
   }
 
   #checkLeader(key: string | undefined, floor: number): void {
     this.#cluster.counts.leadersNamed++;
-    rule(
+    assert(
       this.#queue.heldSince(key, floor),
       () => `an election names ${key ?? 'nobody'}, who has not led since ${floor}`,
     );

@@ -21,7 +21,7 @@ export class ShortLeases implements Workload {
     this.#cluster = cluster;
     let quietUntilMs = 0;
     cluster.every(200, () => {
-      const host = cluster.someHost(random);
+      const host = cluster.randomHost(random);
       if (host === undefined || cluster.nowMs < quietUntilMs) return;
       quietUntilMs = cluster.nowMs + pauseMs;
       for (let count = 300 + random.below(400); count > 0; count--) {

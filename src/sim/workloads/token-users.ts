@@ -17,9 +17,9 @@ import {
 } from '../../gen/etcdserverpb/rpc_pb.js';
 import { errors } from '../../wire/errors.js';
 import { grpcCode } from '../../wire/grpc/service.js';
-import { type AuthState, guardedKeys } from '../checkers/auth-model.js';
-import { numberIn, rule } from '../checkers/checker.js';
-import type { AskOptions } from '../clients/exchange.js';
+import { type AuthState, protectedKeys } from '../checkers/auth-model.js';
+import { assert, numberIn } from '../checkers/checker.js';
+import type { SendOptions } from '../clients/exchange.js';
 import { op } from '../clients/random-client.js';
 import type { SimHost } from '../machine/host.js';
 import type { SimCluster } from '../runs/cluster.js';
@@ -48,17 +48,17 @@ export class TokenUsers implements Workload {
     this.#cluster = cluster;
     this.#random = cluster.random.fork();
     this.#administrator = administrator;
-    cluster.every(this.#random.pick([40, 100]), () => this.#act());
+    cluster.every(this.#random.pick([40, 100]), () => this.#step());
   }
 
   /** Nothing outside a member shows when it has decided to make a proposal. */
-  begun({ assembled: { member } }: SimHost): void {
+  onStart({ assembled: { member } }: SimHost): void {
     const { propose } = member;
     member.propose = (field, bytes, start, end, waiter) => {
       const login = this.#writes.get(numberIn(bytes.subarray(start, end)) ?? 0);
       const [state] = login === undefined ? [] : this.#cluster.checker.model.auth.since(member.applied);
       if (login !== undefined && state?.isEnabled === true && member.applied <= this.#cluster.checker.model.applied)
-        rule(
+        assert(
           isValid(state, login),
           () => `a member proposes a write with a token of ${login.name} that it has revoked`,
         );
@@ -67,39 +67,39 @@ export class TokenUsers implements Workload {
   }
 
   /** Checks the tokens that a member holds whenever its users have changed, by an entry or by a snapshot. */
-  listen(host: SimHost): void {
+  poll(host: SimHost): void {
     const { auth, tokens, member, mode } = host.assembled;
     if (mode.current !== 'running' || this.#authRevisions.get(host) === auth.revision) return;
     this.#authRevisions.set(host, auth.revision);
     const state = this.#cluster.checker.model.auth.at(member.applied);
     for (const login of this.#logins)
-      rule(
+      assert(
         (state.isEnabled && isValid(state, login)) || tokens.identify(login.token, auth.revision) === undefined,
         () => `a member keeps a token of ${login.name} that entry ${state.index} has revoked`,
       );
   }
 
-  #act(): void {
+  #step(): void {
     const random = this.#random;
     const { clients } = this.#cluster;
-    const dice = random.below(20);
-    if (dice < 5 || this.#logins.length === 0) return this.#logIn(random.pick(userNames));
+    const roll = random.below(20);
+    if (roll < 5 || this.#logins.length === 0) return this.#logIn(random.pick(userNames));
     const login = random.pick(this.#logins);
-    const key = random.pick(guardedKeys);
-    if (dice < 13) this.#read(login, key);
-    else if (dice < 19) clients.kv.put({ key: utf8(key), value: utf8(login.name) }, this.#writeAs(login));
+    const key = random.pick(protectedKeys);
+    if (roll < 13) this.#read(login, key);
+    else if (roll < 19) clients.kv.put({ key: utf8(key), value: utf8(login.name) }, this.#writeAs(login));
     else this.#setPasswords(login);
   }
 
   /** A job sets several passwords at once. */
   #setPasswords(login: Login): void {
-    const host = this.#cluster.someHost(this.#random);
+    const host = this.#cluster.randomHost(this.#random);
     for (let count = 1 + this.#random.below(4); count > 0; count--)
       this.#administrator.setPassword(this.#random.pick(userNames), { ...this.#writeAs(login), host });
   }
 
   /** The options of the next write. */
-  #writeAs(login: Login): AskOptions {
+  #writeAs(login: Login): SendOptions {
     this.#writes.set(this.#cluster.clients.exchange.number + 1, login);
     return { metadata: { token: login.token } };
   }
@@ -111,12 +111,12 @@ export class TokenUsers implements Workload {
     const right = known.findLast((each) => auth.now.hasPassword(name, each));
     const password = (this.#random.oneIn(4) ? this.#random.pick(known.slice(-3)) : right) ?? 'guessed';
     const request = toBinary(AuthenticateRequestSchema, create(AuthenticateRequestSchema, { name, password }));
-    clients.exchange.ask('Auth/Authenticate', request, (call) => {
-      const answer = clients.exchange.answerOf(call, AuthenticateResponseSchema);
-      if (typeof answer !== 'object') return;
-      const login = { name, password, token: answer.token };
+    clients.exchange.send('Auth/Authenticate', request, (call) => {
+      const response = clients.exchange.responseOf(call, AuthenticateResponseSchema);
+      if (typeof response !== 'object') return;
+      const login = { name, password, token: response.token };
       const wasRight = auth.since(applied).some((state) => state.isEnabled && isValid(state, login));
-      rule(wasRight, () => `${name} logs in with a password that was wrong throughout the call`);
+      assert(wasRight, () => `${name} logs in with a password that was wrong throughout the call`);
       this.#logins = [...this.#logins.slice(-3), login];
       counts.logins++;
     });
@@ -127,15 +127,15 @@ export class TokenUsers implements Workload {
     const { auth, applied } = checker.model;
     const [name, request] = readRequest(utf8(key), this.#random);
     const isPermitted = (state: AuthState) => state.permits(login.name, 'read', key);
-    clients.exchange.ask(
+    clients.exchange.send(
       name,
       request,
       ({ status }) => {
         const states = auth.since(applied);
         const wasAllowed = states.some((state) => !state.isEnabled || (isValid(state, login) && isPermitted(state)));
-        rule(status?.code !== grpcCode.ok || wasAllowed, () => `${login.name} reads ${key} without permission`);
+        assert(status?.code !== grpcCode.ok || wasAllowed, () => `${login.name} reads ${key} without permission`);
         const isDenied = status?.text === errors.permissionDenied.text;
-        rule(!isDenied || !states.every(isPermitted), () => `${login.name} is denied ${key} despite a permission`);
+        assert(!isDenied || !states.every(isPermitted), () => `${login.name} is denied ${key} despite a permission`);
       },
       { metadata: { token: login.token } },
     );

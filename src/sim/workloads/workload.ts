@@ -4,9 +4,9 @@ import type { SimHost } from '../machine/host.js';
 /** Clients with one purpose. They act by themselves until the faults end, and check what they are told. */
 export interface Workload {
   /** Called when a process has started. */
-  begun?(host: SimHost): void;
+  onStart?(host: SimHost): void;
   /** Called when a process that serves may have output. */
-  listen?(host: SimHost): void;
+  poll?(host: SimHost): void;
   /** Called when a process has ended. */
   leave?(host: SimHost): void;
   /** What it waits for beyond its calls through the `Exchange`. All of that must end once the faults have. */

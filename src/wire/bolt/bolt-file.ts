@@ -3,12 +3,12 @@
  *
  * Nothing in the file is trusted. Each field is checked against its page and each page against the file. Keys must
  * increase within a page and across pages, and stay below the next key of the parent branch. This rules out loops and
- * pages that are used twice, so every walk ends. A violation is thrown as a `BoltFault` that names the page.
+ * pages that are used twice, so every walk ends. A violation is thrown as a `BoltError` that names the page.
  */
 import { type Bytes, compareBytes, noBytes } from '../../base/bytes.js';
 import type { DatabaseSource } from '../database-source.js';
 import { BoltPage } from './bolt-page.js';
-import { BoltFault, bucketFlag, bucketHeaderBytes, type Meta, pageHeaderBytes, readMeta } from './format.js';
+import { BoltError, bucketFlag, bucketHeaderBytes, type Meta, pageHeaderBytes, readMeta } from './format.js';
 
 const metaPages = 2;
 const pageBytesMin = 1024;
@@ -27,9 +27,9 @@ export class BoltFile {
     this.meta = newestMeta(source);
     const { highWater, pageBytes, root } = this.meta;
     if (highWater * pageBytes > source.sizeBytes) {
-      throw new BoltFault(undefined, `the file ends at ${source.sizeBytes} of ${highWater * pageBytes} bytes`);
+      throw new BoltError(undefined, `the file ends at ${source.sizeBytes} of ${highWater * pageBytes} bytes`);
     }
-    if (root < metaPages || root >= highWater) throw new BoltFault(undefined, `no page ${root} for the root`);
+    if (root < metaPages || root >= highWater) throw new BoltError(undefined, `no page ${root} for the root`);
   }
 
   /** The length in bbolt's sense: the pages in use, even if the file is longer. */
@@ -56,16 +56,16 @@ export class BoltFile {
   /** Opens a page with its overflow. The bytes are valid until the next page is read. */
   readPage(id: number, into: BoltPage): void {
     const { highWater, pageBytes } = this.meta;
-    if (id < metaPages || id >= highWater) throw new BoltFault(id, `out of bounds: ${highWater}`);
+    if (id < metaPages || id >= highWater) throw new BoltError(id, `out of bounds: ${highWater}`);
     const offset = id * pageBytes;
     const first = this.#source.read(offset, pageBytes);
     const view = new DataView(first.buffer, first.byteOffset, pageHeaderBytes);
     if (view.getUint32(0, true) + view.getUint32(4, true) * 0x1_0000_0000 !== id) {
-      throw new BoltFault(id, `says that it is page ${view.getBigUint64(0, true)}`);
+      throw new BoltError(id, `says that it is page ${view.getBigUint64(0, true)}`);
     }
     const overflow = view.getUint32(12, true);
     const length = (1 + overflow) * pageBytes;
-    if (id + overflow >= highWater || length > nodeBytesMax) throw new BoltFault(id, `overflows by ${overflow} pages`);
+    if (id + overflow >= highWater || length > nodeBytesMax) throw new BoltError(id, `overflows by ${overflow} pages`);
     into.open(overflow === 0 ? first : this.#source.read(offset, length), 0, length, id);
   }
 }
@@ -73,7 +73,7 @@ export class BoltFile {
 export type BoltEntry = { readonly key: Bytes; readonly value: Bytes };
 
 /** A branch page on the path to the current leaf. */
-interface Step {
+interface PathElement {
   readonly page: BoltPage;
   at: number;
   /** Keys below this branch must be less than this one. Undefined at the right edge of the tree. */
@@ -84,10 +84,10 @@ interface Step {
 export class BoltCursor {
   readonly #file: BoltFile;
   readonly #root: number;
-  readonly #path: Step[] = [];
+  readonly #path: PathElement[] = [];
   readonly #leaf = new BoltPage();
   #leafBound: Bytes | undefined;
-  #kept: Bytes | undefined;
+  #leafCopy: Bytes | undefined;
   #at = -1;
   #opened = false;
   #ended = false;
@@ -102,7 +102,7 @@ export class BoltCursor {
     if (inline === undefined) return;
     this.#opened = true;
     this.#leaf.open(inline.bytes, 0, inline.bytes.length, inline.page);
-    if (!this.#leaf.isLeaf) throw new BoltFault(inline.page, 'an inline bucket that is no leaf');
+    if (!this.#leaf.isLeaf) throw new BoltError(inline.page, 'an inline bucket that is no leaf');
   }
 
   /** Advances to the next entry. Returns false if there is none. Views of the previous entry become invalid. */
@@ -135,7 +135,7 @@ export class BoltCursor {
       if (page.isLeaf) return { key: this.key().slice(), value: this.value().slice() };
       this.#file.readPage(page.child, page);
     }
-    throw new BoltFault(page.id, 'deeper than any tree');
+    throw new BoltError(page.id, 'deeper than any tree');
   }
 
   get isBucket(): boolean {
@@ -159,10 +159,10 @@ export class BoltCursor {
 
   /** Iterates over the entries of the current bucket. This cursor is not affected and continues after the bucket. */
   open(): BoltCursor {
-    this.#keepLeaf();
+    this.#copyLeaf();
     const value = this.value();
     const { id } = this.#leaf;
-    if (!this.isBucket || value.length < bucketHeaderBytes) throw new BoltFault(id, 'a bucket without its header');
+    if (!this.isBucket || value.length < bucketHeaderBytes) throw new BoltError(id, 'a bucket without its header');
     const view = new DataView(value.buffer, value.byteOffset, bucketHeaderBytes);
     const root = view.getUint32(0, true) + view.getUint32(4, true) * 0x1_0000_0000;
     if (root !== 0) return new BoltCursor(this.#file, root, undefined);
@@ -170,11 +170,11 @@ export class BoltCursor {
   }
 
   /** The page's bytes are only valid until another page is read, so this keeps a copy. */
-  #keepLeaf(): void {
+  #copyLeaf(): void {
     const { bytes, id } = this.#leaf;
-    if (bytes === this.#kept) return;
-    this.#kept = bytes.slice();
-    this.#leaf.open(this.#kept, 0, this.#kept.length, id);
+    if (bytes === this.#leafCopy) return;
+    this.#leafCopy = bytes.slice();
+    this.#leaf.open(this.#leafCopy, 0, this.#leafCopy.length, id);
     this.#leaf.element(this.#at);
   }
 
@@ -190,7 +190,7 @@ export class BoltCursor {
     return false;
   }
 
-  #descendFrom(step: Step): void {
+  #descendFrom(step: PathElement): void {
     const { page, at } = step;
     let bound = step.bound;
     if (at + 1 < page.count) {
@@ -199,18 +199,18 @@ export class BoltCursor {
     }
     page.element(at);
     const first = page.bytes.subarray(page.keyStart, page.keyEnd);
-    if (bound !== undefined && compareBytes(first, bound) >= 0) throw new BoltFault(page.id, 'its keys do not rise');
+    if (bound !== undefined && compareBytes(first, bound) >= 0) throw new BoltError(page.id, 'its keys do not rise');
     this.#descend(page.child, first, bound);
   }
 
   /** Descends to the leftmost leaf below `id`. Its keys must be in [first, bound). */
   #descend(id: number, first: Bytes, bound: Bytes | undefined): void {
-    if (this.#path.length >= depthMax) throw new BoltFault(id, 'deeper than any tree');
+    if (this.#path.length >= depthMax) throw new BoltError(id, 'deeper than any tree');
     this.#file.readPage(id, this.#leaf);
     this.#at = 0;
     const page = this.#leaf;
     if (page.isLeaf) {
-      if (page.count === 0 && this.#path.length > 0) throw new BoltFault(id, 'a leaf without elements');
+      if (page.count === 0 && this.#path.length > 0) throw new BoltError(id, 'a leaf without elements');
       this.#leafBound = bound;
       if (page.count > 0) this.#checkFirst(page, first);
       return;
@@ -225,10 +225,10 @@ export class BoltCursor {
   }
 
   /** A branch's key may be lower than the first key of its child, but never higher. */
-  #checkFirst(page: BoltPage, least: Bytes): void {
+  #checkFirst(page: BoltPage, lowerBound: Bytes): void {
     page.element(0);
-    if (compareBytes(page.bytes.subarray(page.keyStart, page.keyEnd), least) < 0) {
-      throw new BoltFault(page.id, 'its first key is below the one its parent has for it');
+    if (compareBytes(page.bytes.subarray(page.keyStart, page.keyEnd), lowerBound) < 0) {
+      throw new BoltError(page.id, 'its first key is below the one its parent has for it');
     }
   }
 
@@ -239,18 +239,18 @@ export class BoltCursor {
     const shared = Math.min(length, this.#lastBytes);
     let i = 0;
     while (i < shared && bytes[keyStart + i] === last[i]) i++;
-    const rises = i < shared ? (bytes[keyStart + i] as number) > (last[i] as number) : length > this.#lastBytes;
-    if (!rises) throw new BoltFault(id, 'its keys do not rise');
+    const isAscending = i < shared ? (bytes[keyStart + i] as number) > (last[i] as number) : length > this.#lastBytes;
+    if (!isAscending) throw new BoltError(id, 'its keys do not rise');
     if (
       this.#at === this.#leaf.count - 1 &&
       this.#leafBound !== undefined &&
       compareBytes(this.key(), this.#leafBound) >= 0
     ) {
-      throw new BoltFault(id, 'its last key is not below the next of its parent');
+      throw new BoltError(id, 'its last key is not below the next of its parent');
     }
     if (length > last.length) this.#last = new Uint8Array(2 * length);
-    const kept = this.#last;
-    for (let at = length > last.length ? 0 : i; at < length; at++) kept[at] = bytes[keyStart + at] as number;
+    const lastKey = this.#last;
+    for (let at = length > last.length ? 0 : i; at < length; at++) lastKey[at] = bytes[keyStart + at] as number;
     this.#lastBytes = length;
   }
 }
@@ -261,21 +261,21 @@ export class BoltCursor {
  */
 function newestMeta(source: DatabaseSource): Meta {
   const found: Meta[] = [];
-  const faults: string[] = [];
-  const look = (offset: number): Meta | undefined => {
+  const errors: string[] = [];
+  const tryMetaAt = (offset: number): Meta | undefined => {
     if (offset + pageBytesMin > source.sizeBytes) return undefined;
     const meta = readMeta(source.read(offset, pageBytesMin), pageHeaderBytes);
-    if (typeof meta === 'string') faults.push(meta);
+    if (typeof meta === 'string') errors.push(meta);
     else if (isPageSize(meta.pageBytes)) found.push(meta);
     return typeof meta === 'string' ? undefined : meta;
   };
-  const first = look(0);
-  if (first !== undefined) look(first.pageBytes);
-  else for (let bytes = pageBytesMin; bytes <= pageBytesMax && found.length === 0; bytes *= 2) look(bytes);
+  const first = tryMetaAt(0);
+  if (first !== undefined) tryMetaAt(first.pageBytes);
+  else for (let bytes = pageBytesMin; bytes <= pageBytesMax && found.length === 0; bytes *= 2) tryMetaAt(bytes);
   const newest = found.sort((a, b) => (a.txid > b.txid ? -1 : 1))[0];
   if (newest !== undefined) return newest;
-  refuseGzip(source);
-  throw new BoltFault(undefined, faults.find((fault) => fault !== 'invalid database') ?? 'invalid database');
+  rejectGzip(source);
+  throw new BoltError(undefined, errors.find((error) => error !== 'invalid database') ?? 'invalid database');
 }
 
 function isPageSize(bytes: number): boolean {
@@ -283,7 +283,7 @@ function isPageSize(bytes: number): boolean {
 }
 
 /** Large snapshots in a continuous backup are compressed, and etcd's errors for them would mislead. */
-export function refuseGzip(source: DatabaseSource): void {
+export function rejectGzip(source: DatabaseSource): void {
   if (source.sizeBytes >= 3 && source.read(0, 3).join() === '31,139,8')
-    throw new BoltFault(undefined, 'the file is compressed: run gunzip on it first');
+    throw new BoltError(undefined, 'the file is compressed: run gunzip on it first');
 }

@@ -1,6 +1,6 @@
 /** One page of a bbolt file. Elements are checked on access, so damaged bytes never cause a read outside the page. */
 import type { Bytes } from '../../base/bytes.js';
-import { BoltFault, elementBytes, keyBytesMax, pageFlag, pageHeaderBytes } from './format.js';
+import { BoltError, elementBytes, keyBytesMax, pageFlag, pageHeaderBytes } from './format.js';
 
 export class BoltPage {
   bytes: Bytes = new Uint8Array(0);
@@ -27,17 +27,17 @@ export class BoltPage {
     this.#start = start;
     this.#end = end;
     this.id = id;
-    if (start + pageHeaderBytes > end) throw new BoltFault(id, 'shorter than its header');
+    if (start + pageHeaderBytes > end) throw new BoltError(id, 'shorter than its header');
     const flags = this.#view.getUint16(start + 8, true);
     if (flags !== pageFlag.leaf && flags !== pageFlag.branch) {
-      throw new BoltFault(id, `invalid type: ${typeName(flags)}`);
+      throw new BoltError(id, `invalid type: ${typeName(flags)}`);
     }
     this.isLeaf = flags === pageFlag.leaf;
     this.count = this.#view.getUint16(start + 10, true);
     if (start + pageHeaderBytes + this.count * elementBytes > end) {
-      throw new BoltFault(id, `${this.count} elements do not fit`);
+      throw new BoltError(id, `${this.count} elements do not fit`);
     }
-    if (!this.isLeaf && this.count === 0) throw new BoltFault(id, 'a branch without elements');
+    if (!this.isLeaf && this.count === 0) throw new BoltError(id, 'a branch without elements');
   }
 
   /** Selects an element. Its value begins where its key ends. */
@@ -48,8 +48,8 @@ export class BoltPage {
     const keyStart = at + view.getUint32(positionAt, true);
     const keyBytes = view.getUint32(positionAt + 4, true);
     const valueBytes = this.isLeaf ? view.getUint32(at + 12, true) : 0;
-    if (keyBytes === 0 || keyBytes > keyBytesMax) throw new BoltFault(this.id, `a key of ${keyBytes} bytes`);
-    if (keyStart + keyBytes + valueBytes > this.#end) throw new BoltFault(this.id, `element ${index} ends outside`);
+    if (keyBytes === 0 || keyBytes > keyBytesMax) throw new BoltError(this.id, `a key of ${keyBytes} bytes`);
+    if (keyStart + keyBytes + valueBytes > this.#end) throw new BoltError(this.id, `element ${index} ends outside`);
     this.keyStart = keyStart;
     this.keyEnd = keyStart + keyBytes;
     this.valueEnd = this.keyEnd + valueBytes;

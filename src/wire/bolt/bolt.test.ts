@@ -9,7 +9,7 @@ import type { DatabaseSource } from '../database-source.js';
 import { BoltFile } from './bolt-file.js';
 import { BoltPage } from './bolt-page.js';
 import { BoltPlan, BoltWriter } from './bolt-writer.js';
-import { BoltFault } from './format.js';
+import { BoltError } from './format.js';
 
 type Entry = readonly [Bytes, Bytes];
 type Content = readonly (readonly [string, readonly Entry[]])[];
@@ -173,8 +173,8 @@ test('damage causes a fault or a different value, but never a hang or a read out
     try {
       const found = read(file);
       for (const [, entries] of found) ok(entries.length <= 4000, 'no entry comes twice');
-    } catch (fault) {
-      ok(fault instanceof BoltFault, String(fault));
+    } catch (error) {
+      ok(error instanceof BoltError, String(error));
     }
   });
 });

@@ -24,18 +24,18 @@ export const keyBytesMax = 32768;
 
 const magic = 0xed0cdaed;
 const version = 2;
-const summedBytes = 56;
+const checksummedBytes = 56;
 
 /** The file is damaged, or is not a bbolt file. Names the page and what is wrong with it. */
-export class BoltFault extends Error {
-  override readonly name = 'BoltFault';
+export class BoltError extends Error {
+  override readonly name = 'BoltError';
 
   constructor(
     /** Undefined if the fault concerns the whole file. */
     readonly page: number | undefined,
-    readonly fault: string,
+    readonly reason: string,
   ) {
-    super(page === undefined ? fault : `page ${page}: ${fault}`);
+    super(page === undefined ? reason : `page ${page}: ${reason}`);
   }
 }
 
@@ -54,7 +54,7 @@ export function readMeta(bytes: Bytes, at: number): Meta | string {
   const view = new DataView(bytes.buffer, bytes.byteOffset + at, metaBytes);
   if (view.getUint32(0, true) !== magic) return 'invalid database';
   if (view.getUint32(4, true) !== version) return 'version mismatch';
-  if (view.getBigUint64(summedBytes, true) !== fnv64(bytes, at, at + summedBytes)) return 'checksum error';
+  if (view.getBigUint64(checksummedBytes, true) !== fnv64(bytes, at, at + checksummedBytes)) return 'checksum error';
   const root = Number(view.getBigUint64(16, true));
   const highWater = Number(view.getBigUint64(40, true));
   if (!Number.isSafeInteger(root) || !Number.isSafeInteger(highWater)) return 'invalid database';
@@ -73,7 +73,7 @@ export function writeMeta(page: Bytes, id: number, meta: Meta): void {
   view.setBigUint64(48, noFreelist, true);
   view.setBigUint64(56, BigInt(meta.highWater), true);
   view.setBigUint64(64, meta.txid, true);
-  view.setBigUint64(72, fnv64(page, pageHeaderBytes, pageHeaderBytes + summedBytes), true);
+  view.setBigUint64(72, fnv64(page, pageHeaderBytes, pageHeaderBytes + checksummedBytes), true);
 }
 
 /** The 64-bit FNV-1a hash. */

@@ -17,7 +17,7 @@ import { check } from '../../base/check.js';
 import { elementBytes, keyBytesMax, pageFlag, pageHeaderBytes } from './format.js';
 
 const entriesMin = 2;
-const fill = 0.9;
+const fillPercent = 0.9;
 /** Keys up to this length are copied by a loop, which is faster than a call. */
 const shortBytes = 32;
 
@@ -36,33 +36,33 @@ class OpenNode {
   keySizes = new Uint32Array(64);
   valueSizes = new Uint32Array(64);
   /** The flags of each entry in a leaf, or its page in a branch. */
-  marks = new Float64Array(64);
+  flagsOrPages = new Float64Array(64);
   /** Keys and values, one after another. */
   data: Bytes = noBytes;
   dataBytes = 0;
 
   reserve(keyBytes: number, sizeBytes: number): void {
     if (this.count === 0) this.firstKeyBytes = keyBytes;
-    this.#roomForElement();
+    this.#ensureElementCapacity();
     this.count++;
     this.sizeBytes += sizeBytes;
   }
 
-  #roomForElement(): void {
+  #ensureElementCapacity(): void {
     if (this.count < this.keySizes.length) return;
-    const wider = <T extends Uint32Array | Float64Array>(array: T, into: T): T => {
+    const grow = <T extends Uint32Array | Float64Array>(array: T, into: T): T => {
       into.set(array);
       return into;
     };
-    this.keySizes = wider(this.keySizes, new Uint32Array(2 * this.count));
-    this.valueSizes = wider(this.valueSizes, new Uint32Array(2 * this.count));
-    this.marks = wider(this.marks, new Float64Array(2 * this.count));
+    this.keySizes = grow(this.keySizes, new Uint32Array(2 * this.count));
+    this.valueSizes = grow(this.valueSizes, new Uint32Array(2 * this.count));
+    this.flagsOrPages = grow(this.flagsOrPages, new Float64Array(2 * this.count));
   }
 
-  roomForData(bytes: number): void {
-    const wanted = this.dataBytes + bytes;
-    if (wanted <= this.data.length) return;
-    const larger = new Uint8Array(Math.max(wanted, 2 * this.data.length, 4096));
+  ensureCapacity(bytes: number): void {
+    const neededBytes = this.dataBytes + bytes;
+    if (neededBytes <= this.data.length) return;
+    const larger = new Uint8Array(Math.max(neededBytes, 2 * this.data.length, 4096));
     larger.set(this.data.subarray(0, this.dataBytes));
     this.data = larger;
   }
@@ -88,7 +88,7 @@ export class TreeBuilder {
 
   constructor(pageBytes: number, firstPage: number, output: NodeOutput | undefined) {
     this.#pageBytes = pageBytes;
-    this.#threshold = Math.floor(pageBytes * fill);
+    this.#threshold = Math.floor(pageBytes * fillPercent);
     this.#output = output;
     this.nextPage = firstPage;
     this.#leaf = this.#level(0);
@@ -98,7 +98,7 @@ export class TreeBuilder {
   count(keyBytes: number, valueBytes: number): void {
     check(keyBytes > 0 && keyBytes <= keyBytesMax, 'a key of a bucket has 1 to 32768 bytes');
     const sizeBytes = elementBytes + keyBytes + valueBytes;
-    this.#makeRoom(0, this.#leaf, sizeBytes);
+    this.#splitIfFull(0, this.#leaf, sizeBytes);
     this.#leaf.reserve(keyBytes, sizeBytes);
   }
 
@@ -111,8 +111,8 @@ export class TreeBuilder {
     const at = leaf.count - 1;
     leaf.keySizes[at] = keyBytes;
     leaf.valueSizes[at] = valueBytes;
-    leaf.marks[at] = flags;
-    leaf.roomForData(keyBytes + valueBytes);
+    leaf.flagsOrPages[at] = flags;
+    leaf.ensureCapacity(keyBytes + valueBytes);
     copyShort(key, keyBytes, leaf.data, leaf.dataBytes);
     leaf.data.set(value, leaf.dataBytes + keyBytes);
     leaf.dataBytes += keyBytes + valueBytes;
@@ -139,7 +139,7 @@ export class TreeBuilder {
         for (const each of this.#levels) each.finished = 0;
         return root;
       }
-      this.#fill(level, node, true);
+      this.#flushNode(level, node, true);
     }
   }
 
@@ -152,26 +152,26 @@ export class TreeBuilder {
   }
 
   /** Makes room for an entry in the open node of a level. If that node is full, starts a new one. */
-  #makeRoom(level: number, node: OpenNode, sizeBytes: number): void {
-    if (node.count >= entriesMin && node.sizeBytes + sizeBytes > this.#threshold) this.#fill(level, node, false);
+  #splitIfFull(level: number, node: OpenNode, sizeBytes: number): void {
+    if (node.count >= entriesMin && node.sizeBytes + sizeBytes > this.#threshold) this.#flushNode(level, node, false);
   }
 
   /** Finishes a node that is not the root, and adds it to the level above. */
-  #fill(level: number, node: OpenNode, isLast: boolean): void {
+  #flushNode(level: number, node: OpenNode, isLast: boolean): void {
     const keyBytes = node.firstKeyBytes;
     const firstKey = this.#output === undefined ? noBytes : node.data.slice(0, keyBytes);
     const page = this.#finishNode(level, node);
-    const above = this.#level(level + 1);
-    if (!isLast) this.#makeRoom(level + 1, above, elementBytes + keyBytes);
-    above.reserve(keyBytes, elementBytes + keyBytes);
+    const parent = this.#level(level + 1);
+    if (!isLast) this.#splitIfFull(level + 1, parent, elementBytes + keyBytes);
+    parent.reserve(keyBytes, elementBytes + keyBytes);
     if (this.#output === undefined) return;
-    const at = above.count - 1;
-    above.keySizes[at] = keyBytes;
-    above.valueSizes[at] = 0;
-    above.marks[at] = page;
-    above.roomForData(keyBytes);
-    above.data.set(firstKey, above.dataBytes);
-    above.dataBytes += keyBytes;
+    const at = parent.count - 1;
+    parent.keySizes[at] = keyBytes;
+    parent.valueSizes[at] = 0;
+    parent.flagsOrPages[at] = page;
+    parent.ensureCapacity(keyBytes);
+    parent.data.set(firstKey, parent.dataBytes);
+    parent.dataBytes += keyBytes;
   }
 
   #finishNode(level: number, node: OpenNode): number {
@@ -186,7 +186,7 @@ export class TreeBuilder {
 }
 
 function writeNode(into: Bytes, page: number, overflow: number, node: OpenNode, isLeaf: boolean): void {
-  const { count, keySizes, valueSizes, marks } = node;
+  const { count, keySizes, valueSizes, flagsOrPages } = node;
   const view = new DataView(into.buffer, into.byteOffset, into.length);
   setUint64(view, 0, page);
   view.setUint16(8, isLeaf ? pageFlag.leaf : pageFlag.branch, true);
@@ -199,14 +199,14 @@ function writeNode(into: Bytes, page: number, overflow: number, node: OpenNode, 
     const keyBytes = keySizes[i] as number;
     const valueBytes = valueSizes[i] as number;
     if (isLeaf) {
-      view.setUint32(at, marks[i] as number, true);
+      view.setUint32(at, flagsOrPages[i] as number, true);
       view.setUint32(at + 4, data - at, true);
       view.setUint32(at + 8, keyBytes, true);
       view.setUint32(at + 12, valueBytes, true);
     } else {
       view.setUint32(at, data - at, true);
       view.setUint32(at + 4, keyBytes, true);
-      setUint64(view, at + 8, marks[i] as number);
+      setUint64(view, at + 8, flagsOrPages[i] as number);
     }
     at += elementBytes;
     data += keyBytes + valueBytes;

@@ -19,12 +19,12 @@ export interface MemoryLimits {
 }
 
 /** Told of each call that waits, or is refused, for the memory of its connection. */
-export interface ConnectionVerdicts {
+export interface ConnectionDecisions {
   record(reason: 'connectionBacklog' | 'connectionMemory', client?: Usage): void;
 }
 
 const delayedCallBytes = 512;
-const resumedMax = 16;
+const resumeBatchMax = 16;
 
 export class Backlog {
   /** The client of the latest call that got a response. */
@@ -35,21 +35,21 @@ export class Backlog {
 
   constructor(
     private readonly limits: MemoryLimits,
-    private readonly intake: MessageReceiver<ServerCall>,
+    private readonly receiver: MessageReceiver<ServerCall>,
     /** The total of all connections, as each last reported it. */
     private readonly total: { bytes: number },
-    private readonly verdicts: ConnectionVerdicts | undefined,
+    private readonly decisions: ConnectionDecisions | undefined,
   ) {}
 
   /** Updates this connection's part of the total. */
   report(): void {
-    const bytes = this.#requestBytes + this.intake.http2.sender.queuedBytes;
+    const bytes = this.#requestBytes + this.receiver.http2.sender.queuedBytes;
     this.total.bytes += bytes - this.#bytes;
     this.#bytes = bytes;
   }
 
   get holdsMemory(): boolean {
-    return this.#bytes + this.#requestBytes + this.intake.http2.sender.queuedBytes > 0;
+    return this.#bytes + this.#requestBytes + this.receiver.http2.sender.queuedBytes > 0;
   }
 
   get isFull(): boolean {
@@ -59,7 +59,7 @@ export class Backlog {
   /** Whether unread responses fill the socket, or most of the memory, so that there is room once the client reads. */
   get waitsForReader(): boolean {
     this.report();
-    const { blocked, queuedBytes } = this.intake.http2.sender;
+    const { blocked, queuedBytes } = this.receiver.http2.sender;
     if (blocked && queuedBytes > this.limits.heldShareBytes) return true;
     return this.#exceeds(1) && queuedBytes > this.#requestBytes;
   }
@@ -75,22 +75,22 @@ export class Backlog {
     if (method !== undefined && this.#requestBytes < this.limits.heldBytesMax / 2 && this.waitsForReader) {
       call.paused = true;
       this.delayed.add(call);
-      this.verdicts?.record('connectionBacklog', this.usage);
+      this.decisions?.record('connectionBacklog', this.usage);
     } else if (this.#exceeds(1)) {
-      this.countRefusal();
+      this.countRejection();
       return false;
     }
     return true;
   }
 
-  countRefusal(): void {
+  countRejection(): void {
     if (this.usage !== undefined) this.usage.refused++;
-    this.verdicts?.record('connectionMemory', this.usage);
+    this.decisions?.record('connectionMemory', this.usage);
   }
 
   /** A client may open thousands of calls first, and then send the beginnings of all their requests. */
-  lacksRoomFor({ inbox, messages, method }: ServerCall): boolean {
-    const { heldBytes, pool } = this.intake;
+  lacksCapacityFor({ inbox, messages, method }: ServerCall): boolean {
+    const { heldBytes, pool } = this.receiver;
     const isFull =
       heldBytes > this.limits.heldShareBytes && (pool?.usedBytes ?? 0) > 0.75 * this.limits.heldTotalBytesMax;
     return isFull && inbox === undefined && messages === 0 && method?.kind === 'unary';
@@ -101,7 +101,7 @@ export class Backlog {
     if (this.delayed.size === 0) return false;
     let resumed = 0;
     for (const call of this.delayed) {
-      if (this.waitsForReader || resumed++ === resumedMax) break;
+      if (this.waitsForReader || resumed++ === resumeBatchMax) break;
       this.delayed.delete(call);
       call.resume();
     }
@@ -109,7 +109,7 @@ export class Backlog {
   }
 
   get #requestBytes(): number {
-    return this.intake.heldBytes + this.delayed.size * delayedCallBytes;
+    return this.receiver.heldBytes + this.delayed.size * delayedCallBytes;
   }
 
   /** Whether this multiple of the limits is exceeded. */

@@ -15,7 +15,7 @@ test('exactly the calls that a search of all calls would find are late', () => {
       if (!random.oneIn(3)) deadlines.set(call, nowMs + 1 + random.below(100));
       if (random.oneIn(5)) random.pick(calls).ended = true;
       const expected = calls.filter((each) => !each.ended && each.deadlineMs <= nowMs);
-      const late = deadlines.isDue(nowMs) ? deadlines.late(calls, nowMs) : [];
+      const late = deadlines.isDue(nowMs) ? deadlines.expired(calls, nowMs) : [];
       deepEqual(late, expected);
       for (const each of late) each.ended = true;
     }

@@ -26,14 +26,14 @@ export class CallDeadlines {
   }
 
   /** Returns the `calls` of the connection whose deadline has passed. */
-  late<C extends TimedCall>(calls: Iterable<C>, nowMs: number): C[] {
+  expired<C extends TimedCall>(calls: Iterable<C>, nowMs: number): C[] {
     this.#earliestMs = Number.POSITIVE_INFINITY;
-    const late: C[] = [];
+    const expired: C[] = [];
     for (const call of calls) {
       if (call.ended) continue;
-      if (call.deadlineMs <= nowMs) late.push(call);
+      if (call.deadlineMs <= nowMs) expired.push(call);
       else if (call.deadlineMs < this.#earliestMs) this.#earliestMs = call.deadlineMs;
     }
-    return late;
+    return expired;
   }
 }

@@ -25,7 +25,7 @@ const codeNames: Readonly<Record<GrpcCode, string>> = {
 };
 
 /** These codes mean that the server has failed. All others are ordinary answers. */
-const failures: ReadonlySet<GrpcCode> = new Set([
+const serverErrorCodes: ReadonlySet<GrpcCode> = new Set([
   grpcCode.unknown,
   grpcCode.deadlineExceeded,
   grpcCode.unimplemented,
@@ -35,7 +35,7 @@ const failures: ReadonlySet<GrpcCode> = new Set([
 ]);
 
 /** `address` is the server's. Returns undefined if the call is not traced. */
-export function beginCall(tracer: Tracer, call: Call, address: string | undefined): Span | undefined {
+export function startCallSpan(tracer: Tracer, call: Call, address: string | undefined): Span | undefined {
   const context = tracer.contextOf(call.metadata('traceparent'), call.metadata('tracestate'));
   if (context === undefined) return undefined;
   const name = call.path.slice(1);
@@ -48,8 +48,8 @@ function addressAttributes(address = ''): Attributes {
   return split === undefined ? {} : { 'server.address': split.host, 'server.port': Number(split.port) };
 }
 
-export function endCall(span: Span, code: GrpcCode, text: string): void {
+export function endCallSpan(span: Span, code: GrpcCode, text: string): void {
   span.attributes['rpc.response.status_code'] = codeNames[code];
-  if (failures.has(code)) span.failure = text;
+  if (serverErrorCodes.has(code)) span.failure = text;
   span.end();
 }

@@ -58,15 +58,15 @@ export class ClientCall extends MessageStream {
   /** Data that the user attaches to this call. */
   state: unknown = undefined;
   /** The response headers have arrived. */
-  answered = false;
+  hasHeaders = false;
   headers: HeaderBlock | undefined = undefined;
   trailers: HeaderBlock | undefined = undefined;
   status: ResponseHead | undefined = undefined;
   /** The server has refused the stream before it looked at the call. */
   refused = false;
   /** Messages that were sent before the stream could be opened. */
-  early: Bytes[] = [];
-  earlyEnd = false;
+  pendingMessages: Bytes[] = [];
+  pendingHalfClose = false;
 
   constructor(
     readonly connection: ClientConnection,
@@ -83,7 +83,7 @@ export class ClientCall extends MessageStream {
   }
 
   /** Whether the server has certainly not begun to process the call, so that it can be made again. */
-  get isUntouched(): boolean {
+  get isUnprocessed(): boolean {
     return this.id === 0 || this.refused;
   }
 

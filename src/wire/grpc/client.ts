@@ -42,7 +42,7 @@ export interface ClientHost {
   /** There is output to send, after there was none. */
   readonly wake: () => void;
   /** The server accepts no more calls, so the user needs a new connection. */
-  readonly goneAway?: (reason: string) => void;
+  readonly goAwayReceived?: (reason: string) => void;
   /** The server has sent its settings, so it is there and speaks HTTP/2. */
   readonly ready?: () => void;
 }
@@ -54,7 +54,7 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
   readonly http2: Connection<ClientCall>;
   readonly #host: ClientHost;
   readonly #limits: ClientLimits;
-  readonly #intake: MessageReceiver<ClientCall>;
+  readonly #receiver: MessageReceiver<ClientCall>;
   /** Heads with a token are given up when the token is. */
   readonly #blocks = new WeakMap<CallHead, RepeatedBlock>();
   /** Calls that wait until the server allows another stream. */
@@ -65,7 +65,7 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
     this.#host = host;
     this.#limits = { ...clientDefaults, ...options };
     this.http2 = new Connection('client', this.#limits, this, host);
-    this.#intake = new MessageReceiver(this.http2, this.#limits, this, inboxes);
+    this.#receiver = new MessageReceiver(this.http2, this.#limits, this, inboxes);
   }
 
   receive(chunk: Bytes, nowMs: number): void {
@@ -78,7 +78,7 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
 
   tick(nowMs: number): void {
     this.http2.tick(nowMs);
-    if (this.#deadlines.isDue(nowMs)) this.#passDeadlines(nowMs);
+    if (this.#deadlines.isDue(nowMs)) this.#expireCalls(nowMs);
   }
 
   /** Number of calls that are open or waiting. */
@@ -88,18 +88,18 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
 
   /** Bytes of incomplete messages, and of messages that a paused call has not consumed. */
   get heldBytes(): number {
-    return this.#intake.heldBytes;
+    return this.#receiver.heldBytes;
   }
 
   /** Starts a unary or server-streaming call, and copies `message`. A `timeoutMs` of 0 means no deadline. */
   call(head: CallHead, message: Bytes, events: ClientEvents, timeoutMs = head.timeoutMs): ClientCall {
     const call = new ClientCall(this, head, events, timeoutMs);
-    if (this.#begin(call)) {
+    if (this.#openStream(call)) {
       sendMessage(this.http2.sender, call, message, 0, message.length, false, true);
-      if (call.queuedBytes === 0) this.#endSent(call);
+      if (call.queuedBytes === 0) this.#onEndSent(call);
     } else if (!call.ended) {
-      call.early = [message.slice()];
-      call.earlyEnd = true;
+      call.pendingMessages = [message.slice()];
+      call.pendingHalfClose = true;
     }
     return call;
   }
@@ -107,12 +107,12 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
   /** Starts a streaming call. The caller sends its messages afterwards. */
   open(head: CallHead, events: ClientEvents, timeoutMs = head.timeoutMs): ClientCall {
     const call = new ClientCall(this, head, events, timeoutMs);
-    this.#begin(call);
+    this.#openStream(call);
     return call;
   }
 
   /** Opens the call's stream if that is possible now. Returns false if the call has to wait or has already ended. */
-  #begin(call: ClientCall): boolean {
+  #openStream(call: ClientCall): boolean {
     const { http2 } = this;
     if (!http2.open) {
       this.#finish(call, grpcCode.unavailable, http2.failure === '' ? 'connection is draining' : http2.failure);
@@ -127,11 +127,11 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
     }
     call.id = http2.nextId();
     http2.opened(call);
-    http2.sender.headers(call.id, this.#block(call), false);
+    http2.sender.headers(call.id, this.#encodeHeaders(call), false);
     return true;
   }
 
-  #block(call: ClientCall): Bytes {
+  #encodeHeaders(call: ClientCall): Bytes {
     let block = this.#blocks.get(call.head);
     if (block === undefined) {
       block = new RepeatedBlock(this.http2.sender.encoder, call.head.headers);
@@ -142,32 +142,32 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
     return concatBytes([block.bytes(), this.http2.sender.encoder.encode([timeout])]);
   }
 
-  #endSent(call: ClientCall): void {
-    if (!call.gone) this.http2.endWritten(call);
+  #onEndSent(call: ClientCall): void {
+    if (!call.closed) this.http2.endWritten(call);
   }
 
   send(call: ClientCall, message: Bytes, start: number, end: number, owned: boolean): void {
-    if (call.id === 0) call.early.push(owned ? message.subarray(start, end) : message.slice(start, end));
+    if (call.id === 0) call.pendingMessages.push(owned ? message.subarray(start, end) : message.slice(start, end));
     else sendMessage(this.http2.sender, call, message, start, end, owned, false);
   }
 
   halfClose(call: ClientCall): void {
-    if (call.id === 0) call.earlyEnd = true;
+    if (call.id === 0) call.pendingHalfClose = true;
     else this.http2.sender.end(call, 'data');
   }
 
   cancel(call: ClientCall): void {
-    this.#giveUp(call, grpcCode.canceled, 'context canceled');
+    this.#abort(call, grpcCode.canceled, 'context canceled');
   }
 
-  #giveUp(call: ClientCall, code: GrpcCode, reason: string): void {
+  #abort(call: ClientCall, code: GrpcCode, reason: string): void {
     if (call.id === 0) this.#waiting = this.#waiting.filter((other) => other !== call);
     else this.http2.reset(call, errorCode.cancel);
     this.#finish(call, code, reason);
   }
 
   resume(call: ClientCall): void {
-    this.#intake.resume(call);
+    this.#receiver.resume(call);
     if (call.remoteClosed) this.#finishInput(call);
   }
 
@@ -179,12 +179,12 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
   headers(call: ClientCall, block: HeaderBlock, ended: boolean) {
     if (call.ended) return;
     const head = ResponseHead.of(block);
-    if (!call.answered) {
-      call.answered = true;
+    if (!call.hasHeaders) {
+      call.hasHeaders = true;
       call.headers = block;
-      if (head.problem !== undefined) {
+      if (head.error !== undefined) {
         if (!ended) this.http2.reset(call, errorCode.cancel);
-        return this.#finish(call, head.problem.code, head.problem.text);
+        return this.#finish(call, head.error.code, head.error.text);
       }
       if (!ended) return;
     }
@@ -195,13 +195,13 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
 
   data(call: ClientCall, bytes: Bytes, start: number, end: number, ended: boolean) {
     if (call.ended) return;
-    this.#intake.data(call, bytes, start, end);
+    this.#receiver.data(call, bytes, start, end);
     if (ended) this.#finishInput(call);
   }
 
   message(call: ClientCall, format: number, bytes: Bytes, start: number, end: number): void {
     if (format === 0) call.events.message(call, bytes, start, end);
-    else this.#giveUp(call, grpcCode.internal, `grpc: received unexpected payload format ${format}`);
+    else this.#abort(call, grpcCode.internal, `grpc: received unexpected payload format ${format}`);
   }
 
   part(call: ClientCall, bytes: Bytes, start: number, end: number): void {
@@ -210,7 +210,7 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
 
   tooLarge(call: ClientCall, length: number): void {
     const reason = `grpc: received message larger than max (${length} vs. ${this.#limits.messageBytesMax})`;
-    this.#giveUp(call, grpcCode.resourceExhausted, reason);
+    this.#abort(call, grpcCode.resourceExhausted, reason);
   }
 
   /** The server has ended the stream, and all of its messages have been delivered. */
@@ -229,11 +229,11 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
   #finish(call: ClientCall, code: GrpcCode, reason: string): void {
     if (call.ended) return;
     call.ended = true;
-    this.#intake.drop(call);
+    this.#receiver.drop(call);
     // The response is complete, so the server does not need the rest of the request.
     if (call.id !== 0 && !call.localClosed && call.remoteClosed) this.http2.reset(call, errorCode.cancel);
     call.events.ended(call, code, reason);
-    if (this.#waiting.length > 0) this.#beginWaiting();
+    if (this.#waiting.length > 0) this.#openWaiting();
   }
 
   aborted(call: ClientCall, code: number): void {
@@ -243,9 +243,9 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
     const status = statusOfReset(code);
     call.refused = code === errorCode.refusedStream;
     // A server that watches the same deadline can be the first to give up.
-    const isLate = code === errorCode.cancel && call.deadlineMs <= this.http2.nowMs;
+    const isExpired = code === errorCode.cancel && call.deadlineMs <= this.http2.nowMs;
     if (this.http2.failure !== '') this.#finish(call, grpcCode.unavailable, this.http2.failure);
-    else if (isLate) this.#finish(call, grpcCode.deadlineExceeded, 'context deadline exceeded');
+    else if (isExpired) this.#finish(call, grpcCode.deadlineExceeded, 'context deadline exceeded');
     else this.#finish(call, status.code, status.text);
   }
 
@@ -253,26 +253,26 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
     if (!call.ended) call.events.drained?.(call);
   }
 
-  #beginWaiting(): void {
+  #openWaiting(): void {
     while (this.#waiting.length > 0 && this.http2.open && this.http2.streams < this.http2.peer.streamsMax) {
       const call = this.#waiting.shift() as ClientCall;
-      const { early, earlyEnd } = call;
-      call.early = [];
-      if (!this.#begin(call)) continue;
-      for (const message of early) this.send(call, message, 0, message.length, true);
-      if (earlyEnd) this.halfClose(call);
+      const { pendingMessages, pendingHalfClose } = call;
+      call.pendingMessages = [];
+      if (!this.#openStream(call)) continue;
+      for (const message of pendingMessages) this.send(call, message, 0, message.length, true);
+      if (pendingHalfClose) this.halfClose(call);
     }
   }
 
-  settled(): void {
+  settingsReceived(): void {
     this.#host.ready?.();
-    this.#beginWaiting();
+    this.#openWaiting();
   }
 
-  goneAway(_lastId: number, code: number, debug: Bytes): void {
+  goAwayReceived(_lastId: number, code: number, debug: Bytes): void {
     const reason = debug.length === 0 ? `GOAWAY with code ${code}` : text(debug);
     this.#failWaiting(reason);
-    this.#host.goneAway?.(reason);
+    this.#host.goAwayReceived?.(reason);
   }
 
   #failWaiting(reason: string): void {
@@ -281,9 +281,9 @@ export class ClientConnection implements StreamEvents<ClientCall>, MessageSink<C
     for (const call of waiting) this.#finish(call, grpcCode.unavailable, reason);
   }
 
-  #passDeadlines(nowMs: number): void {
-    for (const call of this.#deadlines.late([...this.http2.all(), ...this.#waiting], nowMs))
-      if (!call.ended) this.#giveUp(call, grpcCode.deadlineExceeded, 'context deadline exceeded');
+  #expireCalls(nowMs: number): void {
+    for (const call of this.#deadlines.expired([...this.http2.all(), ...this.#waiting], nowMs))
+      if (!call.ended) this.#abort(call, grpcCode.deadlineExceeded, 'context deadline exceeded');
   }
 
   /** The socket is closed. */

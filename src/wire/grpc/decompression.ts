@@ -15,9 +15,9 @@ export type Inflate = (
 ) => Bytes | 'tooLarge' | 'bomb' | 'malformed';
 
 /** Only data made for the purpose compresses better than this. Text reaches a ratio of at most 20. */
-const honestRatio = 32;
+const normalRatioMax = 32;
 /** This many bytes beyond that ratio cost as much as one canceled call. */
-const bytesAReset = 8_192;
+const bytesPerReset = 8_192;
 /** Cost, in canceled calls, of a message that is too large or malformed, and of one that announced a false size. */
 const tooLargeResets = 200;
 const bombResets = 1_000;
@@ -36,25 +36,25 @@ export function decompress(
   limitBytes: number,
 ): Decompressed {
   if (inflate === undefined) {
-    return refusal(grpcCode.internal, 'grpc: compressed flag set with identity or empty encoding', 0);
+    return failure(grpcCode.internal, 'grpc: compressed flag set with identity or empty encoding', 0);
   }
   const message = inflate(bytes, start, end, limitBytes);
   if (message === 'malformed') {
     // It is unknown how much was decompressed before the error. It may have been as much work as for a bomb.
-    return refusal(grpcCode.internal, 'grpc: failed to decompress the message: gzip: invalid header', tooLargeResets);
+    return failure(grpcCode.internal, 'grpc: failed to decompress the message: gzip: invalid header', tooLargeResets);
   }
   if (message === 'tooLarge' || message === 'bomb') {
     const text = `grpc: received message after decompression larger than max ${limitBytes}`;
-    return refusal(grpcCode.resourceExhausted, text, message === 'bomb' ? bombResets : tooLargeResets);
+    return failure(grpcCode.resourceExhausted, text, message === 'bomb' ? bombResets : tooLargeResets);
   }
   return { message, resets: inflationResets(end - start, message.length) };
 }
 
-function refusal(code: GrpcCode, text: string, resets: number): Decompressed {
+function failure(code: GrpcCode, text: string, resets: number): Decompressed {
   return { message: undefined, resets, code, text };
 }
 
 /** A few bytes that expand to megabytes cost a millisecond. A peer that keeps sending them is disconnected. */
 function inflationResets(fromBytes: number, toBytes: number): number {
-  return Math.max(0, Math.floor((toBytes - fromBytes * honestRatio) / bytesAReset));
+  return Math.max(0, Math.floor((toBytes - fromBytes * normalRatioMax) / bytesPerReset));
 }

@@ -2,7 +2,7 @@
 import { deepEqual, equal, ok } from 'node:assert/strict';
 import { test } from 'node:test';
 import { type Bytes, concatBytes } from '../../base/bytes.js';
-import { nothingKept, RawClient } from '../../server/fixtures/raw-client.js';
+import { nothingRetained, RawClient } from '../../server/fixtures/raw-client.js';
 import { rawFrame, settingBytes, uint32Bytes } from '../fixtures/raw-frames.js';
 import { errorCode, flag, frameType, preface, settingId } from '../http2/protocol.js';
 import { createGrpcServer, type GrpcServerOptions } from './server.js';
@@ -41,7 +41,7 @@ function flood(client: RawClient, frame: (i: number) => Bytes, most = 100_000): 
 
 function endsCalmly(client: RawClient, reason: string): void {
   deepEqual(client.goAway(), [errorCode.enhanceYourCalm, reason]);
-  deepEqual(client.kept(), nothingKept);
+  deepEqual(client.retained(), nothingRetained);
 }
 
 test('rapid reset (CVE-2023-44487)', () => {
@@ -63,7 +63,7 @@ test('a client may cancel many old calls at once', () => {
   client.pass(5_000);
   for (let i = 0; i < 5_000; i++) client.send(rawFrame(frameType.rstStream, 0, i * 2 + 1, cancel));
   equal(client.goAway(), undefined);
-  deepEqual(client.kept(), nothingKept);
+  deepEqual(client.retained(), nothingRetained);
 });
 
 test('a client may cancel a thousand calls at once after waiting for 200 ms', () => {
@@ -76,7 +76,7 @@ test('a client may cancel a thousand calls at once after waiting for 200 ms', ()
     for (const id of ids) client.send(rawFrame(frameType.rstStream, 0, id, cancel));
   }
   equal(client.goAway(), undefined);
-  deepEqual(client.kept(), nothingKept);
+  deepEqual(client.retained(), nothingRetained);
 });
 
 test('resets that the client provokes from the server (CVE-2025-8671)', () => {
@@ -259,7 +259,7 @@ test('a zero window limits what a streaming call can queue, and a finished reply
   call.end();
   client.pass(61_000);
   deepEqual(client.resets(1), [errorCode.cancel]);
-  deepEqual(client.kept(), nothingKept);
+  deepEqual(client.retained(), nothingRetained);
 });
 
 test('a false length prefix costs no memory', () => {
@@ -279,11 +279,11 @@ test('a false length prefix costs no memory', () => {
   equal(headers['grpc-status'], '8');
   equal(headers['grpc-message'], 'grpc: received message larger than max (2097153 vs. 2097152)');
   client.connection.lost();
-  deepEqual(client.kept(), nothingKept);
+  deepEqual(client.retained(), nothingRetained);
 });
 
 test('many length prefixes above the limit', () => {
-  const refused = (length: number, spaceMs = 0) => {
+  const rejected = (length: number, spaceMs = 0) => {
     const client = rawClient();
     const prefix = Uint8Array.of(0, ...uint32Bytes(length));
     const call = (id: number) => {
@@ -292,14 +292,14 @@ test('many length prefixes above the limit', () => {
     };
     return { client, taken: flood(client, (i) => call(i * 2 + 1), 2_000) };
   };
-  const lies = refused(0xffff_ffff);
+  const lies = rejected(0xffff_ffff);
   endsCalmly(lies.client, 'too_many_resets');
   ok(lies.taken < 50, `took ${lies.taken}`);
-  const overlong = refused(2_097_153);
+  const overlong = rejected(2_097_153);
   endsCalmly(overlong.client, 'too_many_resets');
   ok(overlong.taken < 500, `took ${overlong.taken}`);
   // An application that retries fifty times a second keeps its connection.
-  equal(refused(2_097_153, 20).taken, 2_000);
+  equal(rejected(2_097_153, 20).taken, 2_000);
 });
 
 test('a gzip bomb', () => {
@@ -319,7 +319,7 @@ test('a gzip bomb', () => {
   const headers = client.headersOf(1);
   equal(headers['grpc-status'], '8');
   equal(headers['grpc-message'], 'grpc: received message after decompression larger than max 2097152');
-  deepEqual(client.kept(), nothingKept);
+  deepEqual(client.retained(), nothingRetained);
 });
 
 test('many gzip bombs are a flood, but messages that compress like text are not', () => {
@@ -346,18 +346,18 @@ test('many gzip bombs are a flood, but messages that compress like text are not'
 });
 
 test('unread responses are limited across all connections, and well-behaved clients are still served', () => {
-  const answer = new Uint8Array(100_000);
-  const method: Method = { kind: 'unary', message: (call) => call.reply(answer) };
+  const response = new Uint8Array(100_000);
+  const method: Method = { kind: 'unary', message: (call) => call.reply(response) };
   const limits = { heldTotalBytesMax: 3_000_000, heldShareBytes: 500_000 };
   const reasons = new Set<string>();
-  const verdicts = { record: (reason: string) => void reasons.add(reason) };
-  const server = createGrpcServer(new Map([[path, method]]) as Services, { ...limits, verdicts });
+  const decisions = { record: (reason: string) => void reasons.add(reason) };
+  const server = createGrpcServer(new Map([[path, method]]) as Services, { ...limits, decisions });
   const noWindow = rawFrame(frameType.settings, 0, 0, settingBytes(settingId.initialWindowSize, 0));
   const greedy = [1, 2, 3].map(() => new RawClient(server).greet());
   for (const client of greedy) client.send(noWindow);
-  const ask = (client: RawClient, i: number) =>
+  const send = (client: RawClient, i: number) =>
     client.send(client.openCall(i * 2 + 1, path), client.message(i * 2 + 1, 1));
-  for (let i = 0; i < 20; i++) for (const client of greedy) ask(client, i);
+  for (let i = 0; i < 20; i++) for (const client of greedy) send(client, i);
   const heldBytes = greedy.reduce((sum, { connection }) => sum + connection.http2.sender.queuedBytes, 0);
   ok(heldBytes > 2_900_000 && heldBytes < 3_300_000, `holds ${heldBytes}`);
   const [first, second] = greedy as [RawClient, RawClient];
@@ -365,11 +365,11 @@ test('unread responses are limited across all connections, and well-behaved clie
   deepEqual([...reasons], ['connectionBacklog']);
 
   const modest = new RawClient(server).greet();
-  ask(modest, 0);
+  send(modest, 0);
   equal(modest.headersOf(1)[':status'], '200');
 
   first.connection.lost();
-  ask(second, 20);
+  send(second, 20);
   deepEqual([second.resets(41), second.headersOf(41)[':status']], [[], '200']);
 });
 
@@ -385,7 +385,7 @@ test('a lost connection leaves nothing in memory', () => {
   const client = rawClient({}, silent);
   client.send(client.openCall(1, path), rawFrame(frameType.data, 0, 1, new Uint8Array(100).fill(1, 4)));
   client.connection.lost();
-  deepEqual(client.kept(), nothingKept);
+  deepEqual(client.retained(), nothingRetained);
 });
 
 test('large requests may time out before they are sent', () => {
@@ -404,8 +404,8 @@ test('large requests may time out before they are sent', () => {
 
 test('calls that are opened first cannot fill the memory afterwards', () => {
   const reasons = new Set<string>();
-  const verdicts = { record: (reason: string) => void reasons.add(reason) };
-  const options = { heldTotalBytesMax: 4_000_000, heldShareBytes: 100_000, verdicts };
+  const decisions = { record: (reason: string) => void reasons.add(reason) };
+  const options = { heldTotalBytesMax: 4_000_000, heldShareBytes: 100_000, decisions };
   const client = rawClient(options, { kind: 'unary', message() {} });
   const ids = Array.from({ length: 1000 }, (_, i) => 2 * i + 1);
   const beginning = concatBytes([Uint8Array.of(0), uint32Bytes(50_000), new Uint8Array(16_000)]);

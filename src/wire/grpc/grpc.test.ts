@@ -93,7 +93,7 @@ test('unknown methods and services', () => {
 test('requests that are not gRPC get the same HTTP status as from grpc-go', () => {
   const { server } = setUp();
   const client = new RawClient(server).greet();
-  const ask = (id: number, ...pairs: [string, string][]) => {
+  const send = (id: number, ...pairs: [string, string][]) => {
     const headers = pairs.map(([name, value]) => ({ name, value }));
     const base = [
       { name: ':scheme', value: 'http' },
@@ -105,22 +105,22 @@ test('requests that are not gRPC get the same HTTP status as from grpc-go', () =
   };
   const grpc: [string, string] = ['content-type', 'application/grpc'];
   const json: [string, string] = ['content-type', 'application/json'];
-  deepEqual(ask(1, [':method', 'GET'], json), ['415', '3', 'invalid gRPC request content-type "application/json"']);
-  deepEqual(ask(3, [':method', 'POST']), ['415', '3', 'invalid gRPC request content-type ""']);
+  deepEqual(send(1, [':method', 'GET'], json), ['415', '3', 'invalid gRPC request content-type "application/json"']);
+  deepEqual(send(3, [':method', 'POST']), ['415', '3', 'invalid gRPC request content-type ""']);
   const notPost = 'Received a HEADERS frame with :method "GET" which should be POST';
-  deepEqual(ask(5, [':method', 'GET'], grpc, ['host', 'a']), ['405', '13', notPost]);
+  deepEqual(send(5, [':method', 'GET'], grpc, ['host', 'a']), ['405', '13', notPost]);
   const timeout = 'malformed grpc-timeout: transport: timeout unit is not recognized: "12x"';
-  deepEqual(ask(7, [':method', 'POST'], grpc, ['grpc-timeout', '12x']), ['400', '13', timeout]);
+  deepEqual(send(7, [':method', 'POST'], grpc, ['grpc-timeout', '12x']), ['400', '13', timeout]);
   const binary = 'malformed binary metadata "ab*d" in header "x-bin": illegal base64 data at input byte 2';
-  deepEqual(ask(11, [':method', 'POST'], grpc, ['x-bin', 'ab*d']), ['400', '13', binary]);
+  deepEqual(send(11, [':method', 'POST'], grpc, ['x-bin', 'ab*d']), ['400', '13', binary]);
   const hosts = 'num values of :authority: 0, num values of host: 2, both must only have 1 value as per HTTP/2 spec';
-  deepEqual(ask(13, [':method', 'POST'], grpc, ['host', 'a'], ['host', 'b']), ['400', '13', hosts]);
-  deepEqual(ask(15, [':method', 'POST'], grpc, ['host', 'a'], ['grpc-timeout', '0S']), [
+  deepEqual(send(13, [':method', 'POST'], grpc, ['host', 'a'], ['host', 'b']), ['400', '13', hosts]);
+  deepEqual(send(15, [':method', 'POST'], grpc, ['host', 'a'], ['grpc-timeout', '0S']), [
     '200',
     '4',
     'context deadline exceeded',
   ]);
-  deepEqual(ask(17, [':method', 'POST'], grpc), ['400', '13', 'no host or :authority header present']);
+  deepEqual(send(17, [':method', 'POST'], grpc), ['400', '13', 'no host or :authority header present']);
 });
 
 test('the response repeats the subtype of the content type', () => {

@@ -1,7 +1,7 @@
 // Proves: inboxes reuse the buffers of finished messages, never share one, and allocate nothing for a mere prefix.
 import { deepEqual, equal, notEqual, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { Inbox, InboxPool, keptMessage } from './inbox.js';
+import { Inbox, InboxPool, retainMessage } from './inbox.js';
 
 const frameBytes = 16_384;
 
@@ -49,6 +49,6 @@ test('a very large message is not copied when more data arrives behind it, or wh
   const { bytes, length } = inbox;
   inbox.add(message(100, 2), 0, 105);
   ok(inbox.bytes === bytes);
-  ok(keptMessage(bytes, 5, length).buffer === bytes.buffer);
-  ok(keptMessage(bytes, 5, 1000).buffer !== bytes.buffer);
+  ok(retainMessage(bytes, 5, length).buffer === bytes.buffer);
+  ok(retainMessage(bytes, 5, 1000).buffer !== bytes.buffer);
 });

@@ -11,12 +11,12 @@ import { createGrpcServer } from './server.js';
 import type { Method, Services } from './service.js';
 
 const path = '/late.Test/Echo';
-const refusing = '/late.Test/Refuse';
+const rejectPath = '/late.Test/Refuse';
 const echo: Method = { kind: 'unary', message: (call, bytes, start, end) => call.reply(bytes, start, end) };
-const refuse: Method = { kind: 'unary', message: (call) => call.fail(5, 'not found') };
+const rejecting: Method = { kind: 'unary', message: (call) => call.fail(5, 'not found') };
 const services = new Map([
   [path, echo],
-  [refusing, refuse],
+  [rejectPath, rejecting],
 ]) as Services;
 
 const callsAtOnce = 1_000;
@@ -26,21 +26,21 @@ const messageBytes = 15;
  * Opens calls, receives all responses, and only then sends the frames that end the requests. Repeats this twenty times.
  * Returns the client and the number of calls answered.
  */
-function ask(
+function send(
   method: string,
   late: (client: RawClient, id: number) => Bytes[],
-): { client: RawClient; answered: number } {
+): { client: RawClient; responded: number } {
   const client = new RawClient(createGrpcServer(services)).greet();
-  let answered = 0;
+  let responded = 0;
   for (let round = 0; round < 20 && client.goAway() === undefined; round++) {
     client.frames.length = 0;
     client.send(rawFrame(frameType.windowUpdate, 0, 0, uint32Bytes(callsAtOnce * messageBytes)));
     const ids = Array.from({ length: callsAtOnce }, (_, i) => (round * callsAtOnce + i) * 2 + 1);
     for (const id of ids) client.send(client.openCall(id, method), client.message(id, messageBytes - 5, 0));
-    answered += client.frames.filter(({ type, flags }) => type === frameType.headers && flags & flag.endStream).length;
+    responded += client.frames.filter(({ type, flags }) => type === frameType.headers && flags & flag.endStream).length;
     for (const id of ids) client.send(...late(client, id));
   }
-  return { client, answered };
+  return { client, responded };
 }
 
 const lateFrames: Record<string, (client: RawClient, id: number) => Bytes[]> = {
@@ -62,10 +62,10 @@ const lateFrames: Record<string, (client: RawClient, id: number) => Bytes[]> = {
 
 for (const [name, late] of Object.entries(lateFrames)) {
   test(`after the response: ${name}`, () => {
-    for (const method of [path, refusing]) {
-      const { client, answered } = ask(method, late);
+    for (const method of [path, rejectPath]) {
+      const { client, responded } = send(method, late);
       equal(client.goAway(), undefined);
-      equal(answered, 20 * callsAtOnce);
+      equal(responded, 20 * callsAtOnce);
       // The server tells the client once per call to stop sending, without an error.
       const codes = client.frames.filter(({ type }) => type === frameType.rstStream).map(({ payload }) => payload[3]);
       deepEqual(codes, new Array(callsAtOnce).fill(errorCode.noError));

@@ -35,7 +35,7 @@ export class MessageStream extends Stream {
 }
 
 /** If more than this is missing of a message, it is delivered in parts to a user that accepts them. */
-const heldBytesMax = 65_536;
+const missingBytesMax = 65_536;
 
 export interface ReceiverLimits {
   readonly messageBytesMax: number;
@@ -66,14 +66,14 @@ export class MessageReceiver<S extends MessageStream> {
 
   data(stream: S, bytes: Bytes, start: number, end: number): void {
     if (stream.paused || stream.inbox !== undefined) {
-      this.#hold(stream, bytes, start, end);
+      this.#buffer(stream, bytes, start, end);
       if (!stream.paused) this.#readInbox(stream);
       return;
     }
     const used = this.#read(stream, bytes, start, end);
     if (used === end) return;
-    this.#hold(stream, bytes, used, end);
-    if (!stream.paused) this.#borrow(stream);
+    this.#buffer(stream, bytes, used, end);
+    if (!stream.paused) this.#requestLoan(stream);
   }
 
   /** The reader of this stream accepts messages again. */
@@ -86,7 +86,7 @@ export class MessageReceiver<S extends MessageStream> {
     if (stream.inbox !== undefined) this.heldBytes -= stream.inbox.length;
     stream.inbox?.abandon();
     stream.inbox = undefined;
-    this.#repay(stream);
+    this.#releaseLoan(stream);
   }
 
   /** Delivers all complete messages. Returns the offset of the first incomplete one. */
@@ -107,14 +107,14 @@ export class MessageReceiver<S extends MessageStream> {
       const from = at + messagePrefixBytes;
       const format = bytes[at] as number;
       if (length > end - from) {
-        if (!stream.inParts || format !== 0 || length - (end - from) <= heldBytesMax) break;
+        if (!stream.inParts || format !== 0 || length - (end - from) <= missingBytesMax) break;
         stream.partBytesLeft = length;
-        this.#granted(stream, messagePrefixBytes);
+        this.#consume(stream, messagePrefixBytes);
         at = from;
         continue;
       }
       at = from + length;
-      this.#granted(stream, messagePrefixBytes + length);
+      this.#consume(stream, messagePrefixBytes + length);
       this.sink.message(stream, format, bytes, from, at);
     }
     stream.reading = false;
@@ -124,7 +124,7 @@ export class MessageReceiver<S extends MessageStream> {
   #readPart(stream: S, bytes: Bytes, at: number, end: number): number {
     const until = Math.min(end, at + stream.partBytesLeft);
     stream.partBytesLeft -= until - at;
-    this.#granted(stream, until - at);
+    this.#consume(stream, until - at);
     this.sink.part?.(stream, bytes, at, until);
     return until;
   }
@@ -137,10 +137,10 @@ export class MessageReceiver<S extends MessageStream> {
     this.heldBytes -= used;
     inbox.drop(used);
     if (inbox.length === 0) stream.inbox = undefined;
-    else if (!stream.paused) this.#borrow(stream);
+    else if (!stream.paused) this.#requestLoan(stream);
   }
 
-  #hold(stream: S, bytes: Bytes, start: number, end: number): void {
+  #buffer(stream: S, bytes: Bytes, start: number, end: number): void {
     if (start === end) return;
     stream.inbox ??= new Inbox(this.pool);
     stream.inbox.add(bytes, start, end);
@@ -148,24 +148,24 @@ export class MessageReceiver<S extends MessageStream> {
   }
 
   /** Grants the peer window for consumed bytes, except for bytes that were covered by a loan. */
-  #granted(stream: S, length: number): void {
+  #consume(stream: S, length: number): void {
     if (stream.remoteClosed) return;
     const lent = Math.min(stream.loanBytes, length);
-    this.#repay(stream);
-    this.http2.granted(stream, length - lent);
+    this.#releaseLoan(stream);
+    this.http2.consumed(stream, length - lent);
   }
 
-  #borrow(stream: S): void {
+  #requestLoan(stream: S): void {
     const { inbox } = stream;
     if (inbox === undefined || stream.loanBytes > 0 || stream.remoteClosed) return;
-    const missing = inbox.wholeLength() - inbox.length - stream.receiveWindow;
+    const missing = inbox.messageLength() - inbox.length - stream.receiveWindow;
     if (missing <= 0) return;
     stream.loanBytes = missing;
     this.#borrowers.push(stream);
-    this.#lend();
+    this.#grantLoans();
   }
 
-  #lend(): void {
+  #grantLoans(): void {
     while (this.#borrowers.length > 0) {
       const stream = this.#borrowers[0] as S;
       const fits = this.#loanedBytes === 0 || this.#loanedBytes + stream.loanBytes <= this.limits.loanBytesMax;
@@ -177,12 +177,12 @@ export class MessageReceiver<S extends MessageStream> {
     }
   }
 
-  #repay(stream: S): void {
+  #releaseLoan(stream: S): void {
     if (stream.loanBytes === 0) return;
     if (stream.lent) this.#loanedBytes -= stream.loanBytes;
     else this.#borrowers.splice(this.#borrowers.indexOf(stream), 1);
     stream.lent = false;
     stream.loanBytes = 0;
-    this.#lend();
+    this.#grantLoans();
   }
 }

@@ -58,7 +58,7 @@ export function sendMessage<S extends Stream>(
     copyBytes(copy, writePrefix(copy, 0, end - start), message, start, end);
     sender.enqueue(stream, copy);
   }
-  if (last) stream.ending = 'data';
+  if (last) stream.pendingEnd = 'data';
   sender.pumpStream(stream);
 }
 
@@ -78,7 +78,7 @@ function sendFrames<S extends Stream>(
   const length = end - start + messagePrefixBytes;
   let sent = 0;
   for (;;) {
-    const frame = Math.min(sender.frameRoom(stream), length - sent);
+    const frame = Math.min(sender.sendableBytes(stream), length - sent);
     if (frame <= messagePrefixBytes && (sent === 0 || frame === 0)) return sent;
     const at = output.reserve(frameHeaderBytes + frame);
     let to = writeFrameHeader(output.bytes, at, frame, frameType.data << 8, stream.id);

@@ -15,7 +15,7 @@ const path = '/test.Large/Answers';
 const head = new CallHead(path, 'localhost');
 
 /** Stores its calls, so that the test can answer them. */
-class Answering implements Method {
+class Responding implements Method {
   readonly kind = 'bidi';
   readonly calls: Call[] = [];
   open(call: Call): void {
@@ -51,12 +51,12 @@ class Taker implements ClientEvents {
 }
 
 function setUp() {
-  const method = new Answering();
+  const method = new Responding();
   const pipe = new Pipe(createGrpcServer(new Map([[path, method]])));
   const taker = new Taker();
   const call = pipe.client.open(head, taker);
   pipe.settle();
-  return { pipe, taker, call, answer: method.calls[0] as Call };
+  return { pipe, taker, call, serverCall: method.calls[0] as Call };
 }
 
 /** Bytes without repeating sections. */
@@ -68,14 +68,14 @@ function filled(length: number): Bytes {
 
 test('with any chunks and pauses, every message arrives whole and in order', () => {
   forSeeds(60, (random) => {
-    const { pipe, taker, call, answer } = setUp();
+    const { pipe, taker, call, serverCall } = setUp();
     const sizes = Array.from({ length: 6 }, () => random.below(random.oneIn(2) ? 2_000 : 900_000));
     const messages = sizes.map(filled);
     taker.onPart = () => {
       if (random.oneIn(4)) call.pause();
     };
-    for (const message of messages) answer.send(message);
-    answer.end();
+    for (const message of messages) serverCall.send(message);
+    serverCall.end();
     while (pipe.step(random) || call.paused) {
       if (call.paused && random.oneIn(3)) call.resume();
     }
@@ -90,7 +90,7 @@ test('with any chunks and pauses, every message arrives whole and in order', () 
 
 test('each message begins a DATA frame, however it is sent and whenever the client reads', () => {
   forSeeds(30, (random) => {
-    const { pipe, taker, answer } = setUp();
+    const { pipe, taker, serverCall } = setUp();
     const output: Bytes[] = [];
     const takeOutput = pipe.server.takeOutput.bind(pipe.server);
     pipe.server.takeOutput = () => {
@@ -102,10 +102,10 @@ test('each message begins a DATA frame, however it is sent and whenever the clie
     for (const message of messages) {
       if (random.oneIn(3)) {
         const cut = random.below(message.length + 1);
-        answer.beginMessage(message.length);
-        answer.sendPart(message.subarray(0, cut));
-        answer.sendPart(message.subarray(cut));
-      } else answer.send(message, 0, message.length, random.oneIn(2));
+        serverCall.beginMessage(message.length);
+        serverCall.sendPart(message.subarray(0, cut));
+        serverCall.sendPart(message.subarray(cut));
+      } else serverCall.send(message, 0, message.length, random.oneIn(2));
       if (random.oneIn(5)) pipe.step(random);
     }
     pipe.settle();
@@ -125,15 +125,15 @@ test('each message begins a DATA frame, however it is sent and whenever the clie
 });
 
 test('a message of many megabytes is never buffered', () => {
-  const { pipe, taker, answer } = setUp();
+  const { pipe, taker, serverCall } = setUp();
   const bytes = filled(1 << 20);
-  answer.beginMessage(40 << 20);
+  serverCall.beginMessage(40 << 20);
   let heldMost = 0;
   for (let sent = 0; sent < 40; sent++) {
-    answer.sendPart(bytes);
+    serverCall.sendPart(bytes);
     while (pipe.step()) heldMost = Math.max(heldMost, pipe.client.heldBytes);
   }
-  answer.end();
+  serverCall.end();
   pipe.settle();
   equal(taker.status, '0 ');
   equal(taker.messages[0]?.length, 40 << 20);
@@ -142,10 +142,10 @@ test('a message of many megabytes is never buffered', () => {
 });
 
 test('a stream that ends in the middle of a message is an error', () => {
-  const { pipe, taker, answer } = setUp();
-  answer.beginMessage(1 << 20);
-  answer.sendPart(filled(600_000));
-  answer.end();
+  const { pipe, taker, serverCall } = setUp();
+  serverCall.beginMessage(1 << 20);
+  serverCall.sendPart(filled(600_000));
+  serverCall.end();
   pipe.settle();
   equal(taker.status, `${grpcCode.internal} unexpected EOF`);
   deepEqual(taker.messages, []);

@@ -5,7 +5,7 @@
  * may be started, written and ended in different turns.
  */
 import type { Bytes } from '../../base/bytes.js';
-import type { ConnectionFacts } from '../connection-facts.js';
+import type { ConnectionInfo } from '../connection-facts.js';
 import { nameKind } from '../http2/header-field.js';
 import { type Header, RepeatedBlock } from '../http2/hpack-encoder.js';
 import { errorCode } from '../http2/protocol.js';
@@ -30,7 +30,7 @@ export class PlainExchange {
   state: unknown = undefined;
   readonly #call: ServerCall;
   readonly #connection: ServerConnection;
-  #begun = false;
+  #headersSent = false;
   #ungrantedBytes = 0;
 
   constructor(connection: ServerConnection, call: ServerCall) {
@@ -47,8 +47,8 @@ export class PlainExchange {
     return this.#call.path;
   }
 
-  get facts(): ConnectionFacts {
-    return this.#connection.facts;
+  get info(): ConnectionInfo {
+    return this.#connection.info;
   }
 
   /** All headers in order, with `:authority` as `host`. */
@@ -70,9 +70,9 @@ export class PlainExchange {
     return this.#call.writable;
   }
 
-  begin(status: number, headers: readonly (readonly [string, string])[]): void {
-    if (this.ended || this.#begun) return;
-    this.#begun = true;
+  writeHead(status: number, headers: readonly (readonly [string, string])[]): void {
+    if (this.ended || this.#headersSent) return;
+    this.#headersSent = true;
     const { sender } = this.#connection.http2;
     const all: Header[] = [{ name: ':status', value: String(status), index: 'passing' }];
     for (const [name, value] of headers) all.push({ name: name.toLowerCase(), value, index: 'passing' });
@@ -113,7 +113,7 @@ export class PlainExchange {
   consumed(length: number): void {
     this.#ungrantedBytes += length;
     if (this.#call.paused || this.#ungrantedBytes === 0) return;
-    this.#connection.http2.granted(this.#call, this.#ungrantedBytes);
+    this.#connection.http2.consumed(this.#call, this.#ungrantedBytes);
     this.#ungrantedBytes = 0;
   }
 }

@@ -2,7 +2,7 @@
  * Methods that are safe to retry. As in etcd, they include revoking a lease, and granting one, because an unused lease
  * expires.
  */
-export const repeatable: ReadonlySet<string> = new Set([
+export const retryableMethods: ReadonlySet<string> = new Set([
   '/etcdserverpb.KV/Range',
   '/etcdserverpb.KV/RangeStream',
   '/etcdserverpb.Lease/LeaseGrant',

@@ -7,8 +7,8 @@ import { createGrpcServer } from './server.js';
 import { grpcCode, type Method } from './service.js';
 
 test('an open connection calls the method that has replaced another', () => {
-  const refusing: Method = { kind: 'unary', message: (call) => call.fail(grpcCode.unavailable, 'not yet') };
-  const methods = new Map([[unary, refusing]]);
+  const rejecting: Method = { kind: 'unary', message: (call) => call.fail(grpcCode.unavailable, 'not yet') };
+  const methods = new Map([[unary, rejecting]]);
   const client = new RawClient(createGrpcServer(methods)).greet();
   const statusOf = (id: number) => {
     client.send(client.openCall(id, unary), client.message(id, 1));

@@ -10,7 +10,7 @@ import { grpcCode } from './service.js';
 import { parseTimeout, quote } from './status.js';
 
 /** A response without messages. `httpStatus` is 200 for a gRPC error, and differs if the request is not valid gRPC. */
-export interface Refusal {
+export interface ErrorResponse {
   readonly httpStatus: number;
   readonly code: GrpcCode;
   readonly text: string;
@@ -21,7 +21,7 @@ export interface Refusal {
 /** For methods whose calls are not counted. */
 export const uncounted = new MethodCounters('', 'unary');
 
-const unheard = new RequestCount('unary', '');
+const uncountedRequests = new RequestCount('unary', '');
 
 export class RequestHead {
   path = '';
@@ -34,10 +34,10 @@ export class RequestHead {
   method: Method | undefined = undefined;
   /** The counters of the method. */
   counters = uncounted;
-  requests = unheard;
+  requests = uncountedRequests;
   /** The client's version, from `client-api-version`. */
   clientVersion = 'unknown';
-  refusal: Refusal | undefined = undefined;
+  error: ErrorResponse | undefined = undefined;
   /** This is not a gRPC request. */
   plain = false;
 
@@ -56,10 +56,10 @@ export class Registry {
   ) {}
 
   headOf(block: HeaderBlock): RequestHead {
-    if (block.meaning instanceof RequestHead && this.#isCurrent(block.meaning)) return block.meaning;
+    if (block.derived instanceof RequestHead && this.#isCurrent(block.derived)) return block.derived;
     const head = new RequestHead(block);
-    head.refusal = this.#read(head) ?? this.#find(head);
-    block.meaning = head;
+    head.error = this.#parseFields(head) ?? this.#findMethod(head);
+    block.derived = head;
     return head;
   }
 
@@ -69,12 +69,12 @@ export class Registry {
   }
 
   /** Reads the fields. The first refusal in grpc-go's order wins. */
-  #read(head: RequestHead): Refusal | undefined {
+  #parseFields(head: RequestHead): ErrorResponse | undefined {
     let contentType = '';
     let isGrpc = false;
     let hosts = 0;
     let authorities = 0;
-    let malformed: Refusal | undefined;
+    let malformed: ErrorResponse | undefined;
     for (const { kind, name, value } of head.block.fields) {
       if (kind === nameKind.path) head.path = value;
       else if (kind === nameKind.method) head.httpMethod = value;
@@ -84,66 +84,67 @@ export class Registry {
       else if (kind === nameKind.contentType) {
         if (isGrpcType(value)) {
           isGrpc = true;
-          head.contentType = answerType(value);
+          head.contentType = responseContentType(value);
         } else contentType = value;
       } else if (kind === nameKind.grpcTimeout) {
         const timeoutMs = parseTimeout(value);
         if (typeof timeoutMs === 'number') head.timeoutMs = timeoutMs;
-        else malformed = refusal(400, grpcCode.internal, `malformed grpc-timeout: ${timeoutMs}`);
+        else malformed = errorResponse(400, grpcCode.internal, `malformed grpc-timeout: ${timeoutMs}`);
       } else if (kind === nameKind.other && name === 'client-api-version') {
         head.clientVersion = value;
       } else if (kind === nameKind.other && name.endsWith('-bin')) {
         const at = base64Error(value);
         if (at < 0) continue;
-        const what = `malformed binary metadata ${quote(value)} in header ${quote(name)}`;
-        malformed = refusal(400, grpcCode.internal, `${what}: illegal base64 data at input byte ${at}`);
+        const reason = `malformed binary metadata ${quote(value)} in header ${quote(name)}`;
+        malformed = errorResponse(400, grpcCode.internal, `${reason}: illegal base64 data at input byte ${at}`);
       }
     }
     if (hosts > 1) {
       const counts = `num values of :authority: ${authorities}, num values of host: ${hosts}`;
-      return refusal(400, grpcCode.internal, `${counts}, both must only have 1 value as per HTTP/2 spec`);
+      return errorResponse(400, grpcCode.internal, `${counts}, both must only have 1 value as per HTTP/2 spec`);
     }
     if (!isGrpc) {
       head.plain = true;
-      return refusal(415, grpcCode.invalidArgument, `invalid gRPC request content-type ${quote(contentType)}`);
+      return errorResponse(415, grpcCode.invalidArgument, `invalid gRPC request content-type ${quote(contentType)}`);
     }
     if (malformed !== undefined) return malformed;
-    if (hosts + authorities === 0) return refusal(400, grpcCode.internal, 'no host or :authority header present');
+    if (hosts + authorities === 0) return errorResponse(400, grpcCode.internal, 'no host or :authority header present');
     if (head.httpMethod === 'POST') return undefined;
     const text = `Received a HEADERS frame with :method ${quote(head.httpMethod)} which should be POST`;
-    return refusal(405, grpcCode.internal, text);
+    return errorResponse(405, grpcCode.internal, text);
   }
 
   /** Searches the methods each time, because they may be added after the server was created. */
-  #offers(service: string): boolean {
+  #hasService(service: string): boolean {
     for (const path of this.methods.keys()) if (path.startsWith(`/${service}/`)) return true;
     return false;
   }
 
   /** Finds the method, or returns why the call cannot be served. */
-  #find(head: RequestHead): Refusal | undefined {
-    if (head.timeoutMs <= 0) return refusal(200, grpcCode.deadlineExceeded, 'context deadline exceeded');
+  #findMethod(head: RequestHead): ErrorResponse | undefined {
+    if (head.timeoutMs <= 0) return errorResponse(200, grpcCode.deadlineExceeded, 'context deadline exceeded');
     head.method = this.methods.get(head.path);
     head.counters = this.counters.get(head.path) ?? uncounted;
     if (head.method !== undefined) {
       head.requests = this.traffic.requestsOf(head.method.kind === 'unary' ? 'unary' : 'stream', head.clientVersion);
     }
-    if (head.method === undefined) return refusal(200, grpcCode.unimplemented, this.#unknown(head.path));
+    if (head.method === undefined)
+      return errorResponse(200, grpcCode.unimplemented, this.#unknownMethodText(head.path));
     if (head.encoding === '' || this.canInflate(head.encoding)) return undefined;
     const text = `grpc: Decompressor is not installed for grpc-encoding ${quote(head.encoding)}`;
-    return { ...refusal(200, grpcCode.unimplemented, text), acceptEncoding: true };
+    return { ...errorResponse(200, grpcCode.unimplemented, text), acceptEncoding: true };
   }
 
-  #unknown(path: string): string {
+  #unknownMethodText(path: string): string {
     const slash = path.lastIndexOf('/');
     if (!path.startsWith('/') || slash === 0) return `malformed method name: ${quote(path)}`;
     const service = path.slice(1, slash);
-    if (!this.#offers(service)) return `unknown service ${service}`;
+    if (!this.#hasService(service)) return `unknown service ${service}`;
     return `unknown method ${path.slice(slash + 1)} for service ${service}`;
   }
 }
 
-function refusal(httpStatus: number, code: GrpcCode, text: string): Refusal {
+function errorResponse(httpStatus: number, code: GrpcCode, text: string): ErrorResponse {
   return { httpStatus, code, text, acceptEncoding: false };
 }
 
@@ -154,7 +155,7 @@ function isGrpcType(value: string): boolean {
 }
 
 /** Like grpc-go, answers with the subtype of the request, always after a plus, whatever preceded it there. */
-function answerType(value: string): string {
+function responseContentType(value: string): string {
   const subtype = value.slice(grpcContentType.length + 1);
   return subtype === '' ? grpcContentType : `${grpcContentType}+${subtype}`;
 }

@@ -5,7 +5,7 @@ import { errorCode } from '../http2/protocol.js';
 import { type GrpcCode, grpcCode } from './service.js';
 import { decodeStatusText } from './status.js';
 
-export interface Problem {
+export interface ErrorStatus {
   readonly code: GrpcCode;
   readonly text: string;
 }
@@ -15,7 +15,7 @@ export class ResponseHead {
   readonly code: GrpcCode;
   readonly message: string;
   /** Why this is not a valid gRPC response. */
-  readonly problem: Problem | undefined;
+  readonly error: ErrorStatus | undefined;
 
   constructor(block: HeaderBlock) {
     let httpStatus = '';
@@ -30,13 +30,13 @@ export class ResponseHead {
     }
     this.code = code ?? grpcCode.unknown;
     this.message = message;
-    this.problem = problemOf(httpStatus, contentType, code, message);
+    this.error = checkResponse(httpStatus, contentType, code, message);
   }
 
   static of(block: HeaderBlock): ResponseHead {
-    if (block.meaning instanceof ResponseHead) return block.meaning;
+    if (block.derived instanceof ResponseHead) return block.derived;
     const head = new ResponseHead(block);
-    block.meaning = head;
+    block.derived = head;
     return head;
   }
 }
@@ -46,7 +46,7 @@ function codeOf(value: string): GrpcCode {
   return grpcCode.unknown;
 }
 
-function problemOf(httpStatus: string, contentType: string, code: GrpcCode | undefined, message: string) {
+function checkResponse(httpStatus: string, contentType: string, code: GrpcCode | undefined, message: string) {
   if (httpStatus === '200' || httpStatus === '') {
     if (contentType.startsWith('application/grpc') || code !== undefined) return undefined;
     const text = `unexpected HTTP status code received from server: 200 (OK); transport: received unexpected content-type "${contentType}"`;
@@ -81,7 +81,7 @@ const resetNames = Object.entries(errorCode).map(([name, code]) => [code, name] 
 const names = new Map(resetNames.map(([code, name]) => [code as number, name.replace(/[A-Z]/g, '_$&').toUpperCase()]));
 
 /** Source: grpc/grpc `doc/PROTOCOL-HTTP2.md`, "Errors". */
-export function statusOfReset(code: number): Problem {
+export function statusOfReset(code: number): ErrorStatus {
   const text = `stream terminated by RST_STREAM with error code: ${names.get(code) ?? code}`;
   switch (code) {
     case errorCode.refusedStream:

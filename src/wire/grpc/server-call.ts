@@ -23,11 +23,11 @@ export const statusOk: Header = { name: ':status', value: '200' };
 export class ServerCall extends MessageStream implements Call {
   path = '';
   deadlineMs = Number.POSITIVE_INFINITY;
-  beganMs = 0;
+  startedMs = 0;
   /** Length of the request message, for methods that take exactly one. */
   requestBytes = 0;
   /** Length of the response, if it is sent in parts. */
-  answerBytes = 0;
+  responseBytes = 0;
   state: unknown = undefined;
   usage: Usage | undefined = undefined;
   observer: CallObserver | undefined = undefined;
@@ -44,7 +44,7 @@ export class ServerCall extends MessageStream implements Call {
   /** Whether the method knows that the client has ended its side. */
   inputFinished = false;
   /** The request message of a method that takes exactly one, kept until the client ends its side. */
-  only: Bytes = noBytes;
+  singleRequest: Bytes = noBytes;
 
   constructor(
     id: number,
@@ -54,11 +54,11 @@ export class ServerCall extends MessageStream implements Call {
   }
 
   get peer(): string {
-    return this.connection.facts.peer;
+    return this.connection.info.peer;
   }
 
   get commonName(): string | undefined {
-    return this.connection.facts.commonName;
+    return this.connection.info.commonName;
   }
 
   get client(): unknown {
@@ -99,7 +99,7 @@ export class ServerCall extends MessageStream implements Call {
   /** Sends a complete unary response, in one piece if the flow-control windows allow it. */
   reply(message: Bytes, start = 0, end = message.length): void {
     if (this.ended) return;
-    this.connection.parts.slow?.ended(this, message, start, end);
+    this.connection.deps.slow?.ended(this, message, start, end);
     this.observer?.replied(message, start, end);
     const { sender } = this.connection.http2;
     const length = end - start + messagePrefixBytes;
@@ -130,8 +130,8 @@ export class ServerCall extends MessageStream implements Call {
 
   beginMessage(length: number): void {
     if (this.ended) return;
-    if (this.method?.kind === 'unary') this.connection.parts.slow?.reached('begun', this, length);
-    this.answerBytes = length;
+    if (this.method?.kind === 'unary') this.connection.deps.slow?.reached('started', this, length);
+    this.responseBytes = length;
     this.sendHeaders();
     this.countSent(length);
     const prefix = new Uint8Array(messagePrefixBytes);
@@ -140,21 +140,21 @@ export class ServerCall extends MessageStream implements Call {
     this.sendPart(prefix);
   }
 
-  takePart(): Bytes {
+  allocatePart(): Bytes {
     return this.connection.http2.sender.output.pool.allocate();
   }
 
   sendPart(part: Bytes): void {
     if (this.ended) return;
     const { sender } = this.connection.http2;
-    if (part.length === chunkBytes && part.buffer.byteLength === chunkBytes) sender.enqueueLent(this, part);
+    if (part.length === chunkBytes && part.buffer.byteLength === chunkBytes) sender.enqueuePooled(this, part);
     else sender.enqueue(this, part);
     sender.pumpStream(this);
   }
 
   end(): void {
     if (this.ended) return;
-    if (this.method?.kind === 'unary') this.connection.parts.slow?.reached('sent', this, this.answerBytes);
+    if (this.method?.kind === 'unary') this.connection.deps.slow?.reached('sent', this, this.responseBytes);
     this.sendHeaders();
     this.connection.ended(this, grpcCode.ok);
     this.connection.http2.sender.end(this, this.connection.okTrailers);
@@ -171,12 +171,12 @@ export class ServerCall extends MessageStream implements Call {
       { name: 'grpc-status', value: String(code), index: 'passing' },
       { name: 'grpc-message', value: encodeStatusText(text), index: 'passing' },
     );
-    if (this.method?.kind === 'unary') this.connection.parts.slow?.ended(this, noBytes, 0, 0, text);
+    if (this.method?.kind === 'unary') this.connection.deps.slow?.ended(this, noBytes, 0, 0, text);
     this.connection.ended(this, code, text);
     sender.end(this, new RepeatedBlock(sender.encoder, headers));
   }
 
-  refuse(): void {
+  refuseStream(): void {
     if (this.ended) return;
     this.connection.ended(this, grpcCode.unavailable);
     this.connection.http2.reset(this, errorCode.refusedStream);
@@ -197,7 +197,7 @@ export class ServerCall extends MessageStream implements Call {
   private countSent(bytes: number): void {
     const { counters, usage, connection } = this;
     counters.sent++;
-    connection.parts.traffic.sentBytes += bytes;
+    connection.deps.traffic.sentBytes += bytes;
     connection.backlog.usage = usage;
     if (usage !== undefined) usage.sentBytes += bytes;
   }

@@ -1,29 +1,29 @@
 /**
  * One connection of a gRPC server.
  *
- * A call starts with its headers: `#begin` finds the method, or refuses the call. Messages follow, and are read in
+ * A call starts with its headers: `#startCall` finds the method, or refuses the call. Messages follow, and are read in
  * place if they lie within one chunk. `ServerCall` writes the response, and `Backlog` limits the memory.
  */
 
 import { type Bytes, noBytes } from '../../base/bytes.js';
 import type { ClientCounters } from '../../base/counters.js';
-import type { ConnectionFacts } from '../connection-facts.js';
+import type { ConnectionInfo } from '../connection-facts.js';
 import { errors } from '../errors.js';
-import { Connection, unansweredPing } from '../http2/connection.js';
+import { Connection, pingTimeoutReason } from '../http2/connection.js';
 import type { HeaderBlock } from '../http2/hpack-decoder.js';
 import { type Header, RepeatedBlock } from '../http2/hpack-encoder.js';
 import { errorCode } from '../http2/protocol.js';
 import type { StreamEvents } from '../http2/stream-events.js';
 import type { Tracer } from '../traces/tracer.js';
-import { Backlog, type ConnectionVerdicts } from './backlog.js';
+import { Backlog, type ConnectionDecisions } from './backlog.js';
 import { CallDeadlines } from './call-deadlines.js';
-import { beginCall, endCall } from './call-span.js';
+import { endCallSpan, startCallSpan } from './call-span.js';
 import { decompress, type Inflate } from './decompression.js';
 import type { InboxPool } from './inbox.js';
 import { MessageReceiver, type MessageSink } from './message-receiver.js';
 import { messagePrefixBytes } from './messages.js';
 import { PlainExchange, type PlainHandler } from './plain.js';
-import { grpcContentType, type Refusal, type Registry } from './request-head.js';
+import { type ErrorResponse, grpcContentType, type Registry } from './request-head.js';
 import type { ConnectionHost, GrpcLimits } from './server.js';
 import { ServerCall, statusOk } from './server-call.js';
 import { type GrpcCode, grpcCode } from './service.js';
@@ -31,7 +31,7 @@ import type { SlowCalls } from './slow-calls.js';
 import { encodeStatusText } from './status.js';
 
 /** What all connections of a server share. */
-export interface ServerParts {
+export interface GrpcServerDeps {
   readonly registry: Registry;
   readonly inflate: Readonly<Record<string, Inflate>>;
   readonly plain: PlainHandler | undefined;
@@ -39,7 +39,7 @@ export interface ServerParts {
   readonly clock: (() => number) | undefined;
   readonly slow: SlowCalls | undefined;
   readonly tracer: Tracer | undefined;
-  readonly verdicts: ConnectionVerdicts | undefined;
+  readonly decisions: ConnectionDecisions | undefined;
   /** Memory held by all connections. See `Backlog`. */
   readonly held: { bytes: number };
   readonly inboxes: InboxPool;
@@ -48,7 +48,7 @@ export interface ServerParts {
 /** No gRPC library sends a longer message, so a prefix that announces one is a lie. */
 const sendableBytesMax = 0x7fff_ffff;
 /** Price of such a prefix, in canceled calls. One is refunded when the call ends. */
-const lyingPrefixResets = 21;
+const bogusPrefixResets = 21;
 /**
  * Price of a message that is merely too long. That is an application's mistake, which must not cost the other calls
  * their connection.
@@ -59,26 +59,26 @@ const streamIdMax = 0x7fff_ffff;
 
 export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<ServerCall> {
   readonly http2: Connection<ServerCall>;
-  readonly facts: ConnectionFacts;
+  readonly info: ConnectionInfo;
   /** The services' data about this client. See `Call`. */
   client: unknown = undefined;
-  readonly parts: ServerParts;
+  readonly deps: GrpcServerDeps;
   readonly backlog: Backlog;
   readonly okHeaders: RepeatedBlock;
   readonly okTrailers: RepeatedBlock;
   readonly #limits: GrpcLimits;
-  readonly #intake: MessageReceiver<ServerCall>;
+  readonly #receiver: MessageReceiver<ServerCall>;
   readonly #deadlines = new CallDeadlines();
   #draining = false;
   #hasPeerClosed = false;
 
-  constructor(parts: ServerParts, limits: GrpcLimits, host: ConnectionHost) {
-    this.parts = parts;
+  constructor(deps: GrpcServerDeps, limits: GrpcLimits, host: ConnectionHost) {
+    this.deps = deps;
     this.#limits = limits;
-    this.facts = host.facts;
+    this.info = host.facts;
     this.http2 = new Connection('server', limits, this, host);
-    this.#intake = new MessageReceiver(this.http2, limits, this, parts.inboxes);
-    this.backlog = new Backlog(limits, this.#intake, parts.held, parts.verdicts);
+    this.#receiver = new MessageReceiver(this.http2, limits, this, deps.inboxes);
+    this.backlog = new Backlog(limits, this.#receiver, deps.held, deps.decisions);
     const { encoder } = this.http2.sender;
     this.okHeaders = new RepeatedBlock(encoder, [statusOk, { name: 'content-type', value: grpcContentType }]);
     this.okTrailers = new RepeatedBlock(encoder, [{ name: 'grpc-status', value: '0' }]);
@@ -98,17 +98,17 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     this.http2.tick(nowMs);
     this.resumeDelayed();
     this.backlog.report();
-    if (this.#deadlines.isDue(nowMs)) this.#passDeadlines(nowMs);
+    if (this.#deadlines.isDue(nowMs)) this.#expireCalls(nowMs);
   }
 
   /** Whether ticks must be frequent: a deadline or the end of a shutdown is near, or memory must be accounted for. */
-  get isUrgent(): boolean {
+  get needsFrequentTicks(): boolean {
     return this.backlog.holdsMemory || this.#draining || this.#deadlines.isDue(this.http2.nowMs + 1000);
   }
 
   /** Bytes of incomplete messages, and of data that no method has taken yet. */
   get heldBytes(): number {
-    return this.#intake.heldBytes;
+    return this.#receiver.heldBytes;
   }
 
   // Starting calls
@@ -117,7 +117,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   accept(id: number, block: HeaderBlock): ServerCall | undefined {
     const call = new ServerCall(id, this);
     const { backlog } = this;
-    return !backlog.isFull || backlog.admits(call, this.parts.registry.headOf(block).method) ? call : undefined;
+    return !backlog.isFull || backlog.admits(call, this.deps.registry.headOf(block).method) ? call : undefined;
   }
 
   resumeDelayed(): boolean {
@@ -125,26 +125,26 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   }
 
   headers(call: ServerCall, block: HeaderBlock, ended: boolean): void {
-    if (call.head === undefined) this.#begin(call, block);
+    if (call.head === undefined) this.#startCall(call, block);
     if (ended) this.#finishInput(call);
   }
 
-  #begin(call: ServerCall, block: HeaderBlock) {
-    const head = this.parts.registry.headOf(block);
+  #startCall(call: ServerCall, block: HeaderBlock) {
+    const head = this.deps.registry.headOf(block);
     call.head = head;
     call.path = head.path;
-    if (head.plain && this.parts.plain !== undefined) {
+    if (head.plain && this.deps.plain !== undefined) {
       call.plain = new PlainExchange(this, call);
       call.isServed = this.#limits.concurrentStreamsMax > streamIdMax && head.path === '/v3/watch';
-      return this.parts.plain.request(call.plain);
+      return this.deps.plain.request(call.plain);
     }
-    if (head.refusal !== undefined) return this.#refuse(call, head.contentType, head.refusal);
+    if (head.error !== undefined) return this.#reject(call, head.contentType, head.error);
     call.method = head.method;
     call.counters = head.counters;
     call.counters.started++;
     head.requests.count++;
-    call.beganMs = this.http2.nowMs;
-    if (this.parts.tracer !== undefined) call.span = beginCall(this.parts.tracer, call, this.facts.local);
+    call.startedMs = this.http2.nowMs;
+    if (this.deps.tracer !== undefined) call.span = startCallSpan(this.deps.tracer, call, this.info.local);
     if (head.timeoutMs !== Number.POSITIVE_INFINITY) {
       this.#deadlines.set(call, this.http2.nowMs + head.timeoutMs);
     }
@@ -152,18 +152,18 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     if (this.#draining) this.#endIfLongLived(call);
   }
 
-  #refuse(call: ServerCall, contentType: string, refusal: Refusal): void {
+  #reject(call: ServerCall, contentType: string, error: ErrorResponse): void {
     const headers: Header[] = [
-      { name: ':status', value: String(refusal.httpStatus), index: 'passing' },
+      { name: ':status', value: String(error.httpStatus), index: 'passing' },
       { name: 'content-type', value: contentType },
-      { name: 'grpc-status', value: String(refusal.code), index: 'passing' },
-      { name: 'grpc-message', value: encodeStatusText(refusal.text), index: 'passing' },
+      { name: 'grpc-status', value: String(error.code), index: 'passing' },
+      { name: 'grpc-message', value: encodeStatusText(error.text), index: 'passing' },
     ];
-    const accepted = Object.keys(this.parts.inflate).join(',');
-    if (refusal.acceptEncoding && accepted !== '') {
+    const accepted = Object.keys(this.deps.inflate).join(',');
+    if (error.acceptEncoding && accepted !== '') {
       headers.push({ name: 'grpc-accept-encoding', value: accepted, index: 'passing' });
     }
-    this.ended(call, refusal.code);
+    this.ended(call, error.code);
     this.http2.sender.end(call, new RepeatedBlock(this.http2.sender.encoder, headers));
   }
 
@@ -173,19 +173,19 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     if (call.ended) return;
     if (call.plain !== undefined) {
       call.plain.consumed(end - start);
-      this.parts.plain?.data(call.plain, bytes, start, end);
-    } else if (!ended && this.backlog.lacksRoomFor(call)) {
-      this.http2.refuse(call);
-      this.backlog.countRefusal();
+      this.deps.plain?.data(call.plain, bytes, start, end);
+    } else if (!ended && this.backlog.lacksCapacityFor(call)) {
+      this.http2.refuseStream(call);
+      this.backlog.countRejection();
       this.ended(call, grpcCode.unavailable);
-    } else this.#intake.data(call, bytes, start, end);
+    } else this.#receiver.data(call, bytes, start, end);
     if (ended) this.#finishInput(call);
   }
 
   tooLarge(call: ServerCall, length: number): void {
     const text = `grpc: received message larger than max (${length} vs. ${this.#limits.messageBytesMax})`;
     call.fail(grpcCode.resourceExhausted, text);
-    this.http2.spend(length > sendableBytesMax ? lyingPrefixResets : overlongResets);
+    this.http2.chargeResets(length > sendableBytesMax ? bogusPrefixResets : overlongResets);
   }
 
   message(call: ServerCall, format: number, bytes: Bytes, start: number, end: number) {
@@ -193,11 +193,11 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     if (format !== 1) {
       return call.fail(grpcCode.internal, `grpc: received unexpected payload format ${format}`);
     }
-    const inflate = this.parts.inflate[call.head?.encoding ?? ''];
-    const undone = decompress(inflate, bytes, start, end, this.#limits.messageBytesMax);
-    if (undone.message === undefined) call.fail(undone.code, undone.text);
-    if (undone.resets > 0) this.http2.spend(undone.resets);
-    if (undone.message !== undefined) this.#deliver(call, undone.message, 0, undone.message.length);
+    const inflate = this.deps.inflate[call.head?.encoding ?? ''];
+    const inflated = decompress(inflate, bytes, start, end, this.#limits.messageBytesMax);
+    if (inflated.message === undefined) call.fail(inflated.code, inflated.text);
+    if (inflated.resets > 0) this.http2.chargeResets(inflated.resets);
+    if (inflated.message !== undefined) this.#deliver(call, inflated.message, 0, inflated.message.length);
   }
 
   #deliver(call: ServerCall, bytes: Bytes, start: number, end: number) {
@@ -207,20 +207,20 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     // With a limit on streams, canceling would be a way around it (CVE-2023-44487).
     if (this.#limits.concurrentStreamsMax > streamIdMax) call.isServed = true;
     call.counters.received++;
-    this.parts.traffic.receivedBytes += end - start;
+    this.deps.traffic.receivedBytes += end - start;
     switch (method.kind) {
       case 'unary':
         // As in grpc-go, the first message is the request, whatever follows it.
         if (call.messages === 1) {
           call.requestBytes = end - start;
-          if (this.parts.slow === undefined) method.message(call, bytes, start, end);
-          else this.parts.slow.deliver(method, call, bytes, start, end);
+          if (this.deps.slow === undefined) method.message(call, bytes, start, end);
+          else this.deps.slow.deliver(method, call, bytes, start, end);
         }
         return;
       case 'serverStream':
         if (call.messages > 1) return call.fail(grpcCode.internal, manyMessages);
-        call.only = bytes.slice(start, end);
-        this.#intake.heldBytes += call.only.length;
+        call.singleRequest = bytes.slice(start, end);
+        this.#receiver.heldBytes += call.singleRequest.length;
         return;
       case 'clientStream':
       case 'bidi':
@@ -233,7 +233,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     const { method, plain } = call;
     if (call.paused || call.ended || call.inputFinished) return;
     call.inputFinished = true;
-    if (plain !== undefined) return this.parts.plain?.requestEnded(plain);
+    if (plain !== undefined) return this.deps.plain?.requestEnded(plain);
     if (method === undefined) return;
     // As in grpc-go, an incomplete prefix is ignored.
     if (call.inbox !== undefined && call.inbox.length >= messagePrefixBytes) {
@@ -245,10 +245,10 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
         return;
       case 'serverStream': {
         if (call.messages === 0) return call.fail(grpcCode.internal, noMessage);
-        const only = call.only;
-        this.#intake.heldBytes -= only.length;
-        call.only = noBytes;
-        return method.message(call, only, 0, only.length);
+        const request = call.singleRequest;
+        this.#receiver.heldBytes -= request.length;
+        call.singleRequest = noBytes;
+        return method.message(call, request, 0, request.length);
       }
       case 'clientStream':
       case 'bidi':
@@ -257,7 +257,7 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
   }
 
   resume(call: ServerCall): void {
-    this.#intake.resume(call);
+    this.#receiver.resume(call);
     if (call.remoteClosed) this.#finishInput(call);
   }
 
@@ -268,34 +268,34 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     call.ended = true;
     call.observer?.ended(code, text);
     if (call.paused) this.backlog.delayed.delete(call);
-    if (call.span !== undefined) endCall(call.span, code, text);
+    if (call.span !== undefined) endCallSpan(call.span, code, text);
     const { handled } = call.counters;
     handled[code] = (handled[code] as number) + 1;
-    if (this.parts.clock !== undefined && call.method !== undefined) {
-      call.counters.handlingSeconds.observe((this.parts.clock() - call.beganMs) / 1000);
+    if (this.deps.clock !== undefined && call.method !== undefined) {
+      call.counters.handlingSeconds.observe((this.deps.clock() - call.startedMs) / 1000);
     }
-    this.#intake.heldBytes -= call.only.length;
-    call.only = noBytes;
-    this.#intake.drop(call);
+    this.#receiver.heldBytes -= call.singleRequest.length;
+    call.singleRequest = noBytes;
+    this.#receiver.drop(call);
   }
 
   aborted(call: ServerCall): void {
     if (call.ended) return;
     this.ended(call, grpcCode.canceled);
     const { failure } = this.http2;
-    const byServer = failure !== '' && failure !== unansweredPing && !this.#hasPeerClosed;
-    if (call.plain !== undefined) this.parts.plain?.aborted(call.plain, byServer);
+    const byServer = failure !== '' && failure !== pingTimeoutReason && !this.#hasPeerClosed;
+    if (call.plain !== undefined) this.deps.plain?.aborted(call.plain, byServer);
     else call.method?.canceled?.(call, byServer);
   }
 
   drained(call: ServerCall) {
     if (call.ended) return;
-    if (call.plain !== undefined) this.parts.plain?.drained?.(call.plain);
+    if (call.plain !== undefined) this.deps.plain?.drained?.(call.plain);
     else call.method?.drained?.(call);
   }
 
-  #passDeadlines(nowMs: number): void {
-    for (const call of this.#deadlines.late(this.http2.all(), nowMs)) {
+  #expireCalls(nowMs: number): void {
+    for (const call of this.#deadlines.expired(this.http2.all(), nowMs)) {
       if (call.ended) continue;
       // Part of a large response is out. Clients report trailers in the middle of a message as "unexpected EOF".
       if (call.method?.kind === 'unary' && call.headersSent) {
@@ -306,9 +306,9 @@ export class ServerConnection implements StreamEvents<ServerCall>, MessageSink<S
     }
   }
 
-  goneAway(): void {}
+  goAwayReceived(): void {}
 
-  settled(): void {}
+  settingsReceived(): void {}
 
   /** The socket is closed. */
   lost(byPeer = true): void {

@@ -10,11 +10,11 @@
  */
 
 import { ClientCounters, type MethodCounters } from '../../base/counters.js';
-import type { ConnectionFacts } from '../connection-facts.js';
+import type { ConnectionInfo } from '../connection-facts.js';
 import { type ConnectionLimits, connectionDefaults } from '../http2/limits.js';
 import type { ChunkPool } from '../http2/output.js';
 import type { Tracer } from '../traces/tracer.js';
-import type { ConnectionVerdicts, MemoryLimits } from './backlog.js';
+import type { ConnectionDecisions, MemoryLimits } from './backlog.js';
 import type { Inflate } from './decompression.js';
 import { InboxPool } from './inbox.js';
 import type { ReceiverLimits } from './message-receiver.js';
@@ -49,14 +49,14 @@ export interface GrpcServerOptions extends Partial<GrpcLimits> {
   readonly clock?: () => number;
   /** If set, slow unary calls are reported. */
   readonly slow?: SlowCallOptions;
-  readonly verdicts?: ConnectionVerdicts;
+  readonly decisions?: ConnectionDecisions;
   /** If set, calls are traced. */
   readonly tracer?: Tracer;
 }
 
 /** What a connection needs from its environment. */
 export interface ConnectionHost {
-  readonly facts: ConnectionFacts;
+  readonly facts: ConnectionInfo;
   readonly pool: ChunkPool;
   readonly nowMs: number;
   /** Called when there is output after there was none. */
@@ -69,17 +69,17 @@ export interface GrpcServer {
 }
 
 export function createGrpcServer(services: Services, options: GrpcServerOptions = {}): GrpcServer {
-  const { inflate = {}, plain, clock, verdicts, traffic = new ClientCounters(), ...others } = options;
-  const { counters = new Map<string, MethodCounters>(), slow: slowOptions, tracer, ...given } = others;
+  const { inflate = {}, plain, clock, decisions, traffic = new ClientCounters(), ...others } = options;
+  const { counters = new Map<string, MethodCounters>(), slow: slowOptions, tracer, ...overrides } = others;
   const slow = slowOptions === undefined ? undefined : new SlowCalls(slowOptions);
   // As in grpc-go, 0 means no limit.
-  const concurrentStreamsMax = given.concurrentStreamsMax || grpcDefaults.concurrentStreamsMax;
-  const limits: GrpcLimits = { ...grpcDefaults, ...given, concurrentStreamsMax };
+  const concurrentStreamsMax = overrides.concurrentStreamsMax || grpcDefaults.concurrentStreamsMax;
+  const limits: GrpcLimits = { ...grpcDefaults, ...overrides, concurrentStreamsMax };
   const registry = new Registry(services, (encoding) => Object.hasOwn(inflate, encoding), counters, traffic);
   const shared = { held: { bytes: 0 }, inboxes: new InboxPool() };
-  const parts = { registry, inflate, plain, traffic, clock, slow, tracer, verdicts, ...shared };
+  const deps = { registry, inflate, plain, traffic, clock, slow, tracer, decisions, ...shared };
   // On a TLS port that also serves HTTP, etcd's gRPC runs inside Go's HTTP server, which has no policy for pings.
-  const anyPings = { ...limits, keepalive: { ...limits.keepalive, minTimeMs: 0, permitWithoutStream: true } };
-  const limitsOf = ({ secure }: ConnectionFacts) => (secure && plain !== undefined ? anyPings : limits);
-  return { limits, connect: (host) => new ServerConnection(parts, limitsOf(host.facts), host) };
+  const noPingPolicy = { ...limits, keepalive: { ...limits.keepalive, minTimeMs: 0, permitWithoutStream: true } };
+  const limitsOf = ({ secure }: ConnectionInfo) => (secure && plain !== undefined ? noPingPolicy : limits);
+  return { limits, connect: (host) => new ServerConnection(deps, limitsOf(host.facts), host) };
 }

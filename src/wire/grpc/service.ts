@@ -96,7 +96,7 @@ export interface Call {
    */
   beginMessage(lengthBytes: number): void;
   /** Memory for one part, to be filled and sent. Its previous content is arbitrary. */
-  takePart(): Bytes;
+  allocatePart(): Bytes;
   /** Sends the next part of the current message. Keeps the bytes, so the caller must not change them afterwards. */
   sendPart(part: Bytes): void;
   /** Ends the call with status OK. */
@@ -107,7 +107,7 @@ export interface Call {
    * Resets a gRPC call so that its client sees `Unavailable`, even in the middle of a message, where a status would be
    * reported as "unexpected EOF". Clients take this to mean that the call has changed nothing.
    */
-  refuse?(): void;
+  refuseStream?(): void;
   /** Whether a part of the response to a unary call has been sent. */
   readonly isInMessage?: boolean;
 

@@ -5,14 +5,14 @@ import type { Call, Method } from './service.js';
 export interface SlowCall {
   readonly call: Call;
   /** A response that is sent in parts is reported when it begins, and again when all of it has been sent. */
-  readonly stage: 'whole' | 'begun' | 'sent';
+  readonly stage: 'complete' | 'started' | 'sent';
   readonly tookMs: number;
   readonly requestBytes: number;
   /** The request, if the call has ended while it was delivered. Otherwise the transport no longer has it. */
   readonly request: Bytes | undefined;
   /** The response. Empty if the call failed, or if the response is so long that it is sent in parts. */
-  readonly answer: Bytes;
-  readonly answerBytes: number;
+  readonly response: Bytes;
+  readonly responseBytes: number;
   /** Why the call failed. Empty if it did not. */
   readonly error: string;
 }
@@ -26,14 +26,14 @@ export interface SlowCallOptions {
 }
 
 interface TimedCall extends Call {
-  readonly beganMs: number;
+  readonly startedMs: number;
   readonly requestBytes: number;
 }
 
 export class SlowCalls {
   readonly #options: SlowCallOptions;
   /** The call whose request is being delivered in `#bytes[#start, #end)`. */
-  #delivered: Call | undefined;
+  #currentCall: Call | undefined;
   #bytes = noBytes;
   #start = 0;
   #end = 0;
@@ -44,34 +44,39 @@ export class SlowCalls {
 
   /** Passes the request of a call to its method. */
   deliver(method: Method, call: Call, bytes: Bytes, start: number, end: number): void {
-    this.#delivered = call;
+    this.#currentCall = call;
     this.#bytes = bytes;
     this.#start = start;
     this.#end = end;
     method.message(call, bytes, start, end);
-    this.#delivered = undefined;
+    this.#currentCall = undefined;
   }
 
   /** Must be called before the call ends. `bytes[start, end)` is the response. */
   ended(call: TimedCall, bytes: Bytes, start: number, end: number, error = ''): void {
     if (this.#isSlow(call))
-      this.#report(call, { stage: 'whole', answer: bytes.subarray(start, end), answerBytes: end - start, error });
+      this.#report(call, {
+        stage: 'complete',
+        response: bytes.subarray(start, end),
+        responseBytes: end - start,
+        error,
+      });
   }
 
   /** Must be called before the first part of a response in parts, and after the last one. */
-  reached(stage: 'begun' | 'sent', call: TimedCall, answerBytes: number): void {
-    if (this.#isSlow(call)) this.#report(call, { stage, answer: noBytes, answerBytes, error: '' });
+  reached(stage: 'started' | 'sent', call: TimedCall, responseBytes: number): void {
+    if (this.#isSlow(call)) this.#report(call, { stage, response: noBytes, responseBytes, error: '' });
   }
 
-  #isSlow({ beganMs }: TimedCall): boolean {
+  #isSlow({ startedMs }: TimedCall): boolean {
     const { longerThanMs, clock } = this.#options;
-    return clock() - beganMs > longerThanMs;
+    return clock() - startedMs > longerThanMs;
   }
 
   #report(call: TimedCall, outcome: Omit<SlowCall, 'call' | 'tookMs' | 'requestBytes' | 'request'>): void {
     const { clock, onSlow } = this.#options;
-    const tookMs = clock() - call.beganMs;
-    const request = this.#delivered === call ? this.#bytes.subarray(this.#start, this.#end) : undefined;
+    const tookMs = clock() - call.startedMs;
+    const request = this.#currentCall === call ? this.#bytes.subarray(this.#start, this.#end) : undefined;
     onSlow({ call, tookMs, requestBytes: call.requestBytes, request, ...outcome });
   }
 }

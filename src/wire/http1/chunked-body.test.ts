@@ -9,13 +9,13 @@ function read(bytes: Bytes, size: number) {
   const body = new ChunkedBody();
   let content = '';
   let at = 0;
-  while (at < bytes.length && !body.isComplete && body.fault === '') {
+  while (at < bytes.length && !body.isComplete && body.error === '') {
     const end = Math.min(at + size, bytes.length);
     at = body.read(bytes, at, end, (from, to) => {
       content += text(bytes.slice(from, to));
     });
   }
-  return { content, rest: text(bytes.slice(at)), fault: body.fault, trailers: { ...body.trailers } };
+  return { content, rest: text(bytes.slice(at)), error: body.error, trailers: { ...body.trailers } };
 }
 
 test('chunks, extensions and trailers, cut anywhere', () => {
@@ -23,13 +23,13 @@ test('chunks, extensions and trailers, cut anywhere', () => {
     '5\r\nhello\r\n0000C;name="value"\r\n to\r\neverybo\r\n2 \r\ndy\r\n0\r\nX-Sum: 12 \r\nY:z\r\n\r\nGET /',
   );
   for (let size = 1; size <= sent.length; size++) {
-    const { content, rest, fault, trailers } = read(sent, size);
-    deepEqual([content, rest, fault], ['hello to\r\neverybody', 'GET /', '']);
+    const { content, rest, error, trailers } = read(sent, size);
+    deepEqual([content, rest, error], ['hello to\r\neverybody', 'GET /', '']);
     deepEqual(trailers, { 'x-sum': '12', y: 'z' });
   }
 });
 
-for (const [sent, fault] of [
+for (const [sent, error] of [
   ['\r\n', 'empty hex number for chunk length'],
   ['5\nhello', 'chunked line ends with bare LF'],
   ['5\rhello', 'invalid CR in chunked line'],
@@ -42,6 +42,6 @@ for (const [sent, fault] of [
   [`0\r\nx:${'y'.repeat(5000)}\r\n`, 'header line too long'],
   ['0\r\nnonsense\r\n', 'malformed MIME header line'],
 ] as const)
-  test(`${fault}: ${JSON.stringify(sent.slice(0, 20))}`, () => {
-    for (const size of [1, sent.length]) equal(read(utf8(sent), size).fault, fault);
+  test(`${error}: ${JSON.stringify(sent.slice(0, 20))}`, () => {
+    for (const size of [1, sent.length]) equal(read(utf8(sent), size).error, error);
   });

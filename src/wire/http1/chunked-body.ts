@@ -19,10 +19,10 @@ const sizeDigitsMax = 12;
 /** Limit for all trailers, and for the extensions of a chunk. */
 const lineBytesMax = 4096;
 
-type Expected = 'size' | 'extension' | 'sizeEnd' | 'content' | 'contentReturn' | 'contentEnd' | 'trailer';
+type State = 'size' | 'extension' | 'sizeEnd' | 'content' | 'contentReturn' | 'contentEnd' | 'trailer';
 
 export class ChunkedBody {
-  #expects: Expected = 'size';
+  #state: State = 'size';
   #digits = 0;
   #left = 0;
   #line = '';
@@ -30,43 +30,43 @@ export class ChunkedBody {
   readonly trailers: Record<string, string> = {};
   isComplete = false;
   /** Why the body is malformed, in Go's words. */
-  fault = '';
+  error = '';
 
   /**
-   * Reads up to the next content, and passes that to `take`. Returns the offset after it. Must be called again until it
-   * has read everything, or the body is complete.
+   * Reads up to the next content, and passes that to `onContent`. Returns the offset after it. Must be called again
+   * until it has read everything, or the body is complete.
    */
-  read(bytes: Bytes, start: number, end: number, take: (start: number, end: number) => void): number {
+  read(bytes: Bytes, start: number, end: number, onContent: (start: number, end: number) => void): number {
     let at = start;
-    while (at < end && this.#expects !== 'content' && !this.isComplete && this.fault === '')
-      this.#take(bytes[at++] as number);
-    if (this.#expects !== 'content' || at === end || this.fault !== '') return at;
+    while (at < end && this.#state !== 'content' && !this.isComplete && this.error === '')
+      this.#readByte(bytes[at++] as number);
+    if (this.#state !== 'content' || at === end || this.error !== '') return at;
     const until = Math.min(end, at + this.#left);
     this.#left -= until - at;
-    if (this.#left === 0) this.#expects = 'contentReturn';
-    take(at, until);
+    if (this.#left === 0) this.#state = 'contentReturn';
+    onContent(at, until);
     return until;
   }
 
-  #take(byte: number): void {
-    switch (this.#expects) {
+  #readByte(byte: number): void {
+    switch (this.#state) {
       case 'size':
         return this.#size(byte);
       case 'extension':
-        if (byte === carriageReturn) this.#expects = 'sizeEnd';
-        else if (byte === lineFeed) this.fault = 'chunked line ends with bare LF';
-        else if (++this.#trailerBytes > lineBytesMax) this.fault = 'header line too long';
+        if (byte === carriageReturn) this.#state = 'sizeEnd';
+        else if (byte === lineFeed) this.error = 'chunked line ends with bare LF';
+        else if (++this.#trailerBytes > lineBytesMax) this.error = 'header line too long';
         return;
       case 'sizeEnd':
-        if (byte !== lineFeed) this.fault = 'invalid CR in chunked line';
-        this.#expects = this.#left > 0 ? 'content' : 'trailer';
+        if (byte !== lineFeed) this.error = 'invalid CR in chunked line';
+        this.#state = this.#left > 0 ? 'content' : 'trailer';
         this.#digits = 0;
         return;
       case 'contentReturn':
       case 'contentEnd':
-        if (byte !== (this.#expects === 'contentReturn' ? carriageReturn : lineFeed))
-          this.fault = 'malformed chunked encoding';
-        this.#expects = this.#expects === 'contentReturn' ? 'contentEnd' : 'size';
+        if (byte !== (this.#state === 'contentReturn' ? carriageReturn : lineFeed))
+          this.error = 'malformed chunked encoding';
+        this.#state = this.#state === 'contentReturn' ? 'contentEnd' : 'size';
         return;
       case 'trailer':
         return this.#trailer(byte);
@@ -79,16 +79,16 @@ export class ChunkedBody {
     const digit = hexDigit(byte);
     if (digit >= 0) {
       this.#left = this.#left * 16 + digit;
-      if (++this.#digits > sizeDigitsMax) this.fault = 'http chunk length too large';
-    } else if (!sizeEnds.includes(byte)) this.fault = 'invalid byte in chunk length';
-    else if (this.#digits === 0) this.fault = 'empty hex number for chunk length';
-    else if (byte === carriageReturn) this.#expects = 'sizeEnd';
-    else if (byte === lineFeed) this.fault = 'chunked line ends with bare LF';
-    else this.#expects = 'extension';
+      if (++this.#digits > sizeDigitsMax) this.error = 'http chunk length too large';
+    } else if (!sizeEnds.includes(byte)) this.error = 'invalid byte in chunk length';
+    else if (this.#digits === 0) this.error = 'empty hex number for chunk length';
+    else if (byte === carriageReturn) this.#state = 'sizeEnd';
+    else if (byte === lineFeed) this.error = 'chunked line ends with bare LF';
+    else this.#state = 'extension';
   }
 
   #trailer(byte: number): void {
-    if (++this.#trailerBytes > lineBytesMax) this.fault = 'header line too long';
+    if (++this.#trailerBytes > lineBytesMax) this.error = 'header line too long';
     if (byte !== lineFeed) {
       this.#line += String.fromCharCode(byte);
       return;
@@ -98,6 +98,6 @@ export class ChunkedBody {
     const colon = line.indexOf(':');
     if (line === '') this.isComplete = true;
     else if (colon > 0) this.trailers[line.slice(0, colon).toLowerCase()] = line.slice(colon + 1).trim();
-    else this.fault = 'malformed MIME header line';
+    else this.error = 'malformed MIME header line';
   }
 }

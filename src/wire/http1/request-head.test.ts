@@ -6,7 +6,7 @@ import { parseRequestHead, type RequestHead } from './request-head.js';
 
 function parsed(text: string): RequestHead {
   const head = parseRequestHead(text.replaceAll('\n', '\r\n'));
-  ok(!('refusal' in head), JSON.stringify(head));
+  ok(!('statusLine' in head), JSON.stringify(head));
   return head;
 }
 
@@ -22,14 +22,14 @@ test('method, target and headers', () => {
       headers: { host: 'h:1', 'x-one': 'a b, c', cookie: 'd; e' },
       body: 7,
       isHttp10: false,
-      keepsOpen: true,
+      keepAlive: true,
       expectsContinue: false,
     },
   );
 });
 
 test('how long the body is, and what follows it', () => {
-  const facts = ({ body, keepsOpen }: RequestHead) => [body, keepsOpen];
+  const facts = ({ body, keepAlive }: RequestHead) => [body, keepAlive];
   deepEqual(facts(parsed('GET / HTTP/1.1\nHost: h')), [0, true]);
   deepEqual(facts(parsed('GET / HTTP/1.1\nHost: h\nConnection: Close')), [0, false]);
   deepEqual(facts(parsed('GET / HTTP/1.0')), [0, false]);
@@ -48,7 +48,7 @@ test('lines without a carriage return', () => {
   equal('headers' in head && head.headers.a, 'b');
 });
 
-for (const [text, refusal] of [
+for (const [text, statusLine] of [
   ['nonsense', '400 Bad Request'],
   ['GET  / HTTP/1.1\nHost: h', '400 Bad Request'],
   ['GET / HTTP/1.1 \nHost: h', '400 Bad Request'],
@@ -69,5 +69,5 @@ for (const [text, refusal] of [
   ['GET / HTTP/2.0\nHost: a', '505 HTTP Version Not Supported: unsupported protocol version'],
 ] as const)
   test(`refused: ${JSON.stringify(text)}`, () => {
-    deepEqual(parseRequestHead(text.replaceAll('\n', '\r\n')), { refusal });
+    deepEqual(parseRequestHead(text.replaceAll('\n', '\r\n')), { statusLine });
   });

@@ -18,22 +18,22 @@ export interface RequestHead {
   readonly body: number | 'chunked';
   readonly isHttp10: boolean;
   /** Whether the client sends further requests on its connection. */
-  readonly keepsOpen: boolean;
+  readonly keepAlive: boolean;
   /** The client sends the body only after it has been told to go on. */
   readonly expectsContinue: boolean;
 }
 
 /** Why a request is refused: `400 Bad Request: malformed Host header`. */
-export interface HeadFault {
-  readonly refusal: string;
+export interface HeadError {
+  readonly statusLine: string;
 }
 
-const malformed: HeadFault = { refusal: '400 Bad Request' };
-const because = (reason: string): HeadFault => ({ refusal: `400 Bad Request: ${reason}` });
-const unknownVersion: HeadFault = { refusal: '505 HTTP Version Not Supported: unsupported protocol version' };
-const unknownCoding: HeadFault = { refusal: '501 Not Implemented' };
-const unknownExpectation: HeadFault = { refusal: '417 Expectation Failed' };
-export const headTooLarge: HeadFault = { refusal: '431 Request Header Fields Too Large' };
+const malformed: HeadError = { statusLine: '400 Bad Request' };
+const badRequest = (reason: string): HeadError => ({ statusLine: `400 Bad Request: ${reason}` });
+const unknownVersion: HeadError = { statusLine: '505 HTTP Version Not Supported: unsupported protocol version' };
+const unknownCoding: HeadError = { statusLine: '501 Not Implemented' };
+const unknownExpectation: HeadError = { statusLine: '417 Expectation Failed' };
+export const headTooLarge: HeadError = { statusLine: '431 Request Header Fields Too Large' };
 
 const token = /^[!#$%&'*+\-.^_`|~0-9A-Za-z]+$/;
 const requestLine = /^([!#$%&'*+\-.^_`|~0-9A-Za-z]+) ([!-~\x80-\xff]+) HTTP\/(\d)\.(\d)$/;
@@ -42,27 +42,27 @@ const forbiddenInValue = /[\0-\x08\x0a-\x1f\x7f]/;
 const validHost = /^[A-Za-z0-9!$%&()*+,\-.:;='[\]_~]*$/;
 const digits = /^\d{1,15}$/;
 
-/** The HTTP/1.1 request with the headers of `known`. Returns undefined if these meant something else for that one. */
-export function withOtherLine(
-  known: RequestHead,
+/** The HTTP/1.1 request with the headers of `cached`. Returns undefined if these meant something else for that one. */
+export function withRequestLine(
+  cached: RequestHead,
   method: string,
   target: string,
   body: RequestHead['body'],
 ): RequestHead | undefined {
-  const { headers, isHttp10, keepsOpen, expectsContinue } = known;
-  if (isHttp10 || known.method === 'CONNECT') return undefined;
-  return { method, target, headers, body, isHttp10, keepsOpen, expectsContinue };
+  const { headers, isHttp10, keepAlive, expectsContinue } = cached;
+  if (isHttp10 || cached.method === 'CONNECT') return undefined;
+  return { method, target, headers, body, isHttp10, keepAlive, expectsContinue };
 }
 
 /** `text` holds one character for each byte. It ends before the empty line. */
-export function parseRequestHead(text: string): RequestHead | HeadFault {
+export function parseRequestHead(text: string): RequestHead | HeadError {
   const lines = text.split('\n');
   const [, method = '', target = '', major = '', minor = ''] = requestLine.exec(withoutReturn(lines[0] ?? '')) ?? [];
   if (method === '') return malformed;
   const fields = new Fields();
   for (let i = 1; i < lines.length; i++) if (!fields.add(withoutReturn(lines[i] as string))) return malformed;
   if (major !== '1') return unknownVersion;
-  return fields.fault ?? headOf(method, target, minor === '0', fields);
+  return fields.error ?? headOf(method, target, minor === '0', fields);
 }
 
 const withoutReturn = (line: string) => (line.endsWith('\r') ? line.slice(0, -1) : line);
@@ -70,50 +70,50 @@ const withoutReturn = (line: string) => (line.endsWith('\r') ? line.slice(0, -1)
 class Fields {
   readonly all: Record<string, string | undefined> = {};
   length: string | undefined;
-  fault: HeadFault | undefined;
+  error: HeadError | undefined;
 
   /** Returns false if the line is not a header. */
   add(line: string): boolean {
     const colon = line.indexOf(':');
     if (colon <= 0) return false;
-    const given = line.slice(0, colon);
+    const rawName = line.slice(0, colon);
     // A space before the colon has been used to hide a header from one of two servers.
-    if (!token.test(given)) return false;
-    const name = given.toLowerCase();
+    if (!token.test(rawName)) return false;
+    const name = rawName.toLowerCase();
     const value = line.slice(colon + 1).trim();
-    if (forbiddenInValue.test(value)) this.fault ??= because('invalid header value');
+    if (forbiddenInValue.test(value)) this.error ??= badRequest('invalid header value');
     if (name === 'content-length') {
-      if (this.length !== undefined && this.length !== value) this.fault ??= malformed;
+      if (this.length !== undefined && this.length !== value) this.error ??= malformed;
       this.length = value;
       return true;
     }
     const before = Object.hasOwn(this.all, name) ? this.all[name] : undefined;
     if (before === undefined) this.all[name] = value;
-    else if (name === 'host') this.fault ??= malformed;
-    else if (name === 'transfer-encoding') this.fault ??= unknownCoding;
+    else if (name === 'host') this.error ??= malformed;
+    else if (name === 'transfer-encoding') this.error ??= unknownCoding;
     else this.all[name] = `${before}${name === 'cookie' ? ';' : ','} ${value}`;
     return true;
   }
 }
 
-function headOf(method: string, target: string, isHttp10: boolean, { all, length }: Fields): RequestHead | HeadFault {
+function headOf(method: string, target: string, isHttp10: boolean, { all, length }: Fields): RequestHead | HeadError {
   const { host, connection = '', expect = '', 'transfer-encoding': coding } = all;
   if (coding !== undefined && !isHttp10 && coding.toLowerCase() !== 'chunked') return unknownCoding;
   if (length !== undefined && !digits.test(length)) return malformed;
-  if (host === undefined && !isHttp10 && method !== 'CONNECT') return because('missing required Host header');
-  if (host !== undefined && !validHost.test(host)) return because('malformed Host header');
+  if (host === undefined && !isHttp10 && method !== 'CONNECT') return badRequest('missing required Host header');
+  if (host !== undefined && !validHost.test(host)) return badRequest('malformed Host header');
   const expectsContinue = expect.toLowerCase() === '100-continue';
   if (expect !== '' && !expectsContinue) return unknownExpectation;
   const options = connection.toLowerCase();
   // A request with both lengths may be an attempt to smuggle another one, so nothing after it is read.
-  const isUnclear = coding !== undefined && length !== undefined;
+  const isAmbiguous = coding !== undefined && length !== undefined;
   return {
     method,
     target,
     headers: all,
     body: coding === undefined || isHttp10 ? Number(length ?? 0) : 'chunked',
     isHttp10,
-    keepsOpen: !isUnclear && (isHttp10 ? options.includes('keep-alive') : !options.includes('close')),
+    keepAlive: !isAmbiguous && (isHttp10 ? options.includes('keep-alive') : !options.includes('close')),
     expectsContinue: expectsContinue && !isHttp10,
   };
 }

@@ -4,7 +4,7 @@
  */
 const methods = ['PUT', 'GET', 'POST', 'DELETE'];
 /** What follows the target. */
-export const usualLineEnd = ' HTTP/1.1\r\n';
+export const requestLineEnd = ' HTTP/1.1\r\n';
 const space = 0x20;
 const lastControl = 0x7f;
 
@@ -17,16 +17,16 @@ export function hasText(input: Uint8Array, at: number, text: string): boolean {
 }
 
 /** The method at `at`, if it is a usual one and a space follows. */
-export function usualMethod(input: Uint8Array, at: number): string | undefined {
+export function matchMethod(input: Uint8Array, at: number): string | undefined {
   for (const method of methods)
     if (hasText(input, at, method)) return hasText(input, at + method.length, ' ') ? method : undefined;
   return undefined;
 }
 
-/** The offset after the target that begins at `start`. Returns -1 unless `usualLineEnd` follows it before `limit`. */
-export function usualTargetEnd(input: Uint8Array, start: number, limit: number): number {
+/** The offset after the target that begins at `start`. Returns -1 unless `requestLineEnd` follows it before `limit`. */
+export function findTargetEnd(input: Uint8Array, start: number, limit: number): number {
   const last = Math.min(input.length, limit);
   let end = start;
   while (end < last && (input[end] as number) > space && input[end] !== lastControl) end++;
-  return end > start && hasText(input, end, usualLineEnd) ? end : -1;
+  return end > start && hasText(input, end, requestLineEnd) ? end : -1;
 }

@@ -32,8 +32,8 @@ class Log implements StreamEvents<Stream> {
     this.lines.push(`${stream.id} aborted ${code}`);
   }
   drained(): void {}
-  goneAway(): void {}
-  settled(): void {
+  goAwayReceived(): void {}
+  settingsReceived(): void {
     this.lines.push('settled');
   }
 }
@@ -86,9 +86,9 @@ function conversation(random: Random): Bytes {
 test('events and output do not depend on how the input is split into chunks', () => {
   forSeeds(100, (random) => {
     const bytes = conversation(random);
-    const whole = server();
-    whole.connection.receive(bytes, 0);
-    ok(whole.log.lines.length > 15);
+    const unsplit = server();
+    unsplit.connection.receive(bytes, 0);
+    ok(unsplit.log.lines.length > 15);
     const cut = server();
     const step = random.pick([1, 3, 10, 100]);
     for (let at = 0; at < bytes.length; ) {
@@ -96,8 +96,8 @@ test('events and output do not depend on how the input is split into chunks', ()
       cut.connection.receive(bytes.slice(at, end), 0);
       at = end;
     }
-    deepEqual(cut.log.lines, whole.log.lines);
-    deepEqual(concatBytes(cut.connection.sender.output.take()), concatBytes(whole.connection.sender.output.take()));
+    deepEqual(cut.log.lines, unsplit.log.lines);
+    deepEqual(concatBytes(cut.connection.sender.output.take()), concatBytes(unsplit.connection.sender.output.take()));
   });
 });
 
@@ -123,17 +123,17 @@ test('no input makes a connection throw, on either side', () => {
 });
 
 /** Sends frames to a server after the handshake. Returns the error codes of its GOAWAY and RST_STREAM frames. */
-function answersTo(...frames: Bytes[]): string[] {
+function responsesTo(...frames: Bytes[]): string[] {
   const { connection } = server();
   connection.receive(concatBytes([preface, rawFrame(frameType.settings, 0, 0)]), 0);
   connection.sender.output.take();
   connection.receive(concatBytes(frames), 0);
-  const answers: string[] = [];
+  const responses: string[] = [];
   for (const { type, payload, id } of readFrames(concatBytes(connection.sender.output.take()))) {
-    if (type === frameType.goAway) answers.push(`goaway ${readUint32(payload, 4)}`);
-    if (type === frameType.rstStream) answers.push(`reset ${id} ${readUint32(payload, 0)}`);
+    if (type === frameType.goAway) responses.push(`goaway ${readUint32(payload, 4)}`);
+    if (type === frameType.rstStream) responses.push(`reset ${id} ${readUint32(payload, 0)}`);
   }
-  return answers;
+  return responses;
 }
 
 const openFrame = (id: number, ...more: { name: string; value: string }[]) =>
@@ -142,52 +142,55 @@ const goAway = (code: number) => [`goaway ${code}`];
 
 test('frames on the wrong stream or of the wrong size', () => {
   const four = uint32Bytes(1);
-  deepEqual(answersTo(rawFrame(frameType.data, 0, 0)), goAway(errorCode.protocolError));
-  deepEqual(answersTo(rawFrame(frameType.data, 0, 1)), goAway(errorCode.protocolError));
-  deepEqual(answersTo(rawFrame(frameType.headers, 4, 0)), goAway(errorCode.protocolError));
-  deepEqual(answersTo(rawFrame(frameType.headers, 4, 2)), goAway(errorCode.protocolError));
-  deepEqual(answersTo(rawFrame(frameType.pushPromise, 4, 1, four)), goAway(errorCode.protocolError));
-  deepEqual(answersTo(rawFrame(frameType.rstStream, 0, 1, four)), goAway(errorCode.protocolError));
-  deepEqual(answersTo(openFrame(1), rawFrame(frameType.rstStream, 0, 1)), goAway(errorCode.frameSizeError));
-  deepEqual(answersTo(rawFrame(frameType.settings, 0, 0, four)), goAway(errorCode.frameSizeError));
-  deepEqual(answersTo(rawFrame(frameType.settings, 0, 1)), goAway(errorCode.protocolError));
-  deepEqual(answersTo(rawFrame(frameType.settings, flag.ack, 0, settingBytes(1, 1))), goAway(errorCode.frameSizeError));
-  deepEqual(answersTo(rawFrame(frameType.ping, 0, 0, four)), goAway(errorCode.frameSizeError));
-  deepEqual(answersTo(rawFrame(frameType.goAway, 0, 0, four)), goAway(errorCode.frameSizeError));
-  deepEqual(answersTo(rawFrame(frameType.windowUpdate, 0, 0)), goAway(errorCode.frameSizeError));
-  deepEqual(answersTo(rawFrame(frameType.windowUpdate, 0, 0, uint32Bytes(0))), goAway(errorCode.protocolError));
-  deepEqual(answersTo(rawFrame(frameType.continuation, 4, 1)), goAway(errorCode.protocolError));
-  deepEqual(answersTo(rawFrame(frameType.priority, 0, 1, four)), ['reset 1 6']);
-  deepEqual(answersTo(rawFrame(frameType.data, 0, 1, new Uint8Array(16_385))), goAway(errorCode.frameSizeError));
+  deepEqual(responsesTo(rawFrame(frameType.data, 0, 0)), goAway(errorCode.protocolError));
+  deepEqual(responsesTo(rawFrame(frameType.data, 0, 1)), goAway(errorCode.protocolError));
+  deepEqual(responsesTo(rawFrame(frameType.headers, 4, 0)), goAway(errorCode.protocolError));
+  deepEqual(responsesTo(rawFrame(frameType.headers, 4, 2)), goAway(errorCode.protocolError));
+  deepEqual(responsesTo(rawFrame(frameType.pushPromise, 4, 1, four)), goAway(errorCode.protocolError));
+  deepEqual(responsesTo(rawFrame(frameType.rstStream, 0, 1, four)), goAway(errorCode.protocolError));
+  deepEqual(responsesTo(openFrame(1), rawFrame(frameType.rstStream, 0, 1)), goAway(errorCode.frameSizeError));
+  deepEqual(responsesTo(rawFrame(frameType.settings, 0, 0, four)), goAway(errorCode.frameSizeError));
+  deepEqual(responsesTo(rawFrame(frameType.settings, 0, 1)), goAway(errorCode.protocolError));
+  deepEqual(
+    responsesTo(rawFrame(frameType.settings, flag.ack, 0, settingBytes(1, 1))),
+    goAway(errorCode.frameSizeError),
+  );
+  deepEqual(responsesTo(rawFrame(frameType.ping, 0, 0, four)), goAway(errorCode.frameSizeError));
+  deepEqual(responsesTo(rawFrame(frameType.goAway, 0, 0, four)), goAway(errorCode.frameSizeError));
+  deepEqual(responsesTo(rawFrame(frameType.windowUpdate, 0, 0)), goAway(errorCode.frameSizeError));
+  deepEqual(responsesTo(rawFrame(frameType.windowUpdate, 0, 0, uint32Bytes(0))), goAway(errorCode.protocolError));
+  deepEqual(responsesTo(rawFrame(frameType.continuation, 4, 1)), goAway(errorCode.protocolError));
+  deepEqual(responsesTo(rawFrame(frameType.priority, 0, 1, four)), ['reset 1 6']);
+  deepEqual(responsesTo(rawFrame(frameType.data, 0, 1, new Uint8Array(16_385))), goAway(errorCode.frameSizeError));
 });
 
 test('frames on closed streams, and malformed requests', () => {
   const end = rawFrame(frameType.data, flag.endStream, 1);
-  deepEqual(answersTo(openFrame(1), end, end), ['reset 1 5']);
-  deepEqual(answersTo(openFrame(3), openFrame(1)), goAway(errorCode.streamClosed));
-  deepEqual(answersTo(openFrame(1), openFrame(1)), ['reset 1 1']);
-  deepEqual(answersTo(openFrame(1, { name: 'connection', value: 'close' })), ['reset 1 1']);
-  deepEqual(answersTo(openFrame(1, { name: 'Upper', value: 'x' })), ['reset 1 1']);
-  deepEqual(answersTo(openFrame(1, { name: 'bad', value: 'a\nb' })), ['reset 1 1']);
-  deepEqual(answersTo(openFrame(1, { name: ':path', value: '/again' })), ['reset 1 1']);
-  deepEqual(answersTo(openFrame(1, { name: 'content-length', value: '5' }), end), ['reset 1 1']);
-  deepEqual(answersTo(openFrame(1, { name: 'content-length', value: '5x' })), ['reset 1 1']);
-  deepEqual(answersTo(openFrame(1, { name: 'content-length', value: '0' }), end), []);
-  deepEqual(answersTo(rawFrame(frameType.headers, flag.endHeaders, 1, Uint8Array.of(0xff, 0xff))), goAway(9));
+  deepEqual(responsesTo(openFrame(1), end, end), ['reset 1 5']);
+  deepEqual(responsesTo(openFrame(3), openFrame(1)), goAway(errorCode.streamClosed));
+  deepEqual(responsesTo(openFrame(1), openFrame(1)), ['reset 1 1']);
+  deepEqual(responsesTo(openFrame(1, { name: 'connection', value: 'close' })), ['reset 1 1']);
+  deepEqual(responsesTo(openFrame(1, { name: 'Upper', value: 'x' })), ['reset 1 1']);
+  deepEqual(responsesTo(openFrame(1, { name: 'bad', value: 'a\nb' })), ['reset 1 1']);
+  deepEqual(responsesTo(openFrame(1, { name: ':path', value: '/again' })), ['reset 1 1']);
+  deepEqual(responsesTo(openFrame(1, { name: 'content-length', value: '5' }), end), ['reset 1 1']);
+  deepEqual(responsesTo(openFrame(1, { name: 'content-length', value: '5x' })), ['reset 1 1']);
+  deepEqual(responsesTo(openFrame(1, { name: 'content-length', value: '0' }), end), []);
+  deepEqual(responsesTo(rawFrame(frameType.headers, flag.endHeaders, 1, Uint8Array.of(0xff, 0xff))), goAway(9));
 });
 
 test('SETTINGS out of range, and windows above the maximum', () => {
   const set = (id: number, value: number) => rawFrame(frameType.settings, 0, 0, settingBytes(id, value));
-  deepEqual(answersTo(set(settingId.enablePush, 2)), goAway(errorCode.protocolError));
-  deepEqual(answersTo(set(settingId.initialWindowSize, 0x8000_0000)), goAway(errorCode.flowControlError));
-  deepEqual(answersTo(set(settingId.maxFrameSize, 16_383)), goAway(errorCode.protocolError));
-  deepEqual(answersTo(set(settingId.maxFrameSize, 16_777_216)), goAway(errorCode.protocolError));
-  deepEqual(answersTo(set(0x99, 7)), []);
+  deepEqual(responsesTo(set(settingId.enablePush, 2)), goAway(errorCode.protocolError));
+  deepEqual(responsesTo(set(settingId.initialWindowSize, 0x8000_0000)), goAway(errorCode.flowControlError));
+  deepEqual(responsesTo(set(settingId.maxFrameSize, 16_383)), goAway(errorCode.protocolError));
+  deepEqual(responsesTo(set(settingId.maxFrameSize, 16_777_216)), goAway(errorCode.protocolError));
+  deepEqual(responsesTo(set(0x99, 7)), []);
   const most = uint32Bytes(0x7fff_ffff);
-  deepEqual(answersTo(rawFrame(frameType.windowUpdate, 0, 0, most)), goAway(errorCode.flowControlError));
-  deepEqual(answersTo(openFrame(1), rawFrame(frameType.windowUpdate, 0, 1, most)), ['reset 1 3']);
+  deepEqual(responsesTo(rawFrame(frameType.windowUpdate, 0, 0, most)), goAway(errorCode.flowControlError));
+  deepEqual(responsesTo(openFrame(1), rawFrame(frameType.windowUpdate, 0, 1, most)), ['reset 1 3']);
   const tooMuch = Array.from({ length: 5 }, () => rawFrame(frameType.data, 0, 1, new Uint8Array(16_000)));
-  deepEqual(answersTo(openFrame(1), ...tooMuch), ['reset 1 3']);
+  deepEqual(responsesTo(openFrame(1), ...tooMuch), ['reset 1 3']);
 });
 
 test('a smaller initial window can make a stream window negative, and later grants are added to that', () => {
@@ -235,5 +238,5 @@ test('window updates alone do not count as hearing from the peer', () => {
   const update = rawFrame(frameType.windowUpdate, 0, 0, uint32Bytes(1));
   connection.receive(concatBytes([preface, rawFrame(frameType.settings, 0, 0), update]), 5);
   connection.receive(concatBytes([update, update]), 9);
-  equal(connection.heardMs, 5);
+  equal(connection.lastReceivedMs, 5);
 });

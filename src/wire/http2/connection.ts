@@ -10,9 +10,9 @@
 import { type Bytes, readUint32, utf8 } from '../../base/bytes.js';
 import { Drain } from './drain.js';
 import { EndedByPeer } from './ended-by-peer.js';
-import { FloodGuard, offence } from './flood-guard.js';
+import { FloodGuard, penalty } from './flood-guard.js';
 import { FrameReader, type FrameSink } from './frame-reader.js';
-import { HeaderFault, HeaderReader, type HeadersRead } from './header-reader.js';
+import { HeaderError, HeaderReader, type HeadersRead } from './header-reader.js';
 import { contentLength, isRequest, isResponse, isTrailers } from './header-rules.js';
 import type { HeaderBlock } from './hpack-decoder.js';
 import type { ConnectionLimits } from './limits.js';
@@ -29,7 +29,7 @@ import { Streams } from './streams.js';
 const livenessPing = Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 0);
 
 /** The `failure` of a connection whose peer is gone without having closed it. */
-export const unansweredPing = 'keepalive ping not acked in time';
+export const pingTimeoutReason = 'keepalive ping not acked in time';
 
 export class Connection<S extends Stream> implements FrameSink {
   readonly isServer: boolean;
@@ -42,18 +42,18 @@ export class Connection<S extends Stream> implements FrameSink {
 
   readonly #streams = new Streams<S>();
   readonly #endedByPeer = new EndedByPeer();
-  readonly #credit: ReceiveWindow;
-  #heardMs = 0;
+  readonly #receiveWindow: ReceiveWindow;
+  #lastReceivedMs = 0;
   /** How much of the current chunk was window updates. */
   #updateBytes = 0;
   readonly #pings: Pings;
   readonly #drain: Drain;
   /** Undefined for clients. A client has chosen its server, so it does not limit it. */
-  readonly #conduct: FloodGuard | undefined;
+  readonly #floodGuard: FloodGuard | undefined;
 
   #state: 'open' | 'draining' | 'failed' = 'open';
   #settingsSeen = false;
-  #bornMs: number;
+  #createdMs: number;
 
   readonly #reader: FrameReader;
   readonly #headerReader: HeaderReader;
@@ -66,22 +66,22 @@ export class Connection<S extends Stream> implements FrameSink {
   ) {
     this.isServer = role === 'server';
     this.nowMs = host.nowMs;
-    this.#bornMs = host.nowMs;
-    this.#conduct = this.isServer ? new FloodGuard(host.nowMs) : undefined;
+    this.#createdMs = host.nowMs;
+    this.#floodGuard = this.isServer ? new FloodGuard(host.nowMs) : undefined;
     this.#pings = new Pings(limits.keepalive, host.nowMs);
     this.sender = new Sender(host.pool, host.wake, {
       sentEnd: (stream: S) => this.#sentEnd(stream),
       drained: (stream: S) => events.drained(stream),
     });
     this.peer = new PeerSettings(this.sender, this.#streams);
-    this.#credit = new ReceiveWindow(this.sender, limits.connectionWindowBytes, limits.streamWindowBytes);
+    this.#receiveWindow = new ReceiveWindow(this.sender, limits.connectionWindowBytes, limits.streamWindowBytes);
     this.#drain = new Drain(this.sender);
     this.#reader = new FrameReader(this, this.isServer);
     this.#headerReader = new HeaderReader(limits.headerListBytesMax);
-    this.#begin();
+    this.#sendPreface();
   }
 
-  #begin(): void {
+  #sendPreface(): void {
     const { limits, sender } = this;
     if (!this.isServer) sender.output.append(preface);
     sender.settings(ownSettings(limits, this.isServer));
@@ -112,13 +112,13 @@ export class Connection<S extends Stream> implements FrameSink {
   // Input
 
   /** When the peer last sent anything but window updates. Even a server that answers no request sends those. */
-  get heardMs(): number {
-    return Math.max(this.#heardMs, this.#bornMs);
+  get lastReceivedMs(): number {
+    return Math.max(this.#lastReceivedMs, this.#createdMs);
   }
 
   /** When the ping was sent that the peer has not answered. -1 if there is none. */
-  get pingedMs(): number {
-    return this.#pings.askedMs;
+  get pingSentMs(): number {
+    return this.#pings.pingSentMs;
   }
 
   /** The peer does not answer, so it is pinged soon. */
@@ -128,17 +128,17 @@ export class Connection<S extends Stream> implements FrameSink {
 
   receive(chunk: Bytes, nowMs: number): void {
     this.#setNow(nowMs);
-    this.#pings.heard(nowMs);
+    this.#pings.recordActivity(nowMs);
     this.#updateBytes = 0;
     this.#reader.read(chunk, nowMs);
-    if (chunk.length > this.#updateBytes) this.#heardMs = nowMs;
+    if (chunk.length > this.#updateBytes) this.#lastReceivedMs = nowMs;
   }
 
   /** The time, after a pause in which `tick` was not called. The peer's silence in that pause means nothing. */
   resumeClock(nowMs: number): void {
-    this.#heardMs = nowMs;
+    this.#lastReceivedMs = nowMs;
     this.#setNow(nowMs);
-    this.#pings.heard(nowMs);
+    this.#pings.recordActivity(nowMs);
   }
 
   #setNow(nowMs: number): void {
@@ -198,8 +198,8 @@ export class Connection<S extends Stream> implements FrameSink {
 
   /** Charges the peer for frames that advance no call. */
   #chargeFrames(frames: number): void {
-    const isFair = this.#conduct?.chargeFrames(this.nowMs, frames, this.sender.takeDataFrames());
-    if (isFair === false) this.fail(errorCode.enhanceYourCalm, 'too_many_frames');
+    const isWithinBudget = this.#floodGuard?.chargeFrames(this.nowMs, frames, this.sender.takeDataFrames());
+    if (isWithinBudget === false) this.fail(errorCode.enhanceYourCalm, 'too_many_frames');
   }
 
   // Frames on a stream
@@ -215,8 +215,8 @@ export class Connection<S extends Stream> implements FrameSink {
       end -= padding;
     }
     const cost = frameEnd - from;
-    if (!this.#credit.spend(cost)) return this.fail(errorCode.flowControlError, 'connection window exceeded');
-    this.#conduct?.dataReceived(end - at);
+    if (!this.#receiveWindow.spend(cost)) return this.fail(errorCode.flowControlError, 'connection window exceeded');
+    this.#floodGuard?.dataReceived(end - at);
     const stream = this.#streams.get(id);
     if (stream === undefined || stream.remoteClosed) return this.#lateData(stream, id, flags);
     // This is not a method of `ReceiveWindow`, because that made each request measurably slower (2% of the transport's time).
@@ -230,11 +230,11 @@ export class Connection<S extends Stream> implements FrameSink {
         return this.#streamError(id, errorCode.protocolError);
       }
     }
-    if (cost > end - at) this.granted(stream, cost - (end - at));
+    if (cost > end - at) this.consumed(stream, cost - (end - at));
     if (ended) this.#endedByPeer.add(id);
     if (ended) stream.remoteClosed = true;
     this.events.data(stream, bytes, at, end, ended);
-    if (ended) this.#settle(stream);
+    if (ended) this.#removeIfClosed(stream);
   }
 
   #lateData(stream: S | undefined, id: number, flags: number) {
@@ -258,7 +258,7 @@ export class Connection<S extends Stream> implements FrameSink {
 
   #takeHeaders(block: HeadersRead, id: number) {
     if (block === undefined) return;
-    if (block instanceof HeaderFault) return this.fail(block.code, block.reason);
+    if (block instanceof HeaderError) return this.fail(block.code, block.reason);
     const { ends } = this.#headerReader;
     const stream = this.#streams.get(id);
     if (stream !== undefined) return this.#moreHeaders(stream, block, ends);
@@ -269,15 +269,15 @@ export class Connection<S extends Stream> implements FrameSink {
   #open(id: number, block: HeaderBlock, ends: boolean) {
     if (block.tooLarge) {
       this.#streamError(id, errorCode.frameSizeError);
-      return this.spend(offence.longHeaderList);
+      return this.chargeResets(penalty.longHeaderList);
     }
     if (!isKnownRequest(block)) return this.#streamError(id, errorCode.protocolError);
-    if (!this.#drain.allows(id)) return this.#refuse(id);
+    if (!this.#drain.allows(id)) return this.#refuseStream(id);
     if (this.#streams.size >= this.limits.concurrentStreamsMax) {
       return this.#streamError(id, errorCode.refusedStream);
     }
     const stream = this.events.accept(id, block);
-    if (stream === undefined) return this.#refuse(id);
+    if (stream === undefined) return this.#refuseStream(id);
     if (ends && block.contentLength > 0) return this.#streamError(id, errorCode.protocolError);
     stream.contentLength = block.contentLength;
     stream.openedMs = this.nowMs;
@@ -285,18 +285,18 @@ export class Connection<S extends Stream> implements FrameSink {
     stream.receiveWindow = this.limits.streamWindowBytes;
     stream.remoteClosed = ends;
     this.#streams.add(stream);
-    this.#conduct?.callBegun();
+    this.#floodGuard?.callStarted();
     if (ends) this.#endedByPeer.add(id);
     this.events.headers(stream, block, ends);
-    if (ends) this.#settle(stream);
+    if (ends) this.#removeIfClosed(stream);
   }
 
   /** The client could not foresee this refusal, so it pays neither for it nor for the frames that are on their way. */
-  #refuse(id: number): void {
+  #refuseStream(id: number): void {
     this.sender.reset(id, errorCode.refusedStream);
     this.#endedByPeer.forget(id);
-    this.#conduct?.callBegun();
-    this.#conduct?.callEnded();
+    this.#floodGuard?.callStarted();
+    this.#floodGuard?.callEnded();
   }
 
   /** Response headers, or trailers. */
@@ -308,7 +308,7 @@ export class Connection<S extends Stream> implements FrameSink {
     if (ends) this.#endedByPeer.add(stream.id);
     if (ends) stream.remoteClosed = true;
     this.events.headers(stream, block, ends);
-    if (ends) this.#settle(stream);
+    if (ends) this.#removeIfClosed(stream);
   }
 
   /**
@@ -320,7 +320,7 @@ export class Connection<S extends Stream> implements FrameSink {
     const mayBeLate = !this.isServer || (ends && isTrailers(block));
     if (!mayBeLate || this.#endedByPeer.has(id)) return this.fail(errorCode.streamClosed, 'HEADERS on a closed stream');
     if (ends) this.#endedByPeer.add(id);
-    if (block.tooLarge) this.spend(offence.longHeaderList);
+    if (block.tooLarge) this.chargeResets(penalty.longHeaderList);
     this.#chargeFrames(1);
   }
 
@@ -343,20 +343,20 @@ export class Connection<S extends Stream> implements FrameSink {
     // With a limit on streams, canceling must not be a way around it.
     const isUnsent = !stream.remoteClosed && this.limits.concurrentStreamsMax > 0x7fff_ffff;
     this.#abort(stream, readUint32(bytes, at));
-    if (stream.isServed || (isUnsent && this.#conduct?.excusesUnsent())) this.#conduct?.callEnded();
-    else this.#chargeReset(stream, offence.callGivenUp);
+    if (stream.isServed || (isUnsent && this.#floodGuard?.allowsEarlyCancel())) this.#floodGuard?.callEnded();
+    else this.#chargeReset(stream, penalty.canceledCall);
   }
 
   /** Charges the peer for a call that it canceled, or that we had to reset because of it. */
   #chargeReset(stream: S | undefined, resets: number): void {
     const ageMs = stream === undefined ? 0 : this.nowMs - stream.openedMs;
-    const isFair = this.#conduct?.chargeCall(this.nowMs, ageMs, resets);
-    if (isFair === false) this.fail(errorCode.enhanceYourCalm, 'too_many_resets');
+    const isWithinBudget = this.#floodGuard?.chargeCall(this.nowMs, ageMs, resets);
+    if (isWithinBudget === false) this.fail(errorCode.enhanceYourCalm, 'too_many_resets');
   }
 
   /** Charges the peer for wasted work. The price is given in canceled calls. */
-  spend(resets: number): void {
-    if (this.#conduct?.charge(this.nowMs, resets) === false) this.fail(errorCode.enhanceYourCalm, 'too_many_resets');
+  chargeResets(resets: number): void {
+    if (this.#floodGuard?.charge(this.nowMs, resets) === false) this.fail(errorCode.enhanceYourCalm, 'too_many_resets');
   }
 
   #windowUpdate(bytes: Bytes, at: number, end: number, id: number) {
@@ -390,11 +390,11 @@ export class Connection<S extends Stream> implements FrameSink {
     this.#settingsSeen = true;
     this.#chargeFrames(4 + (end - from) / 6);
     if (this.#state === 'failed') return;
-    const fault = this.peer.apply(bytes, from, end);
-    if (fault !== undefined) return this.fail(fault.code, fault.reason);
+    const error = this.peer.apply(bytes, from, end);
+    if (error !== undefined) return this.fail(error.code, error.reason);
     this.sender.settingsAck();
     this.sender.pump();
-    this.events.settled();
+    this.events.settingsReceived();
   }
 
   #ping(bytes: Bytes, at: number, end: number, flags: number, id: number) {
@@ -403,14 +403,14 @@ export class Connection<S extends Stream> implements FrameSink {
     this.#chargeFrames(1);
     if (this.#state === 'failed') return;
     if ((flags & flag.ack) !== 0) {
-      if (this.#drain.isAnsweredBy(bytes, at)) this.#endDrain();
+      if (this.#drain.isPingAck(bytes, at)) this.#endDrain();
       return;
     }
     this.sender.ping(bytes, at, true);
     if (!this.isServer) return;
-    const calm = this.#pings.received(this.nowMs, this.sender.sentSincePing, this.#streams.size);
+    const isAllowed = this.#pings.recordPing(this.nowMs, this.sender.sentSincePing, this.#streams.size);
     this.sender.sentSincePing = false;
-    if (!calm) this.fail(errorCode.enhanceYourCalm, 'too_many_pings');
+    if (!isAllowed) this.fail(errorCode.enhanceYourCalm, 'too_many_pings');
   }
 
   #goAway(bytes: Bytes, at: number, end: number, id: number) {
@@ -420,7 +420,7 @@ export class Connection<S extends Stream> implements FrameSink {
     if (this.isServer) return;
     const lastId = readUint31(bytes, at);
     this.#state = 'draining';
-    this.events.goneAway(lastId, readUint32(bytes, at + 4), bytes.slice(at + 8, end));
+    this.events.goAwayReceived(lastId, readUint32(bytes, at + 4), bytes.slice(at + 8, end));
     for (const stream of this.#streams.all()) if (stream.id > lastId) this.#abort(stream, errorCode.refusedStream);
   }
 
@@ -433,36 +433,36 @@ export class Connection<S extends Stream> implements FrameSink {
     this.sender.reset(id, code);
     this.#endedByPeer.forget(id);
     if (stream !== undefined) this.#abort(stream, code);
-    this.#chargeReset(stream, code === errorCode.refusedStream ? offence.callGivenUp : offence.brokenRule);
+    this.#chargeReset(stream, code === errorCode.refusedStream ? penalty.canceledCall : penalty.protocolViolation);
   }
 
   #abort(stream: S, code: number): void {
     stream.remoteClosed = true;
     stream.localClosed = true;
-    this.#settle(stream);
+    this.#removeIfClosed(stream);
     this.events.aborted(stream, code);
   }
 
   /** Ends a stream from our side, in any state. Its user receives no further events. */
   reset(stream: S, code: number): void {
-    if (stream.gone) return;
+    if (stream.closed) return;
     this.sender.reset(stream.id, code);
     stream.remoteClosed = true;
     stream.localClosed = true;
-    this.#settle(stream);
+    this.#removeIfClosed(stream);
   }
 
   /** Refuses a stream that was accepted, but for which nothing has been done. */
-  refuse(stream: S): void {
+  refuseStream(stream: S): void {
     this.reset(stream, errorCode.refusedStream);
-    this.#conduct?.callEnded();
+    this.#floodGuard?.callEnded();
   }
 
   #sentEnd(stream: S) {
     // RFC 9113, 8.1: after a complete response, a server tells a client that is still sending to stop.
     if (this.isServer && !stream.remoteClosed) this.reset(stream, errorCode.noError);
-    else this.#settle(stream);
-    this.#conduct?.callEnded();
+    else this.#removeIfClosed(stream);
+    this.#floodGuard?.callEnded();
   }
 
   /** Called after the caller has written a frame with END_STREAM itself. */
@@ -471,21 +471,21 @@ export class Connection<S extends Stream> implements FrameSink {
     this.#sentEnd(stream);
   }
 
-  #settle(stream: S): void {
-    if (!stream.localClosed || !stream.remoteClosed || stream.gone) return;
-    stream.gone = true;
+  #removeIfClosed(stream: S): void {
+    if (!stream.localClosed || !stream.remoteClosed || stream.closed) return;
+    stream.closed = true;
     this.sender.drop(stream);
     this.#streams.remove(stream);
   }
 
   /** Called when the user has consumed `length` bytes of a stream. The peer may then send as many again. */
-  granted(stream: S, length: number): void {
-    this.#credit.taken(stream, length);
+  consumed(stream: S, length: number): void {
+    this.#receiveWindow.consumed(stream, length);
   }
 
   /** Grants the credit that the stream is owed, and `extra` beyond the usual window. */
   grantOwed(stream: S, extra: number): void {
-    if (this.#state !== 'failed') this.#credit.grant(stream, extra);
+    if (this.#state !== 'failed') this.#receiveWindow.grant(stream, extra);
   }
 
   // Opening streams (client)
@@ -525,7 +525,7 @@ export class Connection<S extends Stream> implements FrameSink {
   #abortAll(code: number): void {
     for (const stream of this.#streams.all()) this.#abort(stream, code);
     this.#reader.end();
-    this.#headerReader.forget();
+    this.#headerReader.discard();
   }
 
   /**
@@ -534,7 +534,7 @@ export class Connection<S extends Stream> implements FrameSink {
    */
   drain(reason: string): void {
     if (this.#state !== 'open') return;
-    if (this.isServer) this.#drain.begin(this.nowMs, reason);
+    if (this.isServer) this.#drain.start(this.nowMs, reason);
     else this.#state = 'draining';
   }
 
@@ -548,7 +548,7 @@ export class Connection<S extends Stream> implements FrameSink {
     this.#setNow(nowMs);
     if (this.#state === 'failed') return;
     const { limits } = this;
-    if (!this.#settingsSeen && nowMs - this.#bornMs >= limits.handshakeTimeoutMs) {
+    if (!this.#settingsSeen && nowMs - this.#createdMs >= limits.handshakeTimeoutMs) {
       return this.fail(errorCode.settingsTimeout, 'no preface in time');
     }
     const unfinishedMs = Math.max(this.#headerReader.incompleteMs(nowMs), this.#reader.incompleteMs(nowMs));
@@ -556,10 +556,10 @@ export class Connection<S extends Stream> implements FrameSink {
       return this.fail(errorCode.enhanceYourCalm, 'headers too slow');
     }
     if (this.#drain.isOverdue(nowMs)) this.#endDrain();
-    if (this.isServer) this.#credit.tick(this.#streams.newestId, nowMs);
+    if (this.isServer) this.#receiveWindow.tick(this.#streams.newestId, nowMs);
     const due = this.#pings.due(nowMs);
-    if (due === 'ask') this.sender.ping(livenessPing, 0, false);
-    else if (due === 'dead') this.fail(errorCode.noError, unansweredPing);
+    if (due === 'ping') this.sender.ping(livenessPing, 0, false);
+    else if (due === 'dead') this.fail(errorCode.noError, pingTimeoutReason);
     this.#resetStalled();
   }
 
@@ -570,7 +570,7 @@ export class Connection<S extends Stream> implements FrameSink {
   #resetStalled(): void {
     if (!this.isServer || this.sender.queuedBytes === 0) return;
     for (const stream of this.sender.waiting()) {
-      if (stream.ending === undefined || this.nowMs - stream.waitingSinceMs < this.limits.stalledReplyMs) continue;
+      if (stream.pendingEnd === undefined || this.nowMs - stream.waitingSinceMs < this.limits.stalledReplyMs) continue;
       this.reset(stream, errorCode.cancel);
     }
   }

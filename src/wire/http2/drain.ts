@@ -25,7 +25,7 @@ export interface DrainFrames {
 export class Drain {
   readonly #frames: DrainFrames;
   /** When the unanswered ping was sent, or `Infinity` when there is none. */
-  #askedMs = Number.POSITIVE_INFINITY;
+  #pingSentMs = Number.POSITIVE_INFINITY;
   #lastId = streamIdMax;
 
   constructor(frames: DrainFrames) {
@@ -33,25 +33,25 @@ export class Drain {
   }
 
   /** Sends the first GOAWAY and the ping. Further calls do nothing. */
-  begin(nowMs: number, reason: string): void {
-    if (this.#askedMs !== Number.POSITIVE_INFINITY) return;
-    this.#askedMs = nowMs;
+  start(nowMs: number, reason: string): void {
+    if (this.#pingSentMs !== Number.POSITIVE_INFINITY) return;
+    this.#pingSentMs = nowMs;
     this.#frames.goAway(streamIdMax, errorCode.noError, utf8(reason));
     this.#frames.ping(drainPing, 0, false);
   }
 
   /** Whether the eight bytes at `at` answer our unanswered ping. */
-  isAnsweredBy(bytes: Bytes, at: number): boolean {
-    return this.#askedMs !== Number.POSITIVE_INFINITY && drainPing.every((byte, i) => byte === bytes[at + i]);
+  isPingAck(bytes: Bytes, at: number): boolean {
+    return this.#pingSentMs !== Number.POSITIVE_INFINITY && drainPing.every((byte, i) => byte === bytes[at + i]);
   }
 
   isOverdue(nowMs: number): boolean {
-    return nowMs - this.#askedMs >= timeoutMs;
+    return nowMs - this.#pingSentMs >= timeoutMs;
   }
 
   /** Sends the second GOAWAY. `lastId` is the last stream that will be served. */
   end(lastId: number): void {
-    this.#askedMs = Number.POSITIVE_INFINITY;
+    this.#pingSentMs = Number.POSITIVE_INFINITY;
     this.#lastId = lastId;
     this.#frames.goAway(lastId, errorCode.noError, noBytes);
   }

@@ -7,21 +7,21 @@
  *
  * Each id has a fixed slot, and overwrites the id that was there before.
  */
-const placesMask = 15;
+const slotMask = 15;
 
 export class EndedByPeer {
-  readonly #ids = new Int32Array(placesMask + 1);
+  readonly #ids = new Int32Array(slotMask + 1);
 
   add(id: number): void {
-    this.#ids[(id >>> 1) & placesMask] = id;
+    this.#ids[(id >>> 1) & slotMask] = id;
   }
 
   has(id: number): boolean {
-    return this.#ids[(id >>> 1) & placesMask] === id;
+    return this.#ids[(id >>> 1) & slotMask] === id;
   }
 
   /** Called when this side resets the stream. The peer may have sent more frames before it receives the reset. */
   forget(id: number): void {
-    if (this.has(id)) this.#ids[(id >>> 1) & placesMask] = 0;
+    if (this.has(id)) this.#ids[(id >>> 1) & slotMask] = 0;
   }
 }

@@ -17,19 +17,19 @@ const idleFramesPerStep = 3;
 const resetsMax = 2_000;
 const resetsPerSecond = 200;
 /** A new connection starts with less, so that a disconnected client gains nothing by reconnecting. */
-const resetsFirst = 500;
+const resetsInitial = 500;
 /** Canceling a call later than this is free. When the disk is slow, all waiting clients may cancel at once. */
 const youngCallMs = 100;
 /** Large requests wait for each other, and may time out before they are sent. So many bytes of data pay for one such. */
-const bytesPerUnsent = 512;
-const unsentMax = 100_000;
+const bytesPerEarlyCancel = 512;
+const earlyCancelsMax = 100_000;
 
 /** The price of each offence, in canceled calls. */
-export const offence = {
+export const penalty = {
   /** The client canceled the call (CVE-2023-44487). */
-  callGivenUp: 1,
+  canceledCall: 1,
   /** The client made the server reset the stream (CVE-2025-8671). Honest clients never do. */
-  brokenRule: 4,
+  protocolViolation: 4,
   /** The header list exceeds the limit. Its fields must be decoded anyway, because they change the HPACK table. */
   longHeaderList: 200,
 } as const;
@@ -39,30 +39,30 @@ export class FloodGuard {
   readonly #resets: TokenBucket;
   /** Calls opened and ended since idle frames were last charged. */
   #steps = 0;
-  #unsentLeft = 0;
+  #earlyCancelsLeft = 0;
 
   constructor(nowMs: number) {
     this.#idleFrames = new TokenBucket(idleFramesMax, idleFramesPerSecond, nowMs);
-    this.#resets = new TokenBucket(resetsMax, resetsPerSecond, nowMs, resetsFirst);
+    this.#resets = new TokenBucket(resetsMax, resetsPerSecond, nowMs, resetsInitial);
   }
 
-  callBegun(): void {
+  callStarted(): void {
     this.#steps++;
   }
 
   dataReceived(bytes: number): void {
-    if (this.#unsentLeft < unsentMax) this.#unsentLeft += Math.floor(bytes / bytesPerUnsent);
+    if (this.#earlyCancelsLeft < earlyCancelsMax) this.#earlyCancelsLeft += Math.floor(bytes / bytesPerEarlyCancel);
   }
 
   /** Whether the data so far pays for a call that is canceled before its request has arrived. */
-  excusesUnsent(): boolean {
-    return this.#unsentLeft > 0 && this.#unsentLeft-- > 0;
+  allowsEarlyCancel(): boolean {
+    return this.#earlyCancelsLeft > 0 && this.#earlyCancelsLeft-- > 0;
   }
 
   /** Called when a complete response has been sent. */
   callEnded(): void {
     this.#steps++;
-    this.#resets.earn(1);
+    this.#resets.refill(1);
   }
 
   /**
@@ -71,7 +71,7 @@ export class FloodGuard {
    */
   chargeFrames(nowMs: number, frames: number, dataFramesSent: number): boolean {
     const steps = this.#steps + dataFramesSent;
-    if (steps > 0) this.#idleFrames.earn(steps * idleFramesPerStep);
+    if (steps > 0) this.#idleFrames.refill(steps * idleFramesPerStep);
     this.#steps = 0;
     return this.#idleFrames.spend(nowMs, frames);
   }
@@ -117,7 +117,7 @@ class TokenBucket {
     return this.#tokens >= 0;
   }
 
-  earn(tokens: number): void {
+  refill(tokens: number): void {
     this.#tokens = Math.min(this.tokensMax, this.#tokens + tokens);
   }
 }

@@ -16,9 +16,9 @@ export interface FrameSink {
 export class FrameReader {
   #prefaceRead: number;
   /** Buffer for a frame that spans several chunks: first for its header only, then for the whole frame. */
-  #carry: Bytes = noBytes;
-  readonly #carryHead: Bytes = new Uint8Array(frameHeaderBytes);
-  #carried = 0;
+  #partial: Bytes = noBytes;
+  readonly #partialHead: Bytes = new Uint8Array(frameHeaderBytes);
+  #partialBytes = 0;
   /** Time at which the incomplete frame began to arrive. */
   #sinceMs = 0;
   #stopped = false;
@@ -34,7 +34,7 @@ export class FrameReader {
   read(chunk: Bytes, nowMs: number): void {
     let at = 0;
     if (this.#prefaceRead < preface.length) at = this.#readPreface(chunk);
-    if (this.#carried > 0) at = this.#fillCarry(chunk, at);
+    if (this.#partialBytes > 0) at = this.#fillPartial(chunk, at);
     while (chunk.length - at >= frameHeaderBytes && !this.#stopped) {
       const length = frameLength(chunk, at);
       if (length > frameBytesMax) return this.#stop('size');
@@ -43,20 +43,20 @@ export class FrameReader {
       if (!this.sink.frame(chunk, at, end)) this.#stopped = true;
       at = end;
     }
-    if (at < chunk.length && !this.#stopped) this.#carryOver(chunk, at, nowMs);
+    if (at < chunk.length && !this.#stopped) this.#bufferPartial(chunk, at, nowMs);
   }
 
   /** Age of an incomplete frame that may carry headers, or 0 if there is none. */
   incompleteMs(nowMs: number): number {
-    const data = this.#carried >= frameHeaderBytes && this.#carry[3] === frameType.data;
-    return this.#carried === 0 || data ? 0 : nowMs - this.#sinceMs;
+    const data = this.#partialBytes >= frameHeaderBytes && this.#partial[3] === frameType.data;
+    return this.#partialBytes === 0 || data ? 0 : nowMs - this.#sinceMs;
   }
 
   /** Stops reading and releases the buffer. */
   end(): void {
     this.#stopped = true;
-    this.#carry = noBytes;
-    this.#carried = 0;
+    this.#partial = noBytes;
+    this.#partialBytes = 0;
   }
 
   #stop(what: 'preface' | 'size'): void {
@@ -75,42 +75,43 @@ export class FrameReader {
   }
 
   /** Buffers the start of a frame whose rest has not arrived yet. */
-  #carryOver(chunk: Bytes, at: number, nowMs: number): void {
+  #bufferPartial(chunk: Bytes, at: number, nowMs: number): void {
     this.#sinceMs = nowMs;
-    this.#carry = this.#carryHead;
-    if (chunk.length - at >= frameHeaderBytes) this.#carry = new Uint8Array(frameHeaderBytes + frameLength(chunk, at));
-    this.#carry.set(chunk.subarray(at));
-    this.#carried = chunk.length - at;
+    this.#partial = this.#partialHead;
+    if (chunk.length - at >= frameHeaderBytes)
+      this.#partial = new Uint8Array(frameHeaderBytes + frameLength(chunk, at));
+    this.#partial.set(chunk.subarray(at));
+    this.#partialBytes = chunk.length - at;
   }
 
   /** Completes the buffered frame as far as this chunk allows. Returns the offset of the next frame. */
-  #fillCarry(chunk: Bytes, from: number): number {
-    const at = this.#carried < frameHeaderBytes ? this.#fillHead(chunk, from) : from;
-    if (this.#carried < frameHeaderBytes) return at;
-    const take = Math.min(this.#carry.length - this.#carried, chunk.length - at);
-    this.#carry.set(chunk.subarray(at, at + take), this.#carried);
-    this.#carried += take;
-    if (this.#carried < this.#carry.length) return at + take;
-    const frame = this.#carry;
-    this.#carry = noBytes;
-    this.#carried = 0;
+  #fillPartial(chunk: Bytes, from: number): number {
+    const at = this.#partialBytes < frameHeaderBytes ? this.#fillHead(chunk, from) : from;
+    if (this.#partialBytes < frameHeaderBytes) return at;
+    const take = Math.min(this.#partial.length - this.#partialBytes, chunk.length - at);
+    this.#partial.set(chunk.subarray(at, at + take), this.#partialBytes);
+    this.#partialBytes += take;
+    if (this.#partialBytes < this.#partial.length) return at + take;
+    const frame = this.#partial;
+    this.#partial = noBytes;
+    this.#partialBytes = 0;
     if (!this.sink.frame(frame, 0, frame.length)) this.#stopped = true;
     return at + take;
   }
 
   #fillHead(chunk: Bytes, from: number): number {
     let at = from;
-    while (this.#carried < frameHeaderBytes && at < chunk.length) {
-      this.#carryHead[this.#carried++] = chunk[at++] as number;
+    while (this.#partialBytes < frameHeaderBytes && at < chunk.length) {
+      this.#partialHead[this.#partialBytes++] = chunk[at++] as number;
     }
-    if (this.#carried < frameHeaderBytes) return at;
-    const length = frameLength(this.#carryHead, 0);
+    if (this.#partialBytes < frameHeaderBytes) return at;
+    const length = frameLength(this.#partialHead, 0);
     if (length > frameBytesMax) {
       this.#stop('size');
       return chunk.length;
     }
-    this.#carry = new Uint8Array(frameHeaderBytes + length);
-    this.#carry.set(this.#carryHead);
+    this.#partial = new Uint8Array(frameHeaderBytes + length);
+    this.#partial.set(this.#partialHead);
     return at;
   }
 }

@@ -10,24 +10,24 @@ import { errorCode, flag, readUint31 } from './protocol.js';
 const continuationsMax = 32;
 
 /** The peer has broken a rule, and the connection must end. */
-export class HeaderFault {
+export class HeaderError {
   constructor(
     readonly code: number,
     readonly reason: string,
   ) {}
 }
 
-const faults = {
-  padding: new HeaderFault(errorCode.protocolError, 'padding longer than its frame'),
-  tooShort: new HeaderFault(errorCode.frameSizeError, 'HEADERS too short'),
-  tooMany: new HeaderFault(errorCode.enhanceYourCalm, 'too_many_continuations'),
-  tooLarge: new HeaderFault(errorCode.enhanceYourCalm, 'header block too large'),
-  malformed: new HeaderFault(errorCode.compressionError, 'header block not well formed'),
-  boundless: new HeaderFault(errorCode.enhanceYourCalm, 'header list too large'),
+const errors = {
+  padding: new HeaderError(errorCode.protocolError, 'padding longer than its frame'),
+  tooShort: new HeaderError(errorCode.frameSizeError, 'HEADERS too short'),
+  tooMany: new HeaderError(errorCode.enhanceYourCalm, 'too_many_continuations'),
+  tooLarge: new HeaderError(errorCode.enhanceYourCalm, 'header block too large'),
+  malformed: new HeaderError(errorCode.compressionError, 'header block not well formed'),
+  listTooLarge: new HeaderError(errorCode.enhanceYourCalm, 'header list too large'),
 };
 
 /** The block if it is complete, and undefined if more frames follow. */
-export type HeadersRead = HeaderBlock | HeaderFault | undefined;
+export type HeadersRead = HeaderBlock | HeaderError | undefined;
 
 export class HeaderReader {
   /** The stream whose header block is incomplete, or 0. */
@@ -54,19 +54,19 @@ export class HeaderReader {
     let end = frameEnd;
     if ((flags & flag.padded) !== 0) {
       const padding = at < end ? (bytes[at] as number) : 0;
-      if (padding + 1 > end - at) return faults.padding;
+      if (padding + 1 > end - at) return errors.padding;
       at++;
       end -= padding;
     }
-    const isWhole = (flags & flag.endHeaders) !== 0;
+    const isComplete = (flags & flag.endHeaders) !== 0;
     this.dependsOnItself = false;
     if ((flags & flag.priority) !== 0) {
-      if (end - at < 5) return faults.tooShort;
-      this.dependsOnItself = isWhole && readUint31(bytes, at) === id;
+      if (end - at < 5) return errors.tooShort;
+      this.dependsOnItself = isComplete && readUint31(bytes, at) === id;
       at += 5;
     }
     this.ends = (flags & flag.endStream) !== 0;
-    if (isWhole) return this.#decode(bytes, at, end);
+    if (isComplete) return this.#decode(bytes, at, end);
     this.id = id;
     this.#sinceMs = nowMs;
     this.#continuations = 0;
@@ -75,10 +75,10 @@ export class HeaderReader {
   }
 
   continuation(bytes: Bytes, at: number, end: number, flags: number): HeadersRead {
-    const fault = this.#add(bytes, at, end);
-    if (fault !== undefined || (flags & flag.endHeaders) === 0) return fault;
+    const error = this.#add(bytes, at, end);
+    if (error !== undefined || (flags & flag.endHeaders) === 0) return error;
     const block = this.#bytes;
-    this.forget();
+    this.discard();
     return this.#decode(block, 0, this.#length);
   }
 
@@ -88,21 +88,21 @@ export class HeaderReader {
   }
 
   /** Drops the incomplete block. */
-  forget(): void {
+  discard(): void {
     this.id = 0;
     this.#bytes = noBytes;
   }
 
-  #decode(bytes: Bytes, at: number, end: number): HeaderBlock | HeaderFault {
+  #decode(bytes: Bytes, at: number, end: number): HeaderBlock | HeaderError {
     const block = this.#decoder.decode(bytes, at, end);
-    if (block === undefined) return faults.malformed;
-    return block.boundless ? faults.boundless : block;
+    if (block === undefined) return errors.malformed;
+    return block.exceedsHardLimit ? errors.listTooLarge : block;
   }
 
-  #add(bytes: Bytes, start: number, end: number): HeaderFault | undefined {
-    if (this.#continuations++ > continuationsMax) return faults.tooMany;
+  #add(bytes: Bytes, start: number, end: number): HeaderError | undefined {
+    if (this.#continuations++ > continuationsMax) return errors.tooMany;
     const length = this.#length + end - start;
-    if (length > this.#bytesMax) return faults.tooLarge;
+    if (length > this.#bytesMax) return errors.tooLarge;
     if (length > this.#bytes.length) {
       const larger = new Uint8Array(length * 2);
       larger.set(this.#bytes.subarray(0, this.#length));

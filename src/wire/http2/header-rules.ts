@@ -48,9 +48,9 @@ export function contentLength(block: HeaderBlock): number | undefined {
   let length = -1;
   for (const { kind, value } of block.fields) {
     if (kind !== nameKind.contentLength) continue;
-    const said = /^\d{1,15}$/.test(value) ? Number(value) : -1;
-    if (said < 0 || (length >= 0 && length !== said)) return undefined;
-    length = said;
+    const declared = /^\d{1,15}$/.test(value) ? Number(value) : -1;
+    if (declared < 0 || (length >= 0 && length !== declared)) return undefined;
+    length = declared;
   }
   return length;
 }

@@ -3,7 +3,7 @@
  *
  * A client's requests to one method repeat the same few fields. Once these are in the dynamic table, a header block is
  * only a handful of index bytes, and it keeps its meaning until the table changes. So the decoder caches such blocks by
- * their bytes. A cached block also carries what higher layers have derived from it (`HeaderBlock.meaning`).
+ * their bytes. A cached block also carries what higher layers have derived from it (`HeaderBlock.derived`).
  */
 import type { Bytes } from '../../base/bytes.js';
 import { fieldOverheadBytes, HeaderField, staticCount, staticTable } from './header-field.js';
@@ -17,23 +17,23 @@ export class HeaderBlock {
   /** The header list exceeds the limit. Further fields were decoded only to update the table, and then dropped. */
   tooLarge = false;
   /** The list is so large that decoding stopped early. The table is now out of sync, so the connection must end. */
-  boundless = false;
+  exceedsHardLimit = false;
   /** The block is known to be a well-formed request, and `contentLength` is set: -1 if the field is absent. */
   checked = false;
   contentLength = -1;
   /** What a higher layer derived from this block. All requests with the same block share it. */
-  meaning: unknown = undefined;
+  derived: unknown = undefined;
 }
 
 /**
  * Number of cached blocks, and maximum length of one. Only blocks made of indexes alone are cached. Our client and Go's
  * send one of 5 to 12 bytes per method.
  */
-const rememberedMax = 16;
-const rememberedBytesMax = 48;
+const cachedBlocksMax = 16;
+const cachedBytesMax = 48;
 
 /** A list that exceeds the limit by this factor is no accident, and not worth decoding to its end. */
-const boundlessTimes = 4;
+const hardLimitFactor = 4;
 
 export class HpackDecoder {
   /** A ring buffer. The newest entry is at `#newest`. */
@@ -43,12 +43,12 @@ export class HpackDecoder {
   #sizeBytes = 0;
   #sizeMax = headerTableBytesDefault;
 
-  #rememberedKeys: Bytes[] = [];
-  #rememberedBlocks: HeaderBlock[] = [];
+  #cacheKeys: Bytes[] = [];
+  #cachedBlocks: HeaderBlock[] = [];
 
   // Where `#integer` and `#string` stopped, and whether they found malformed input.
   #at = 0;
-  #broken = false;
+  #malformed = false;
 
   constructor(
     readonly listBytesMax: number,
@@ -57,13 +57,13 @@ export class HpackDecoder {
 
   /** Decodes a header block. Undefined if malformed: the table is then out of sync, so the connection must end. */
   decode(bytes: Bytes, start: number, end: number): HeaderBlock | undefined {
-    const remembered = this.#recall(bytes, start, end);
-    if (remembered !== undefined) return remembered;
+    const cached = this.#findCached(bytes, start, end);
+    if (cached !== undefined) return cached;
     const block = new HeaderBlock();
     let indexedOnly = true;
     this.#at = start;
-    this.#broken = false;
-    while (this.#at < end && !block.boundless) {
+    this.#malformed = false;
+    while (this.#at < end && !block.exceedsHardLimit) {
       const byte = bytes[this.#at] as number;
       if (byte >= 0x80) {
         const field = this.#field(this.#integer(bytes, end, 0x7f));
@@ -79,7 +79,7 @@ export class HpackDecoder {
         this.#add(block, field);
       } else if (byte >= 0x20) {
         const sizeMax = this.#integer(bytes, end, 0x1f);
-        if (this.#broken || sizeMax > this.tableBytesMax || block.fields.length > 0) return undefined;
+        if (this.#malformed || sizeMax > this.tableBytesMax || block.fields.length > 0) return undefined;
         this.#resize(sizeMax);
       } else if (block.tooLarge) {
         // The block will be rejected, and this field does not change the table.
@@ -92,8 +92,8 @@ export class HpackDecoder {
         this.#add(block, field);
       }
     }
-    if (this.#broken) return undefined;
-    if (indexedOnly && !block.tooLarge) this.#remember(bytes, start, end, block);
+    if (this.#malformed) return undefined;
+    if (indexedOnly && !block.tooLarge) this.#addToCache(bytes, start, end, block);
     return block;
   }
 
@@ -106,36 +106,36 @@ export class HpackDecoder {
   #drop(block: HeaderBlock, sizeBytes: number): void {
     block.listBytes += sizeBytes;
     block.tooLarge = true;
-    block.boundless = block.listBytes > this.listBytesMax * boundlessTimes;
+    block.exceedsHardLimit = block.listBytes > this.listBytesMax * hardLimitFactor;
   }
 
-  #recall(bytes: Bytes, start: number, end: number): HeaderBlock | undefined {
-    const keys = this.#rememberedKeys;
+  #findCached(bytes: Bytes, start: number, end: number): HeaderBlock | undefined {
+    const keys = this.#cacheKeys;
     const length = end - start;
     for (let i = 0; i < keys.length; i++) {
       const key = keys[i] as Bytes;
       if (key.length !== length) continue;
       let same = 0;
       while (same < length && key[same] === bytes[start + same]) same++;
-      if (same === length) return this.#rememberedBlocks[i];
+      if (same === length) return this.#cachedBlocks[i];
     }
     return undefined;
   }
 
-  #remember(bytes: Bytes, start: number, end: number, block: HeaderBlock): void {
-    if (end - start > rememberedBytesMax || this.#rememberedKeys.length === rememberedMax) return;
-    this.#rememberedKeys.push(bytes.slice(start, end));
-    this.#rememberedBlocks.push(block);
+  #addToCache(bytes: Bytes, start: number, end: number, block: HeaderBlock): void {
+    if (end - start > cachedBytesMax || this.#cacheKeys.length === cachedBlocksMax) return;
+    this.#cacheKeys.push(bytes.slice(start, end));
+    this.#cachedBlocks.push(block);
   }
 
-  #forget(): void {
-    if (this.#rememberedKeys.length === 0) return;
-    this.#rememberedKeys = [];
-    this.#rememberedBlocks = [];
+  #clearCache(): void {
+    if (this.#cacheKeys.length === 0) return;
+    this.#cacheKeys = [];
+    this.#cachedBlocks = [];
   }
 
   #field(index: number): HeaderField | undefined {
-    if (index <= staticCount) return this.#broken ? undefined : staticTable[index];
+    if (index <= staticCount) return this.#malformed ? undefined : staticTable[index];
     const back = index - staticCount - 1;
     if (back >= this.#count) return undefined;
     return this.#entries[(this.#newest - back) & (this.#entries.length - 1)];
@@ -146,7 +146,7 @@ export class HpackDecoder {
     let name: string | undefined;
     if (index === 0) name = this.#string(bytes, end);
     else name = this.#field(index)?.name;
-    if (name === undefined || this.#broken) return undefined;
+    if (name === undefined || this.#malformed) return undefined;
     const value = this.#string(bytes, end);
     if (value === undefined) return undefined;
     return new HeaderField(name, value);
@@ -161,7 +161,7 @@ export class HpackDecoder {
     if (this.#at >= end) return false;
     const length = this.#integer(bytes, end, 0x7f);
     this.#at += length;
-    return !this.#broken && this.#at <= end;
+    return !this.#malformed && this.#at <= end;
   }
 
   /** RFC 7541, 5.1. A value with more than four bytes after the prefix exceeds anything legal here. */
@@ -174,7 +174,7 @@ export class HpackDecoder {
       value += (byte & 0x7f) << shift;
       if (byte < 0x80) return value;
     }
-    this.#broken = true;
+    this.#malformed = true;
     return 0;
   }
 
@@ -183,13 +183,13 @@ export class HpackDecoder {
     const coded = (bytes[this.#at] as number) >= 0x80;
     const length = this.#integer(bytes, end, 0x7f);
     const start = this.#at;
-    if (this.#broken || length > end - start) return undefined;
+    if (this.#malformed || length > end - start) return undefined;
     this.#at = start + length;
     return coded ? huffmanText(bytes, start, this.#at) : latin1(bytes, start, this.#at);
   }
 
   #insert(field: HeaderField): void {
-    this.#forget();
+    this.#clearCache();
     this.#evictTo(this.#sizeMax - field.sizeBytes);
     if (field.sizeBytes > this.#sizeMax) return; // RFC 7541, 4.4: a field this large only empties the table.
     if (this.#count === this.#entries.length) this.#grow();
@@ -200,7 +200,7 @@ export class HpackDecoder {
   }
 
   #resize(sizeMax: number): void {
-    this.#forget();
+    this.#clearCache();
     this.#sizeMax = sizeMax;
     this.#evictTo(sizeMax);
   }

@@ -53,16 +53,16 @@ export class HpackEncoder {
   }
 
   #header({ name, value, index = 'repeated' }: Header) {
-    const whole = `${name}\0${value}`;
-    const fixed = staticIndex.get(whole);
+    const key = `${name}\0${value}`;
+    const fixed = staticIndex.get(key);
     if (fixed !== undefined) return this.#integer(0x80, 0x7f, fixed);
-    const inserted = this.#inserted.get(whole);
+    const inserted = this.#inserted.get(key);
     if (inserted !== undefined) return this.#integer(0x80, 0x7f, staticCount + this.#insertions - inserted);
     const nameIndex = staticIndex.get(name) ?? 0;
     const sizeBytes = name.length + value.length + fieldOverheadBytes;
     if (index === 'repeated' && sizeBytes <= this.#freeBytes) {
       this.#integer(0x40, 0x3f, nameIndex);
-      this.#inserted.set(whole, this.#insertions++);
+      this.#inserted.set(key, this.#insertions++);
       this.#freeBytes -= sizeBytes;
       this.generation++;
     } else {

@@ -86,10 +86,10 @@ test('any bytes survive Huffman encoding and decoding', () => {
 });
 
 test('Huffman padding must be short and all ones, and the end-of-string symbol must not be encoded', () => {
-  const refused = (bytes: Bytes) => equal(huffmanText(bytes, 0, bytes.length), undefined);
-  refused(huffman([97], 0)); // Three bits of padding, but zeros.
-  refused(concatBytes([huffman([97]), Uint8Array.of(0xff)])); // Eleven ones.
-  refused(huffman([97, 256]));
+  const rejected = (bytes: Bytes) => equal(huffmanText(bytes, 0, bytes.length), undefined);
+  rejected(huffman([97], 0)); // Three bits of padding, but zeros.
+  rejected(concatBytes([huffman([97]), Uint8Array.of(0xff)])); // Eleven ones.
+  rejected(huffman([97, 256]));
   equal(huffmanText(huffman([48, 49, 50, 97, 99, 101, 105, 111]), 0, 5), '012aceio'); // No padding.
 });
 
@@ -155,11 +155,11 @@ test('decoding stops early if a header list exceeds the limit several times over
   const names = new Array(100).fill(0x82); // `:method: GET`, 42 bytes in the list.
   const bytes = Uint8Array.from(names);
   const block = new HpackDecoder(500).decode(bytes, 0, bytes.length);
-  equal(block?.boundless, true);
+  equal(block?.exceedsHardLimit, true);
   ok((block?.listBytes ?? 0) <= 2_042);
   const literals = Uint8Array.from(new Array(100).fill([0x00, 1, 0x61, 1, 0x62]).flat());
-  equal(new HpackDecoder(500).decode(literals, 0, literals.length)?.boundless, true);
-  equal(new HpackDecoder(1_000).decode(literals, 0, literals.length)?.boundless, false);
+  equal(new HpackDecoder(500).decode(literals, 0, literals.length)?.exceedsHardLimit, true);
+  equal(new HpackDecoder(1_000).decode(literals, 0, literals.length)?.exceedsHardLimit, false);
 });
 
 test('a secret field is marked as never indexed', () => {
@@ -168,14 +168,14 @@ test('a secret field is marked as never indexed', () => {
 });
 
 test('no input makes the decoder throw or accept an oversized header list', () => {
-  let refused = 0;
+  let rejected = 0;
   forSeeds(3_000, (random) => {
     const decoder = new HpackDecoder(2_000);
     for (let i = 0; i < 5; i++) {
       const block = decoder.decode(random.bytes(random.below(80)), 0, random.below(80));
-      if (block === undefined) refused++;
+      if (block === undefined) rejected++;
       else ok(block.listBytes <= 2_000 || block.tooLarge);
     }
   });
-  ok(refused > 1_000);
+  ok(rejected > 1_000);
 });

@@ -71,16 +71,16 @@ function buildSteps() {
   const nodes = children.length / 2;
   const steps = new Int32Array(nodes * 16).fill(failed);
   for (let node = 0; node < nodes; node++) {
-    for (let half = 0; half < 16; half++) steps[node * 16 + half] = walk(children, node, half);
+    for (let nibble = 0; nibble < 16; nibble++) steps[node * 16 + nibble] = walk(children, node, nibble);
   }
   return { steps, mayEnd: paddingNodes(children) };
 }
 
-function walk(children: readonly number[], from: number, half: number): number {
+function walk(children: readonly number[], from: number, nibble: number): number {
   let node = from;
   let emitted = 0;
   for (let bit = 3; bit >= 0; bit--) {
-    const next = children[node * 2 + ((half >> bit) & 1)] as number;
+    const next = children[node * 2 + ((nibble >> bit) & 1)] as number;
     if (next >= 0) {
       node = next;
       continue;

@@ -53,13 +53,13 @@ export class Output {
     return this.#takenBytes;
   }
 
-  /** Ensures that `room` bytes are free at offset `length`, and returns that offset. */
-  reserve(room: number): number {
-    if (this.length + room > this.bytes.length) this.#nextChunk(room);
+  /** Ensures that `count` bytes are free at offset `length`, and returns that offset. */
+  reserve(count: number): number {
+    if (this.length + count > this.bytes.length) this.#nextChunk(count);
     return this.length;
   }
 
-  #nextChunk(room: number): void {
+  #nextChunk(count: number): void {
     if (this.length > 0) {
       this.#full.push(this.bytes.subarray(0, this.length));
       this.#fullBytes += this.length;
@@ -67,7 +67,7 @@ export class Output {
       if (this.#full.length === 0) this.onFirst();
       if (this.bytes.length > 0) this.pool.free(this.bytes);
     }
-    this.bytes = room > chunkBytes ? new Uint8Array(room) : this.pool.allocate();
+    this.bytes = count > chunkBytes ? new Uint8Array(count) : this.pool.allocate();
     this.length = 0;
   }
 

@@ -16,7 +16,7 @@ export interface KeepaliveLimits {
    * It already pings after this shorter silence, if its previous ping was `intervalMs` ago. So a peer that has just died
    * is noticed soon, and a quiet one is not pinged more often than it accepts.
    */
-  readonly silenceMs?: number;
+  readonly idleMs?: number;
   /** Time limit for the answer to a ping. */
   readonly timeoutMs: number;
 }
@@ -36,28 +36,28 @@ const idleMinTimeMs = 7_200_000;
 
 export class Pings {
   #strikes = 0;
-  #lastMs = Number.NEGATIVE_INFINITY;
-  #heardMs: number;
-  #askedMs = -1;
-  #lastAskedMs = Number.NEGATIVE_INFINITY;
+  #lastPeerPingMs = Number.NEGATIVE_INFINITY;
+  #lastReceivedMs: number;
+  #pingSentMs = -1;
+  #lastPingSentMs = Number.NEGATIVE_INFINITY;
   #isSuspected = false;
 
   constructor(
     readonly limits: KeepaliveLimits,
     nowMs: number,
   ) {
-    this.#heardMs = nowMs;
+    this.#lastReceivedMs = nowMs;
   }
 
   /** When the ping was sent that the peer has not answered. -1 if there is none. */
-  get askedMs(): number {
-    return this.#askedMs;
+  get pingSentMs(): number {
+    return this.#pingSentMs;
   }
 
   /** Records a ping from the peer. Returns false if the peer pings too often. */
-  received(nowMs: number, sentSinceLast: boolean, streams: number): boolean {
-    const sinceMs = nowMs - this.#lastMs;
-    this.#lastMs = nowMs;
+  recordPing(nowMs: number, sentSinceLast: boolean, streams: number): boolean {
+    const sinceMs = nowMs - this.#lastPeerPingMs;
+    this.#lastPeerPingMs = nowMs;
     if (sentSinceLast) {
       this.#strikes = 0;
       return true;
@@ -76,20 +76,20 @@ export class Pings {
   }
 
   /** Records that the peer has sent something. */
-  heard(nowMs: number): void {
+  recordActivity(nowMs: number): void {
     this.#isSuspected = false;
-    this.#heardMs = nowMs;
-    this.#askedMs = -1;
+    this.#lastReceivedMs = nowMs;
+    this.#pingSentMs = -1;
   }
 
   /** What to do now: nothing, send a ping, or treat the peer as dead. */
-  due(nowMs: number): 'nothing' | 'ask' | 'dead' {
-    if (this.#askedMs >= 0) return nowMs - this.#askedMs >= this.limits.timeoutMs ? 'dead' : 'nothing';
-    const { intervalMs, silenceMs = intervalMs, minTimeMs } = this.limits;
+  due(nowMs: number): 'nothing' | 'ping' | 'dead' {
+    if (this.#pingSentMs >= 0) return nowMs - this.#pingSentMs >= this.limits.timeoutMs ? 'dead' : 'nothing';
+    const { intervalMs, idleMs = intervalMs, minTimeMs } = this.limits;
     const gapMs = this.#isSuspected ? Math.min(intervalMs, minTimeMs + jitterMs) : intervalMs;
-    if (nowMs - this.#heardMs < silenceMs || nowMs - this.#lastAskedMs < gapMs) return 'nothing';
-    this.#askedMs = nowMs;
-    this.#lastAskedMs = nowMs;
-    return 'ask';
+    if (nowMs - this.#lastReceivedMs < idleMs || nowMs - this.#lastPingSentMs < gapMs) return 'nothing';
+    this.#pingSentMs = nowMs;
+    this.#lastPingSentMs = nowMs;
+    return 'ping';
   }
 }

@@ -18,7 +18,7 @@ test('other streams continue while one is blocked', () => {
   for (let i = 0; i < 1_000; i++) {
     read.receiveWindow -= 30;
     ok(credit.spend(30) && read.receiveWindow >= 0, `frame ${i}`);
-    credit.taken(read, 30);
+    credit.consumed(read, 30);
   }
   equal(stuck.receiveWindow, 0);
   deepEqual([...granted.keys()], [3, 0]);
@@ -31,11 +31,11 @@ test('extra credit is added to what is owed, and a peer that has ended its strea
   const granted: number[] = [];
   const credit = new ReceiveWindow({ windowUpdate: (_, increment) => granted.push(increment) }, 1_000, 100);
   const stream = new Stream(1);
-  credit.taken(stream, 10);
+  credit.consumed(stream, 10);
   credit.grant(stream, 500);
   equal(stream.receiveWindow, 510);
   stream.remoteClosed = true;
-  credit.taken(stream, 99);
+  credit.consumed(stream, 99);
   deepEqual(granted, [510]);
 });
 

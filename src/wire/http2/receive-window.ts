@@ -64,7 +64,7 @@ export class ReceiveWindow {
    * Called when the stream's user has consumed `length` bytes. The peer may send as many again, and is told once half a
    * window is owed.
    */
-  taken(stream: Stream, length: number): void {
+  consumed(stream: Stream, length: number): void {
     stream.owedBytes += length;
     if (stream.owedBytes * 2 >= this.#streamBytes) this.grant(stream, 0);
   }

@@ -42,7 +42,7 @@ export class Sender<S extends Stream> {
   #dataFrames = 0;
   readonly #waiting = new Set<S>();
   /** Queued chunks that belong to the pool. */
-  readonly #lent = new Set<Bytes>();
+  readonly #pooled = new Set<Bytes>();
 
   constructor(
     pool: ChunkPool,
@@ -65,8 +65,8 @@ export class Sender<S extends Stream> {
   }
 
   /** Maximum length of a DATA frame that can be sent now. 0 if none can, or if queued bytes must go first. */
-  frameRoom(stream: S): number {
-    if (stream.queuedBytes > 0 || !this.#roomForData()) return 0;
+  sendableBytes(stream: S): number {
+    if (stream.queuedBytes > 0 || !this.#canSendData()) return 0;
     return Math.max(0, Math.min(stream.sendWindow, this.window, frameBytesMax));
   }
 
@@ -108,13 +108,13 @@ export class Sender<S extends Stream> {
   }
 
   /** Like `enqueue`, for a chunk from the pool. The chunk returns to the pool after it has been sent. */
-  enqueueLent(stream: S, chunk: Bytes): void {
-    this.#lent.add(chunk);
+  enqueuePooled(stream: S, chunk: Bytes): void {
+    this.#pooled.add(chunk);
     this.enqueue(stream, chunk);
   }
 
-  #giveBack(chunk: Bytes): void {
-    if (this.#lent.size > 0 && this.#lent.delete(chunk)) this.output.pool.free(chunk);
+  #release(chunk: Bytes): void {
+    if (this.#pooled.size > 0 && this.#pooled.delete(chunk)) this.output.pool.free(chunk);
   }
 
   /** Ends this side of the stream after everything queued has been sent. */
@@ -123,7 +123,7 @@ export class Sender<S extends Stream> {
       this.#writeEnd(stream, ending);
       return;
     }
-    stream.ending = ending;
+    stream.pendingEnd = ending;
     this.#waiting.add(stream);
   }
 
@@ -164,7 +164,7 @@ export class Sender<S extends Stream> {
   /** Sends what the windows allow. A stream that has sent a frame moves to the end of the queue. */
   pump(): void {
     for (const stream of this.#waiting) {
-      if (!this.#roomForData()) return;
+      if (!this.#canSendData()) return;
       if (!this.#frame(stream) || !this.#waiting.delete(stream)) continue;
       this.#waiting.add(stream);
     }
@@ -172,10 +172,10 @@ export class Sender<S extends Stream> {
 
   /** Like `pump`, for one stream. */
   pumpStream(stream: S): void {
-    while (this.#roomForData() && this.#frame(stream));
+    while (this.#canSendData() && this.#frame(stream));
   }
 
-  #roomForData(): boolean {
+  #canSendData(): boolean {
     return this.window > 0 && !this.blocked && this.output.pendingBytes < outputBytesMax;
   }
 
@@ -184,7 +184,7 @@ export class Sender<S extends Stream> {
     const length = nextFrameBytes(stream, Math.min(stream.queuedBytes, stream.sendWindow, this.window, frameBytesMax));
     if (length <= 0) return false;
     const last = length === stream.queuedBytes;
-    const kind = (frameType.data << 8) | (last && stream.ending === 'data' ? flag.endStream : 0);
+    const kind = (frameType.data << 8) | (last && stream.pendingEnd === 'data' ? flag.endStream : 0);
     const at = this.output.reserve(frameHeaderBytes + length);
     const payload = writeFrameHeader(this.output.bytes, at, length, kind, stream.id);
     this.#takeQueued(stream, payload, length);
@@ -192,7 +192,7 @@ export class Sender<S extends Stream> {
     this.queuedBytes -= length;
     this.sent(stream, length);
     stream.waitingSinceMs = this.nowMs;
-    if (last) this.#emptied(stream);
+    if (last) this.#onQueueEmpty(stream);
     if (stream.drainWanted && stream.queuedBytes <= streamQueueBytesMax / 2 && !stream.localClosed) {
       stream.drainWanted = false;
       this.events.drained(stream);
@@ -210,7 +210,7 @@ export class Sender<S extends Stream> {
       put += take;
       stream.queueOffset += take;
       if (stream.queueOffset < chunk.length) break;
-      this.#giveBack(chunk);
+      this.#release(chunk);
       queue[stream.queueHead++] = noBytes;
       stream.queueOffset = 0;
     }
@@ -221,9 +221,9 @@ export class Sender<S extends Stream> {
     stream.queueHead = 0;
   }
 
-  #emptied(stream: S) {
+  #onQueueEmpty(stream: S) {
     this.#waiting.delete(stream);
-    const ending = stream.ending;
+    const ending = stream.pendingEnd;
     dropQueue(stream);
     if (ending === undefined) return;
     if (ending !== 'data') return this.#writeEnd(stream, ending);
@@ -233,10 +233,10 @@ export class Sender<S extends Stream> {
 
   /** Discards everything queued in a stream. */
   drop(stream: S): void {
-    if (stream.queuedBytes === 0 && stream.ending === undefined) return;
+    if (stream.queuedBytes === 0 && stream.pendingEnd === undefined) return;
     this.#waiting.delete(stream);
     this.queuedBytes -= stream.queuedBytes;
-    for (const chunk of stream.queue) this.#giveBack(chunk);
+    for (const chunk of stream.queue) this.#release(chunk);
     dropQueue(stream);
   }
 
@@ -246,14 +246,14 @@ export class Sender<S extends Stream> {
   }
 
   reset(id: number, code: number): void {
-    this.#short((frameType.rstStream << 8) | 0, id, code);
+    this.#writeUint32Frame((frameType.rstStream << 8) | 0, id, code);
   }
 
   windowUpdate(id: number, increment: number): void {
-    this.#short((frameType.windowUpdate << 8) | 0, id, increment);
+    this.#writeUint32Frame((frameType.windowUpdate << 8) | 0, id, increment);
   }
 
-  #short(kind: number, id: number, value: number): void {
+  #writeUint32Frame(kind: number, id: number, value: number): void {
     const at = this.output.reserve(frameHeaderBytes + 4);
     const payload = writeFrameHeader(this.output.bytes, at, 4, kind, id);
     writeUint32(this.output.bytes, payload, value);

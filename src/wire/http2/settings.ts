@@ -19,7 +19,7 @@ export function ownSettings(limits: ConnectionLimits, isServer: boolean): readon
   return pairs;
 }
 
-export interface SettingsFault {
+export interface SettingsError {
   readonly code: number;
   readonly reason: string;
 }
@@ -36,16 +36,16 @@ export class PeerSettings<S extends Stream> {
   }
 
   /** Applies the payload of a frame up to the first invalid setting, and returns what is wrong with that. */
-  apply(bytes: Bytes, start: number, end: number): SettingsFault | undefined {
+  apply(bytes: Bytes, start: number, end: number): SettingsError | undefined {
     for (let at = start; at < end; at += 6) {
       const id = ((bytes[at] as number) << 8) | (bytes[at + 1] as number);
-      const fault = this.#set(id, readUint32(bytes, at + 2));
-      if (fault !== undefined) return fault;
+      const error = this.#set(id, readUint32(bytes, at + 2));
+      if (error !== undefined) return error;
     }
     return undefined;
   }
 
-  #set(id: number, value: number): SettingsFault | undefined {
+  #set(id: number, value: number): SettingsError | undefined {
     switch (id) {
       case settingId.headerTableSize:
         this.#sender.encoder.limitTable(value);
@@ -68,11 +68,11 @@ export class PeerSettings<S extends Stream> {
   }
 
   /** RFC 9113, 6.9.2: a new initial window changes the windows of all streams by the difference, even below zero. */
-  #moveWindows(value: number): SettingsFault | undefined {
-    const by = value - this.#sender.initialWindow;
+  #moveWindows(value: number): SettingsError | undefined {
+    const delta = value - this.#sender.initialWindow;
     this.#sender.initialWindow = value;
     for (const stream of this.#streams.all()) {
-      stream.sendWindow += by;
+      stream.sendWindow += delta;
       if (stream.sendWindow > windowBytesMax) return { code: errorCode.flowControlError, reason: 'window too large' };
     }
     return undefined;

@@ -17,7 +17,7 @@ export interface StreamEvents<S extends Stream> {
   aborted(stream: S, code: number): void;
   drained(stream: S): void;
   /** The peer will not process streams above `lastId` (client only). */
-  goneAway(lastId: number, code: number, debug: Bytes): void;
+  goAwayReceived(lastId: number, code: number, debug: Bytes): void;
   /** The peer has sent new SETTINGS. A client may now be allowed to open more streams. */
-  settled(): void;
+  settingsReceived(): void;
 }

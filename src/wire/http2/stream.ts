@@ -14,7 +14,7 @@ export class Stream {
   /** The peer has sent END_STREAM or RST_STREAM. */
   remoteClosed = false;
   /** Both sides have ended the stream, and the connection has forgotten it. */
-  gone = false;
+  closed = false;
 
   /**
    * The chunks from `queueHead` on wait to be sent, except for the first `queueOffset` bytes of the first one. An empty
@@ -25,7 +25,7 @@ export class Stream {
   queueOffset = 0;
   queuedBytes = 0;
   /** What ends the stream once the queue is empty: trailers, or END_STREAM on the last DATA frame. */
-  ending: RepeatedBlock | 'data' | undefined = undefined;
+  pendingEnd: RepeatedBlock | 'data' | undefined = undefined;
   /** The user was told that the stream is not writable, and waits for `drained`. */
   drainWanted = false;
   /** While bytes are queued: the time at which the stream last sent data or began to wait. */
@@ -54,7 +54,7 @@ export function dropQueue(stream: Stream): void {
   stream.queueHead = 0;
   stream.queueOffset = 0;
   stream.queuedBytes = 0;
-  stream.ending = undefined;
+  stream.pendingEnd = undefined;
 }
 
 /** Returns a queue that belongs to this stream alone, so that the caller can push to it. */

@@ -30,14 +30,14 @@ export const lateSyncFlag = 0x1000;
 export const fileFlags = 0x4008;
 
 /** The file is damaged. Names the page and what is wrong with it. */
-export class LmdbFault extends Error {
-  override readonly name = 'LmdbFault';
+export class LmdbError extends Error {
+  override readonly name = 'LmdbError';
 
   constructor(
     readonly page: number,
-    readonly fault: string,
+    readonly reason: string,
   ) {
-    super(`page ${page}: ${fault}`);
+    super(`page ${page}: ${reason}`);
   }
 }
 
@@ -60,7 +60,7 @@ export interface Meta {
   readonly lastPage: number;
   readonly txid: bigint;
   /** Identifies the boot of the machine in which the meta page was written. 0 if the system does not tell. */
-  readonly boot: bigint;
+  readonly bootId: bigint;
   readonly isSyncedLate: boolean;
 }
 
@@ -86,13 +86,13 @@ export function readMeta(bytes: Bytes): Meta {
     main: readTree(bytes, 72),
     lastPage: Number(view.getBigUint64(120, true)),
     txid: view.getBigUint64(128, true),
-    boot: view.getBigUint64(136, true),
+    bootId: view.getBigUint64(136, true),
     isSyncedLate: (view.getUint16(28, true) & lateSyncFlag) !== 0,
   };
 }
 
 /** Returns what is wrong with the beginning of a meta page, or undefined. */
-export function metaFault(page: Bytes, id: number): string | undefined {
+export function checkMetaPage(page: Bytes, id: number): string | undefined {
   const view = new DataView(page.buffer, page.byteOffset, pageHeaderBytes + 8);
   if (view.getBigUint64(0, true) !== BigInt(id)) return `says that it is page ${view.getBigUint64(0, true)}`;
   if (view.getUint16(18, true) !== pageFlag.meta) return 'is not a meta page';

@@ -3,17 +3,17 @@
  *
  * Nothing in the file is trusted. Each field is checked against its page and each page against the file. Keys must
  * increase, and a tree must have as many pages and entries as its head says. So every walk ends. A violation is thrown
- * as an `LmdbFault` that names the page. LMDB has no checksums, so what its entries hold must be checked by its owner.
+ * as an `LmdbError` that names the page. LMDB has no checksums, so what its entries hold must be checked by its owner.
  */
 import { type Bytes, compareBytes, noBytes, text } from '../../base/bytes.js';
 import type { DatabaseSource } from '../database-source.js';
 import {
+  checkMetaPage,
   fileFlags,
-  LmdbFault,
+  LmdbError,
   lateSyncFlag,
   type Meta,
   metaBytes,
-  metaFault,
   nodeFlag,
   pageHeaderBytes,
   readMeta,
@@ -47,10 +47,10 @@ export class LmdbFile {
   /** All pages that were met. */
   readonly #used = new Set<number>();
 
-  /** `boot` identifies the current boot of this machine. See `Meta.boot`. */
-  constructor(source: DatabaseSource, boot: bigint) {
+  /** `bootId` identifies the current boot of this machine. See `Meta.bootId`. */
+  constructor(source: DatabaseSource, bootId: bigint) {
     this.#source = source;
-    this.meta = currentMeta(source, boot);
+    this.meta = currentMeta(source, bootId);
   }
 
   /** Visits the entries of a named tree in key order. A missing tree has none. */
@@ -68,10 +68,10 @@ export class LmdbFile {
     const trees = new Map<string, Tree>();
     this.#walk(this.meta.main, (page, i) => {
       if (page.flags(i) !== nodeFlag.tree || page.valueBytes(i) !== treeBytes)
-        throw new LmdbFault(page.id, 'no tree where one belongs');
+        throw new LmdbError(page.id, 'no tree where one belongs');
       const tree = readTree(page.bytes, page.keyEnd(i));
       // LMDB would search it in another order, and miss entries.
-      if (tree.flags !== 0) throw new LmdbFault(page.id, `a tree of unknown kind ${tree.flags}`);
+      if (tree.flags !== 0) throw new LmdbError(page.id, `a tree of unknown kind ${tree.flags}`);
       trees.set(text(page.key(i)), tree);
     });
     return trees;
@@ -91,33 +91,33 @@ export class LmdbFile {
     const visit: Walk['visit'] = (page, i) => {
       const [{ id }, key] = [page, page.key(i)];
       const txid = key.length === 8 ? new BigUint64Array(key.slice().buffer)[0] : undefined;
-      if (txid === undefined || txid <= freedBy) throw new LmdbFault(id, 'its keys do not rise');
+      if (txid === undefined || txid <= freedBy) throw new LmdbError(id, 'its keys do not rise');
       freedBy = txid;
       eachFreeRun(this.#value(page, i), { id, lastPage }, take);
     };
     this.#walk(this.meta.free, visit, false);
     const used = free.find((page) => this.#used.has(page));
-    if (used !== undefined) throw new LmdbFault(used, 'is in use, but listed as free');
-    if (new Set(free).size < free.length) throw new LmdbFault(this.meta.free.root ?? 0, 'a free page is listed twice');
+    if (used !== undefined) throw new LmdbError(used, 'is in use, but listed as free');
+    if (new Set(free).size < free.length) throw new LmdbError(this.meta.free.root ?? 0, 'a free page is listed twice');
   }
 
   #walk(tree: Tree, visit: Walk['visit'], isOrdered = true): void {
     if (tree.root === undefined) {
-      if (tree.entries + tree.depth > 0) throw new LmdbFault(0, 'a tree with entries has no root');
+      if (tree.entries + tree.depth > 0) throw new LmdbError(0, 'a tree with entries has no root');
       return;
     }
-    if (tree.depth < 1 || tree.depth > depthMax) throw new LmdbFault(tree.root, `a tree of depth ${tree.depth}`);
+    if (tree.depth < 1 || tree.depth > depthMax) throw new LmdbError(tree.root, `a tree of depth ${tree.depth}`);
     const walk: Walk = { visit, branchPages: 0, leafPages: 0, entries: 0, last: isOrdered ? noBytes : undefined };
     this.#overflowPages = 0;
     this.#descend(tree.root, tree.depth, walk);
     const { root } = tree;
-    const same = (what: string, found: number, recorded: number) => {
-      if (found !== recorded) throw new LmdbFault(root, `the tree below has ${found} ${what}, not ${recorded}`);
+    const checkCount = (what: string, found: number, recorded: number) => {
+      if (found !== recorded) throw new LmdbError(root, `the tree below has ${found} ${what}, not ${recorded}`);
     };
-    same('entries', walk.entries, tree.entries);
-    same('branch pages', walk.branchPages, tree.branchPages);
-    same('leaf pages', walk.leafPages, tree.leafPages);
-    same('overflow pages', this.#overflowPages, tree.overflowPages);
+    checkCount('entries', walk.entries, tree.entries);
+    checkCount('branch pages', walk.branchPages, tree.branchPages);
+    checkCount('leaf pages', walk.leafPages, tree.leafPages);
+    checkCount('overflow pages', this.#overflowPages, tree.overflowPages);
   }
 
   #descend(id: number, levels: number, walk: Walk): void {
@@ -127,15 +127,15 @@ export class LmdbFile {
     if (isLeaf) walk.leafPages++;
     else walk.branchPages++;
     // A damaged tree could otherwise lead in circles.
-    if (walk.leafPages + walk.branchPages > this.meta.lastPage) throw new LmdbFault(id, 'is part of a loop');
+    if (walk.leafPages + walk.branchPages > this.meta.lastPage) throw new LmdbError(id, 'is part of a loop');
     for (let i = 0; i < page.count; i++) {
       if (!isLeaf) {
         // The first key of a branch is not used.
-        if (i > 0) rise(walk, page.key(i), id);
+        if (i > 0) checkKeyOrder(walk, page.key(i), id);
         this.#descend(page.child(i), levels - 1, walk);
         continue;
       }
-      rise(walk, page.key(i), id, i === 0);
+      checkKeyOrder(walk, page.key(i), id, i === 0);
       walk.entries++;
       walk.visit(page, i);
     }
@@ -151,47 +151,47 @@ export class LmdbFile {
 }
 
 /** The first key of a leaf may equal the one that its parent has for it. */
-function rise(walk: Walk, key: Bytes, id: number, mayEqual = false): void {
+function checkKeyOrder(walk: Walk, key: Bytes, id: number, mayEqual = false): void {
   if (walk.last === undefined) return;
   const order = compareBytes(walk.last, key);
-  if (order > 0 || (order === 0 && !mayEqual)) throw new LmdbFault(id, 'its keys do not rise');
+  if (order > 0 || (order === 0 && !mayEqual)) throw new LmdbError(id, 'its keys do not rise');
   walk.last = key;
 }
 
 /** Returns the meta page from which LMDB would continue. */
-function currentMeta(source: DatabaseSource, boot: bigint): Meta {
-  const whole = pageHeaderBytes + metaBytes;
-  if (source.sizeBytes < whole) throw new LmdbFault(0, 'is cut off');
+function currentMeta(source: DatabaseSource, bootId: bigint): Meta {
+  const headBytes = pageHeaderBytes + metaBytes;
+  if (source.sizeBytes < headBytes) throw new LmdbError(0, 'is cut off');
   const metaAt = (offset: number) => readMeta(source.read(offset + pageHeaderBytes, metaBytes));
-  const fault = metaFault(source.read(0, whole), 0);
-  if (fault !== undefined) throw new LmdbFault(0, fault);
+  const error = checkMetaPage(source.read(0, headBytes), 0);
+  if (error !== undefined) throw new LmdbError(0, error);
   const first = metaAt(0);
   const { pageBytes } = first;
   if (pageBytes < 512 || pageBytes > 65536 || source.sizeBytes < 2 * pageBytes)
-    throw new LmdbFault(0, `has pages of ${pageBytes} bytes`);
-  const secondFault = metaFault(source.read(pageBytes, whole), 1);
-  if (secondFault !== undefined) throw new LmdbFault(1, secondFault);
+    throw new LmdbError(0, `has pages of ${pageBytes} bytes`);
+  const secondError = checkMetaPage(source.read(pageBytes, headBytes), 1);
+  if (secondError !== undefined) throw new LmdbError(1, secondError);
   const second = metaAt(pageBytes);
   for (const [id, { txid, pageBytes: found }] of [first, second].entries()) {
-    if (txid !== 0n && txid % 2n !== BigInt(id)) throw new LmdbFault(id, `belongs to transaction ${txid}`);
-    if (found !== pageBytes) throw new LmdbFault(id, `has pages of ${found} bytes`);
+    if (txid !== 0n && txid % 2n !== BigInt(id)) throw new LmdbError(id, `belongs to transaction ${txid}`);
+    if (found !== pageBytes) throw new LmdbError(id, `has pages of ${found} bytes`);
   }
   // What the last transaction but the synced ones wrote may be lost with the system. They have a copy of their own.
   const synced = metaAt(pageBytes / 2);
   if (synced.txid > first.txid && synced.txid > second.txid)
-    throw new LmdbFault(0, `says that the unknown transaction ${synced.txid} was synced`);
+    throw new LmdbError(0, `says that the unknown transaction ${synced.txid} was synced`);
   // LMDB may take the kind and the size of the file from any of them, whichever is current.
   for (const meta of synced.txid === 0n ? [first, second] : [first, second, synced]) {
     if ((meta.free.flags & ~lateSyncFlag) !== fileFlags || meta.main.flags !== 0)
-      throw new LmdbFault(0, 'has unknown flags');
+      throw new LmdbError(0, 'has unknown flags');
     if (meta.pageBytes !== pageBytes || meta.lastPage > source.sizeBytes / pageBytes + unwrittenPagesMax)
-      throw new LmdbFault(0, `describes a file of ${meta.lastPage} pages of ${meta.pageBytes} bytes`);
+      throw new LmdbError(0, `describes a file of ${meta.lastPage} pages of ${meta.pageBytes} bytes`);
   }
-  return pick(pick(first, second, boot), synced, boot);
+  return pickMeta(pickMeta(first, second, bootId), synced, bootId);
 }
 
-function pick(one: Meta, other: Meta, boot: bigint): Meta {
+function pickMeta(one: Meta, other: Meta, bootId: bigint): Meta {
   if (other.txid === 0n) return one;
   const [older, newest] = one.txid >= other.txid ? [other, one] : [one, other];
-  return (newest.boot !== 0n && newest.boot === boot) || !newest.isSyncedLate ? newest : older;
+  return (newest.bootId !== 0n && newest.bootId === bootId) || !newest.isSyncedLate ? newest : older;
 }

@@ -1,7 +1,7 @@
 /** One page of an LMDB file. Each field is checked against the page, and the page against the file. */
 import type { Bytes } from '../../base/bytes.js';
 import type { DatabaseSource } from '../database-source.js';
-import { LmdbFault, type Meta, nodeFlag, nodeHeaderBytes, pageFlag, pageHeaderBytes } from './format.js';
+import { LmdbError, type Meta, nodeFlag, nodeHeaderBytes, pageFlag, pageHeaderBytes } from './format.js';
 
 /** A file as of one transaction. */
 export interface PageSource {
@@ -37,15 +37,15 @@ export class LmdbPage {
     const lower = this.#view.getUint16(20, true);
     const upper = this.#view.getUint16(22, true);
     if (lower % 2 !== 0 || lower > upper || pageHeaderBytes + upper > length)
-      throw new LmdbFault(id, 'its free space has no valid bounds');
-    if (lower === 0) throw new LmdbFault(id, 'is empty');
+      throw new LmdbError(id, 'its free space has no valid bounds');
+    if (lower === 0) throw new LmdbError(id, 'is empty');
     this.count = lower / 2;
     this.filledBytes = length - pageHeaderBytes - upper;
     for (let i = 0; i < this.count; i++) {
       const start = this.#start(i);
       if (start < pageHeaderBytes + upper || start + nodeHeaderBytes > length)
-        throw new LmdbFault(id, 'an entry outside of it');
-      if (this.end(i) > length) throw new LmdbFault(id, 'an entry that does not fit');
+        throw new LmdbError(id, 'an entry outside of it');
+      if (this.end(i) > length) throw new LmdbError(id, 'an entry that does not fit');
       this.nodeBytes += this.sizeOf(i);
     }
   }
@@ -90,36 +90,36 @@ export class LmdbPage {
     return this.valueBytes(i) + this.flags(i) * 0x1_0000_0000;
   }
 
-  /** `overflows` is told the pages of a large value. */
-  value(i: number, overflows?: (first: number, pages: number) => void): Bytes {
+  /** `onOverflow` is told the pages of a large value. */
+  value(i: number, onOverflow?: (first: number, pages: number) => void): Bytes {
     const [flags, at, length] = [this.flags(i), this.keyEnd(i), this.valueBytes(i)];
     if (flags === 0) return this.bytes.subarray(at, at + length);
-    if (flags !== nodeFlag.overflow) throw new LmdbFault(this.id, `an entry of unknown kind ${flags}`);
+    if (flags !== nodeFlag.overflow) throw new LmdbError(this.id, `an entry of unknown kind ${flags}`);
     const { source, meta } = this.#file;
     const first = Number(this.#view.getBigUint64(at, true));
     const pages = Math.ceil((pageHeaderBytes + length) / meta.pageBytes);
-    if (first + pages - 1 > meta.lastPage) throw new LmdbFault(this.id, `a value on the missing page ${first}`);
+    if (first + pages - 1 > meta.lastPage) throw new LmdbError(this.id, `a value on the missing page ${first}`);
     const found = readPage(this.#file, first, pageFlag.overflow).getUint32(20, true);
     // A value that is written twice in a transaction keeps its pages, even if it has become shorter.
     if (found < pages || first + found - 1 > meta.lastPage)
-      throw new LmdbFault(first, `spans ${found} pages, not ${pages}`);
+      throw new LmdbError(first, `spans ${found} pages, not ${pages}`);
     const start = first * meta.pageBytes + pageHeaderBytes;
-    if (start + length > source.sizeBytes) throw new LmdbFault(first, 'its value ends beyond the end of the file');
-    overflows?.(first, found);
+    if (start + length > source.sizeBytes) throw new LmdbError(first, 'its value ends beyond the end of the file');
+    onOverflow?.(first, found);
     return source.read(start, length).slice();
   }
 }
 
 function readPage({ source, meta }: PageSource, id: number, kind: number): DataView<ArrayBuffer> {
   const { pageBytes, lastPage, txid } = meta;
-  if (id < 2 || id > lastPage) throw new LmdbFault(id, `does not exist: the last page is ${lastPage}`);
-  if ((id + 1) * pageBytes > source.sizeBytes) throw new LmdbFault(id, 'is beyond the end of the file');
+  if (id < 2 || id > lastPage) throw new LmdbError(id, `does not exist: the last page is ${lastPage}`);
+  if ((id + 1) * pageBytes > source.sizeBytes) throw new LmdbError(id, 'is beyond the end of the file');
   const view = new DataView(new Uint8Array(source.read(id * pageBytes, pageBytes)).buffer);
   if (view.getBigUint64(0, true) !== BigInt(id))
-    throw new LmdbFault(id, `says that it is page ${view.getBigUint64(0, true)}`);
+    throw new LmdbError(id, `says that it is page ${view.getBigUint64(0, true)}`);
   const flags = view.getUint16(18, true);
-  if (flags !== kind) throw new LmdbFault(id, `is of kind ${flags}, not ${kind}`);
-  if (view.getBigUint64(8, true) > txid) throw new LmdbFault(id, 'is newer than the file');
+  if (flags !== kind) throw new LmdbError(id, `is of kind ${flags}, not ${kind}`);
+  if (view.getBigUint64(8, true) > txid) throw new LmdbError(id, 'is newer than the file');
   return view;
 }
 
@@ -132,16 +132,16 @@ export function eachFreeRun(
   { id, lastPage }: { readonly id: number; readonly lastPage: number },
   visit: (first: number, pages: number) => void,
 ): void {
-  if (list.length % 8 !== 0) throw new LmdbFault(id, 'a list of free pages of the wrong length');
+  if (list.length % 8 !== 0) throw new LmdbError(id, 'a list of free pages of the wrong length');
   const ids = new BigInt64Array(new Uint8Array(list).buffer);
   const count = Number(ids[0] ?? -1n);
   // There may be room for more.
-  if (count < 0 || count >= ids.length) throw new LmdbFault(id, 'a list of free pages of the wrong length');
+  if (count < 0 || count >= ids.length) throw new LmdbError(id, 'a list of free pages of the wrong length');
   for (let at = 1; at <= count; at++) {
     const run = Number(ids[at]) < 0 ? -Number(ids[at++]) : 1;
     const first = Number(ids[at] ?? 0n);
     if (first < 0 || first + run - 1 > lastPage || run > lastPage)
-      throw new LmdbFault(id, `lists the free page ${first}, which does not exist`);
+      throw new LmdbError(id, `lists the free page ${first}, which does not exist`);
     if (first > 0) visit(first, run);
   }
 }

@@ -4,7 +4,7 @@ import { configureTextEncoding, getTextEncoding } from '@bufbuild/protobuf/wire'
 import type { Bytes } from '../../base/bytes.js';
 import { type DecodeFailure, decodeFailure } from '../proto/failure.js';
 import { rawBytes, rawText } from '../proto/raw-text.js';
-import { wellTyped } from '../proto/well-typed.js';
+import { dropMistypedFields } from '../proto/well-typed.js';
 
 export type Generated<Schema extends DescMessage> =
   | { readonly ok: true; readonly message: MessageShape<Schema> }
@@ -18,14 +18,14 @@ export function decodeGenerated<Schema extends DescMessage>(
   end: number,
 ): Generated<Schema> {
   // This comes first, because the generated codecs misread some fields with the wrong wire type.
-  const cleaned = wellTyped(schema, bytes, start, end);
+  const cleaned = dropMistypedFields(schema, bytes, start, end);
   try {
-    const whole = cleaned === undefined || cleaned.length === end - start;
-    const message = fromBinary(schema, whole ? bytes.slice(start, end) : cleaned);
+    const isUnchanged = cleaned === undefined || cleaned.length === end - start;
+    const message = fromBinary(schema, isUnchanged ? bytes.slice(start, end) : cleaned);
     return cleaned === undefined ? { ok: false, failure: decodeFailure.malformed } : { ok: true, message };
-  } catch (fault) {
+  } catch (cause) {
     // The strict text decoder throws a TypeError. All other errors concern the wire format.
-    return { ok: false, failure: fault instanceof TypeError ? decodeFailure.invalidUtf8 : decodeFailure.malformed };
+    return { ok: false, failure: cause instanceof TypeError ? decodeFailure.invalidUtf8 : decodeFailure.malformed };
   }
 }
 

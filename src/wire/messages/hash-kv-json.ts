@@ -22,7 +22,7 @@ export function encodeHashKvRequest(revision: number): Bytes {
  * Undefined if Go would not accept the input. Revisions beyond the safe integers are clamped: no store gets that far.
  */
 export function decodeHashKvRequest(bytes: Bytes): number | undefined {
-  const fields = tableOf(bytes);
+  const fields = parseObject(bytes);
   return fields === undefined ? undefined : integerOf(fields, 'revision');
 }
 
@@ -38,34 +38,34 @@ export function encodeHashKvResponse({ hash, compactRevision, revision, current 
 }
 
 export function decodeHashKvResponse(bytes: Bytes): PeerHash | undefined {
-  const fields = tableOf(bytes);
+  const fields = parseObject(bytes);
   if (fields === undefined) return undefined;
   const hash = integerOf(fields, 'hash');
   const compactRevision = integerOf(fields, 'compact_revision');
   const revision = integerOf(fields, 'hash_revision');
-  const current = isTable(fields.header) ? integerOf(fields.header, 'revision') : 0;
+  const current = isObject(fields.header) ? integerOf(fields.header, 'revision') : 0;
   if (hash === undefined || compactRevision === undefined || revision === undefined || current === undefined) return;
   return { hash, compactRevision, revision, current };
 }
 
-type Table = Readonly<Record<string, unknown>>;
-const isTable = (value: unknown): value is Table =>
+type JsonObject = Readonly<Record<string, unknown>>;
+const isObject = (value: unknown): value is JsonObject =>
   typeof value === 'object' && value !== null && !Array.isArray(value);
 
 /** To Go, `null` is an empty object. */
-function tableOf(bytes: Bytes): Table | undefined {
+function parseObject(bytes: Bytes): JsonObject | undefined {
   const value = parseJson(text(bytes));
   if (value === null) return {};
-  return isTable(value) ? value : undefined;
+  return isObject(value) ? value : undefined;
 }
 
 /** `parseJson` returns long integers as text. */
 const longInteger = /^-?\d{16,19}$/;
 
 /** A member of the object, or 0 if it is missing. Like Go, ignores the case of its name. */
-function integerOf(table: Table, name: string): number | undefined {
-  const key = Object.keys(table).findLast((each) => each.toLowerCase() === name);
-  const value = key === undefined ? null : table[key];
+function integerOf(object: JsonObject, name: string): number | undefined {
+  const key = Object.keys(object).findLast((each) => each.toLowerCase() === name);
+  const value = key === undefined ? null : object[key];
   if (value === null) return 0;
   if (typeof value === 'string' && longInteger.test(value)) return clamp(Number(value));
   return typeof value === 'number' && Number.isInteger(value) ? clamp(value) : undefined;

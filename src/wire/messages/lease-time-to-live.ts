@@ -30,7 +30,7 @@ export class LeaseTimeToLiveResponse {
   decode(bytes: Bytes, start: number, end: number): DecodeFailure {
     this.id = 0n as LeaseId;
     this.ttlSeconds = this.grantedSeconds = 0;
-    const rows: Bytes[] = [];
+    const runs: Bytes[] = [];
     let from = 0;
     let to = -1;
     reader.open(bytes, start, end);
@@ -42,13 +42,13 @@ export class LeaseTimeToLiveResponse {
       if (tag !== keyTag) continue;
       // Usually all keys are adjacent, and form a single row.
       if (at !== to) {
-        if (to > from) rows.push(bytes.subarray(from, to));
+        if (to > from) runs.push(bytes.subarray(from, to));
         from = at;
       }
       to = reader.at;
     }
-    if (to > from) rows.push(bytes.subarray(from, to));
-    this.keys = rows.length === 1 ? (rows[0] as Bytes) : concatBytes(rows);
+    if (to > from) runs.push(bytes.subarray(from, to));
+    this.keys = runs.length === 1 ? (runs[0] as Bytes) : concatBytes(runs);
     return reader.failure;
   }
 }
@@ -58,16 +58,16 @@ export function readInternalTimeToLive(body: Bytes): LeaseTimeToLiveResponse | u
   const outer = new Reader();
   outer.open(body, 0, body.length);
   const end = outer.tag() === innerTag ? outer.bytesField() : 0;
-  const answer = new LeaseTimeToLiveResponse();
-  const isWhole = outer.failure === decodeFailure.none && end > 0;
-  return isWhole && answer.decode(body, outer.fieldStart, end) === decodeFailure.none ? answer : undefined;
+  const response = new LeaseTimeToLiveResponse();
+  const isComplete = outer.failure === decodeFailure.none && end > 0;
+  return isComplete && response.decode(body, outer.fieldStart, end) === decodeFailure.none ? response : undefined;
 }
 
-export function writeInternalTimeToLive(to: Writer, id: LeaseId, found: RemainingTtl): void {
+export function writeInternalTimeToLive(to: Writer, id: LeaseId, remaining: RemainingTtl): void {
   const start = to.open(innerTag);
   // etcd leaves this header empty.
   to.bytesField(headerTag, noBytes, 0, 0);
-  writeLeaseTimeToLive(to, id, found);
+  writeLeaseTimeToLive(to, id, remaining);
   to.close(start);
 }
 

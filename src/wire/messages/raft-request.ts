@@ -106,7 +106,7 @@ export class InternalRaftRequest {
         oldHi = reader.hi;
       } else if (tag === methodTag) {
         this.unknownField = tag >>> 3;
-        if (!isMethodBefore(reader.bytesField())) continue;
+        if (!startsWithLetter(reader.bytesField())) continue;
         this.field = v2Field;
         this.bytes = bytes;
         this.start = start;
@@ -169,7 +169,7 @@ export class InternalRaftRequest {
  * method where this one had a message, which never begins with a letter.
  */
 const methodTag = 0x12;
-const isMethodBefore = (stop: number): boolean => {
+const startsWithLetter = (stop: number): boolean => {
   const first = reader.fieldStart < stop ? (reader.bytes[reader.fieldStart] as number) : 0;
   return first >= 0x41 && first <= 0x5a;
 };

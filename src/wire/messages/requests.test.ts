@@ -395,8 +395,8 @@ test('malformed requests are refused, and unusual ones accepted, as in Go', () =
     ['0b14', 'another group ends'],
   ];
   const request = new PutRequest();
-  for (const [text = '', why] of malformed)
-    equal(request.decode(hex(text), 0, text.length / 2), decodeFailure.malformed, why);
+  for (const [text = '', reason] of malformed)
+    equal(request.decode(hex(text), 0, text.length / 2), decodeFailure.malformed, reason);
   for (const text of ['faffffff0f00', '0801', '0b0c', '0b0b0c0c', '1a0101', '1d01020304', '8a8000016b'])
     equal(request.decode(hex(text), 0, text.length / 2), decodeFailure.none, text);
   deepEqual(request.key, utf8('k'));

@@ -182,12 +182,12 @@ test('a transaction has a response for each of its operations', () => {
       writeSucceeded(to, succeeded);
       responses = someOps(random, 3, to);
     });
-    const answer = written(() => {
+    const response = written(() => {
       header.write(to);
       to.raw(body, 0, body.length);
     });
     const meant = { header: plain, succeeded, responses: responses.map((op) => create(rpc.ResponseOpSchema, op)) };
-    deepEqual(fromBinary(rpc.TxnResponseSchema, answer), create(rpc.TxnResponseSchema, meant));
+    deepEqual(fromBinary(rpc.TxnResponseSchema, response), create(rpc.TxnResponseSchema, meant));
   });
 });
 
@@ -211,7 +211,7 @@ test('watch responses with and without events', () => {
       const prevKv = maybe(random);
       return create(EventSchema, { type: random.below(2), kv: kv(value), ...maybeKv(prevKv) });
     });
-    const answer = written(() => {
+    const response = written(() => {
       writeWatchHead(to, header, watchId, fragment);
       equal(to.at, watchHeadSize(header, watchId, fragment));
       for (const event of events) {
@@ -220,7 +220,7 @@ test('watch responses with and without events', () => {
       }
     });
     const meant = { header: plain, watchId: id, fragment, events };
-    deepEqual(fromBinary(rpc.WatchResponseSchema, answer), create(rpc.WatchResponseSchema, meant));
+    deepEqual(fromBinary(rpc.WatchResponseSchema, response), create(rpc.WatchResponseSchema, meant));
   });
 });
 

@@ -28,7 +28,7 @@ const draw = (random: Random): V2Request => ({
   isRefresh: random.oneIn(2),
   expiration: random.pick([...numbers, -1n]),
   time: random.pick(numbers),
-  isForeign: false,
+  isFromEtcd: false,
 });
 
 test('both codecs agree', () => {
@@ -60,10 +60,10 @@ test('both codecs agree', () => {
       ],
     );
     // Etcd gives requests ids, and also writes fields that are zero.
-    const whole = { Method, Path, Val, Dir, Recursive, PrevValue, PrevIndex, Refresh, Expiration, Time };
-    const message = create(RequestSchema, { ...whole, ...(prevExist !== undefined && { PrevExist: prevExist }) });
+    const full = { Method, Path, Val, Dir, Recursive, PrevValue, PrevIndex, Refresh, Expiration, Time };
+    const message = create(RequestSchema, { ...full, ...(prevExist !== undefined && { PrevExist: prevExist }) });
     const theirs = concatBytes([idField, toBinary(RequestSchema, message)]);
-    deepEqual(decodeV2Request(theirs, 0, theirs.length), { ...request, isForeign: true });
+    deepEqual(decodeV2Request(theirs, 0, theirs.length), { ...request, isFromEtcd: true });
     const entry = new InternalRaftRequest();
     if (/^[A-Z]/.test(request.method)) {
       equal(entry.decode(theirs, 0, theirs.length), decodeFailure.none);

@@ -27,7 +27,7 @@ export interface V2Request {
   /** Unix nanoseconds. */
   readonly time: bigint;
   /** From the log of an old etcd, which gives these requests ids. */
-  readonly isForeign: boolean;
+  readonly isFromEtcd: boolean;
 }
 
 /** A request without conditions. */
@@ -43,7 +43,7 @@ export const plainV2Request: V2Request = {
   isRefresh: false,
   expiration: 0n,
   time: 0n,
-  isForeign: false,
+  isFromEtcd: false,
 };
 
 const tag = {
@@ -96,7 +96,7 @@ export function decodeV2Request(bytes: Bytes, start: number, end: number): V2Req
   for (let next = reader.tag(); next !== 0; next = reader.tag()) {
     switch (next) {
       case tag.id:
-        request.isForeign = reader.bool();
+        request.isFromEtcd = reader.bool();
         break;
       case tag.method:
         request.method = reader.word(methods);

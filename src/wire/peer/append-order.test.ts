@@ -69,7 +69,7 @@ test('appends after a gap wait until they are released, or until too many are wa
   order.add(append(9, 1));
   order.add(append(7, 1));
   deepEqual([passed, order.waiting], [[5], 2]);
-  order.release();
+  order.flush();
   deepEqual([passed, order.waiting], [[5, 7, 9], 0]);
   for (let i = 0; i < 513; i++) order.add(append(1000 - i, 0));
   deepEqual([passed.length, order.waiting], [516, 0]);

@@ -27,49 +27,49 @@ export class AppendOrder {
   }
 
   add(message: Message): void {
-    const isNew = message.term !== this.#term;
-    if (isNew && this.#waiting.length > 0) this.release();
-    if (!isNew && message.index > this.#next) this.#wait(message);
+    const isNewTerm = message.term !== this.#term;
+    if (isNewTerm && this.#waiting.length > 0) this.flush();
+    if (!isNewTerm && message.index > this.#next) this.#enqueue(message);
     else {
-      this.#pass(message);
-      this.#passFollowing();
+      this.#deliverOne(message);
+      this.#deliverContiguous();
     }
   }
 
   /** Delivers everything that waits, because the missing appends have not arrived. */
-  release(): void {
+  flush(): void {
     const waiting = this.#waiting;
     this.#waiting = [];
-    for (const message of waiting) this.#pass(message);
+    for (const message of waiting) this.#deliverOne(message);
   }
 
-  #pass(message: Message): void {
+  #deliverOne(message: Message): void {
     const end = message.index + message.entries.length;
     this.#next = message.term === this.#term ? Math.max(this.#next, end) : end;
     this.#term = message.term;
     this.#deliver(message);
   }
 
-  #passFollowing(): void {
-    let passed = 0;
+  #deliverContiguous(): void {
+    let delivered = 0;
     for (const message of this.#waiting) {
       if (message.index > this.#next) break;
-      passed++;
-      this.#pass(message);
+      delivered++;
+      this.#deliverOne(message);
     }
-    if (passed > 0) this.#waiting.splice(0, passed);
+    if (delivered > 0) this.#waiting.splice(0, delivered);
   }
 
   /**
    * With reverse order, each message goes to the front. Of two with the same index, the shorter comes first: it was
    * sent when the log was shorter.
    */
-  #wait(message: Message): void {
+  #enqueue(message: Message): void {
     const waiting = this.#waiting;
     let at = 0;
     while (at < waiting.length && comesBefore(waiting[at] as Message, message)) at++;
     waiting.splice(at, 0, message);
-    if (waiting.length > waitingMax) this.release();
+    if (waiting.length > waitingMax) this.flush();
   }
 }
 

@@ -17,7 +17,7 @@ import {
   messageBytesMax,
   type StreamDecoder,
   type StreamEncoder,
-  type StreamFault,
+  type StreamError,
   writeUint64,
 } from './message-stream.js';
 import { indexMax, isValidMessage } from './validate.js';
@@ -61,8 +61,8 @@ export class AppendEncoder implements StreamEncoder {
 type State = 'kind' | 'count' | 'size' | 'entry' | 'commit' | 'messageSize' | 'message';
 
 export class AppendDecoder implements StreamDecoder {
-  fault: StreamFault | undefined;
-  readonly #intake = new ChunkReader();
+  error: StreamError | undefined;
+  readonly #input = new ChunkReader();
   readonly #local: MemberId;
   readonly #remote: MemberId;
   #state: State = 'kind';
@@ -80,29 +80,29 @@ export class AppendDecoder implements StreamDecoder {
   }
 
   add(chunk: Bytes, start: number, end: number): void {
-    this.#intake.add(chunk, start, end);
+    this.#input.add(chunk, start, end);
   }
 
   /** Returns the next message. The data of its entries are views into the chunk. */
   next(): Message | undefined {
-    while (this.fault === undefined && this.#intake.take(this.#wanted())) {
-      const message = this.#pass();
+    while (this.error === undefined && this.#input.take(this.#neededBytes())) {
+      const message = this.#step();
       if (message !== undefined) return message;
     }
     return undefined;
   }
 
-  #wanted(): number {
+  #neededBytes(): number {
     if (this.#state === 'kind') return 1;
     return this.#state === 'entry' || this.#state === 'message' ? this.#size : numberBytes;
   }
 
   /** Processes the bytes that were just taken. */
-  #pass(): Message | undefined {
-    const { bytes, start } = this.#intake;
+  #step(): Message | undefined {
+    const { bytes, start } = this.#input;
     switch (this.#state) {
       case 'kind':
-        return this.#begin(bytes[start] as number);
+        return this.#readKind(bytes[start] as number);
       case 'count':
         this.#left = readUint64(bytes, start);
         this.#totalBytes = 0;
@@ -110,26 +110,26 @@ export class AppendDecoder implements StreamDecoder {
         this.#state = this.#left === 0 ? 'commit' : 'size';
         return undefined;
       case 'size':
-        return this.#sized(readUint64(bytes, start), 'entry');
+        return this.#setSize(readUint64(bytes, start), 'entry');
       case 'entry':
         return this.#takeEntry(decodeEntry(bytes, start, start + this.#size));
       case 'commit':
         return this.#complete(readUint64(bytes, start));
       case 'messageSize':
         this.#totalBytes = 0;
-        return this.#sized(readUint64(bytes, start), 'message');
+        return this.#setSize(readUint64(bytes, start), 'message');
       case 'message':
         return this.#takeMessage(decodeMessage(bytes, start, start + this.#size));
     }
   }
 
-  #begin(code: number): undefined {
+  #readKind(code: number): undefined {
     if (code === kind.entries) this.#state = 'count';
     else if (code === kind.message) this.#state = 'messageSize';
     else if (code !== kind.heartbeat) this.#fail('malformed');
   }
 
-  #sized(size: number, state: State): undefined {
+  #setSize(size: number, state: State): undefined {
     this.#size = size;
     this.#totalBytes += size;
     this.#state = state;
@@ -177,7 +177,7 @@ export class AppendDecoder implements StreamDecoder {
     return message;
   }
 
-  #fail(fault: StreamFault): undefined {
-    this.fault = fault;
+  #fail(error: StreamError): undefined {
+    this.error = error;
   }
 }

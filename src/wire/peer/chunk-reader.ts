@@ -4,10 +4,10 @@
  * A piece that lies within one chunk is returned in place, as an offset in that chunk. Only a piece that spans several
  * chunks is copied. Memory grows with the bytes received, not with the length that was announced.
  */
-import { type Bytes, noBytes, readUint32, wide } from '../../base/bytes.js';
+import { type Bytes, joinHalves, noBytes, readUint32 } from '../../base/bytes.js';
 import { check } from '../../base/check.js';
 
-const firstHeldBytes = 256;
+const bufferBytesMin = 256;
 
 export class ChunkReader {
   /** The piece that `take` returned last: `bytes[start, start + count)`. */
@@ -17,8 +17,8 @@ export class ChunkReader {
   #at = 0;
   #end = 0;
   /** The beginning of a piece that spans several chunks: `#held[0, #heldBytes)`. */
-  #held: Bytes = noBytes;
-  #heldBytes = 0;
+  #buffer: Bytes = noBytes;
+  #bufferedBytes = 0;
 
   /** Adds a chunk. The previous one must have been read to its end. */
   add(chunk: Bytes, start: number, end: number): void {
@@ -30,7 +30,7 @@ export class ChunkReader {
 
   /** Bytes that have arrived but were not taken. */
   get waitingBytes(): number {
-    return this.#heldBytes + this.#end - this.#at;
+    return this.#bufferedBytes + this.#end - this.#at;
   }
 
   /**
@@ -38,10 +38,10 @@ export class ChunkReader {
    * `count` after the next chunk.
    */
   take(count: number): boolean {
-    if (this.#heldBytes > 0) return this.#takeHeld(count);
+    if (this.#bufferedBytes > 0) return this.#takeBuffered(count);
     const at = this.#at;
     if (this.#end - at < count) {
-      this.#hold(count, this.#end - at);
+      this.#appendToBuffer(count, this.#end - at);
       return false;
     }
     this.bytes = this.#chunk;
@@ -52,36 +52,36 @@ export class ChunkReader {
 
   /** Takes up to `count` bytes from the current chunk, and returns how many. */
   takeSome(count: number): number {
-    check(this.#heldBytes === 0, 'a piece that spans chunks is taken as a whole');
-    const some = Math.min(count, this.#end - this.#at);
+    check(this.#bufferedBytes === 0, 'a piece that spans chunks is taken as a whole');
+    const length = Math.min(count, this.#end - this.#at);
     this.bytes = this.#chunk;
     this.start = this.#at;
-    this.#at += some;
-    return some;
+    this.#at += length;
+    return length;
   }
 
-  #takeHeld(count: number): boolean {
-    check(this.#heldBytes < count, 'a piece is requested with the same length until it is complete');
-    this.#hold(count, Math.min(count - this.#heldBytes, this.#end - this.#at));
-    if (this.#heldBytes < count) return false;
-    this.bytes = this.#held;
+  #takeBuffered(count: number): boolean {
+    check(this.#bufferedBytes < count, 'a piece is requested with the same length until it is complete');
+    this.#appendToBuffer(count, Math.min(count - this.#bufferedBytes, this.#end - this.#at));
+    if (this.#bufferedBytes < count) return false;
+    this.bytes = this.#buffer;
     this.start = 0;
-    this.#held = noBytes;
-    this.#heldBytes = 0;
+    this.#buffer = noBytes;
+    this.#bufferedBytes = 0;
     return true;
   }
 
-  #hold(wanted: number, more: number): void {
+  #appendToBuffer(pieceBytes: number, more: number): void {
     if (more === 0) return;
-    const total = this.#heldBytes + more;
-    if (total > this.#held.length) {
+    const total = this.#bufferedBytes + more;
+    if (total > this.#buffer.length) {
       // The buffer doubles each time, but never exceeds the requested length.
-      const grown = new Uint8Array(Math.min(wanted, Math.max(total, this.#held.length * 2, firstHeldBytes)));
-      grown.set(this.#held.subarray(0, this.#heldBytes));
-      this.#held = grown;
+      const grown = new Uint8Array(Math.min(pieceBytes, Math.max(total, this.#buffer.length * 2, bufferBytesMin)));
+      grown.set(this.#buffer.subarray(0, this.#bufferedBytes));
+      this.#buffer = grown;
     }
-    this.#held.set(this.#chunk.subarray(this.#at, this.#at + more), this.#heldBytes);
-    this.#heldBytes = total;
+    this.#buffer.set(this.#chunk.subarray(this.#at, this.#at + more), this.#bufferedBytes);
+    this.#bufferedBytes = total;
     this.#at += more;
   }
 }
@@ -90,5 +90,5 @@ export class ChunkReader {
 export function readUint64(bytes: Bytes, at: number): number {
   const high = readUint32(bytes, at);
   if (high >= 0x20_0000) return Number.MAX_SAFE_INTEGER;
-  return wide(readUint32(bytes, at + 4), high);
+  return joinHalves(readUint32(bytes, at + 4), high);
 }

@@ -18,7 +18,7 @@ import { isValidMessage } from './validate.js';
 export const messageBytesMax = 512 * 1024 * 1024;
 
 /** Why the rest of a stream cannot be read. */
-export type StreamFault = 'tooLarge' | 'malformed';
+export type StreamError = 'tooLarge' | 'malformed';
 
 const lengthBytes = 8;
 
@@ -51,17 +51,17 @@ export class MessageEncoder implements StreamEncoder {
 
 /**
  * Takes chunks through `add` and returns messages through `next`. If `next` returns undefined, it needs another chunk,
- * or there is a `fault`.
+ * or there is a `error`.
  */
 export interface StreamDecoder {
-  readonly fault: StreamFault | undefined;
+  readonly error: StreamError | undefined;
   add(chunk: Bytes, start: number, end: number): void;
   next(): Message | undefined;
 }
 
 export class MessageDecoder implements StreamDecoder {
-  fault: StreamFault | undefined;
-  readonly #intake = new ChunkReader();
+  error: StreamError | undefined;
+  readonly #input = new ChunkReader();
   readonly #bytesMax: number;
   /** Length of the message being received. Negative until the length has arrived. */
   #length = -1;
@@ -71,21 +71,21 @@ export class MessageDecoder implements StreamDecoder {
   }
 
   add(chunk: Bytes, start: number, end: number): void {
-    this.#intake.add(chunk, start, end);
+    this.#input.add(chunk, start, end);
   }
 
   /** Returns the next message. The data of its entries are views into the chunk. */
   next(): Message | undefined {
-    const intake = this.#intake;
-    while (this.fault === undefined) {
+    const input = this.#input;
+    while (this.error === undefined) {
       if (this.#length < 0) {
-        if (!intake.take(lengthBytes)) return undefined;
-        const length = readUint64(intake.bytes, intake.start);
+        if (!input.take(lengthBytes)) return undefined;
+        const length = readUint64(input.bytes, input.start);
         if (length > this.#bytesMax) return this.#fail('tooLarge');
         this.#length = length;
       }
-      if (!intake.take(this.#length)) return undefined;
-      const message = decodeMessage(intake.bytes, intake.start, intake.start + this.#length);
+      if (!input.take(this.#length)) return undefined;
+      const message = decodeMessage(input.bytes, input.start, input.start + this.#length);
       this.#length = -1;
       if (typeof message === 'number' || !isValidMessage(message)) return this.#fail('malformed');
       if (!isLinkHeartbeat(message)) return message;
@@ -93,8 +93,8 @@ export class MessageDecoder implements StreamDecoder {
     return undefined;
   }
 
-  #fail(fault: StreamFault): undefined {
-    this.fault = fault;
+  #fail(error: StreamError): undefined {
+    this.error = error;
   }
 }
 

@@ -19,7 +19,7 @@ const headBytesMax = 64 * 1024;
 const lineFeed = 10;
 const carriageReturn = 13;
 
-type Body = 'chunkSize' | 'chunkExtension' | 'chunkData' | 'chunkEnd' | 'trailer' | 'plain' | 'done' | 'bad';
+type BodyState = 'chunkSize' | 'chunkExtension' | 'chunkData' | 'chunkEnd' | 'trailer' | 'plain' | 'done' | 'bad';
 
 export class ResponseReader {
   /** Undefined until the whole head has arrived. */
@@ -30,7 +30,7 @@ export class ResponseReader {
   end = 0;
   #at = 0;
   #stop = 0;
-  #state: Body = 'plain';
+  #state: BodyState = 'plain';
   /** Bytes left in the chunk, or in the whole body. */
   #left = 0;
   #digits = 0;
@@ -54,14 +54,14 @@ export class ResponseReader {
       this.#stop = chunk.length;
       return;
     }
-    const whole = this.bytes.length === 0 ? chunk : concatBytes([this.bytes, chunk]);
-    const headEnd = endOfHead(whole, Math.max(0, this.bytes.length - 3));
-    this.bytes = whole;
-    if (headEnd < 0 ? whole.length > headBytesMax : headEnd > headBytesMax) this.#state = 'bad';
+    const buffered = this.bytes.length === 0 ? chunk : concatBytes([this.bytes, chunk]);
+    const headEnd = endOfHead(buffered, Math.max(0, this.bytes.length - 3));
+    this.bytes = buffered;
+    if (headEnd < 0 ? buffered.length > headBytesMax : headEnd > headBytesMax) this.#state = 'bad';
     if (headEnd < 0 || this.malformed) return;
-    this.head = parseHead(text(whole.subarray(0, headEnd)));
+    this.head = parseHead(text(buffered.subarray(0, headEnd)));
     this.#at = headEnd;
-    this.#stop = whole.length;
+    this.#stop = buffered.length;
     if (this.head === undefined) this.#state = 'bad';
     else this.#openBody(this.head.headers);
   }
@@ -121,7 +121,7 @@ export class ResponseReader {
     if (++this.#lineBytes > 4096) this.#state = 'bad';
     else if (this.#state === 'chunkSize') this.#sizeByte(byte);
     else if (this.#state === 'chunkExtension') {
-      if (byte === lineFeed) this.#sized();
+      if (byte === lineFeed) this.#endSizeLine();
     } else if (this.#state === 'chunkEnd') {
       if (byte === lineFeed) this.#beginChunk();
       else if (byte !== carriageReturn) this.#state = 'bad';
@@ -135,12 +135,12 @@ export class ResponseReader {
       // Go reads up to 16 digits, but nobody sends a chunk of a petabyte.
       if (++this.#digits > 16 || this.#left > 2 ** 50) this.#state = 'bad';
     } else if (this.#digits === 0) this.#state = 'bad';
-    else if (byte === lineFeed) this.#sized();
+    else if (byte === lineFeed) this.#endSizeLine();
     else if (byte === carriageReturn || byte === 0x3b || byte === 0x20) this.#state = 'chunkExtension';
     else this.#state = 'bad';
   }
 
-  #sized(): void {
+  #endSizeLine(): void {
     this.#state = this.#left > 0 ? 'chunkData' : 'trailer';
     this.#digits = 0;
     this.#lineBytes = 0;

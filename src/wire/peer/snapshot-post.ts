@@ -3,7 +3,7 @@ import { type Bytes, noBytes } from '../../base/bytes.js';
 import { decodeMessage } from '../raftpb/codec.js';
 import type { Message } from '../raftpb/types.js';
 import { ChunkReader, readUint64 } from './chunk-reader.js';
-import type { StreamFault } from './message-stream.js';
+import type { StreamError } from './message-stream.js';
 import { isValidMessage } from './validate.js';
 
 /** Source: etcd `snapshotLimitByte`. The database that follows the message may have any length. */
@@ -11,42 +11,42 @@ export const snapshotMessageBytesMax = 64 * 1024 * 1024;
 const lengthBytes = 8;
 
 export class SnapshotPostReader {
-  fault: StreamFault | undefined;
+  error: StreamError | undefined;
   /** Undefined until the whole message has arrived. The database begins after it. */
   message: Message | undefined;
   messageBytes = 0;
-  readonly #intake = new ChunkReader();
+  readonly #input = new ChunkReader();
   #length = -1;
 
   /** Whether a length or a message has arrived in part. */
-  get midway(): boolean {
-    return this.#intake.waitingBytes > 0;
+  get hasPartialInput(): boolean {
+    return this.#input.waitingBytes > 0;
   }
 
   /** Adds a chunk, and returns the part of it that belongs to the database. */
   add(chunk: Bytes): Bytes {
     if (this.message !== undefined) return chunk;
-    const intake = this.#intake;
-    intake.add(chunk, 0, chunk.length);
-    this.#readMessage(intake);
+    const input = this.#input;
+    input.add(chunk, 0, chunk.length);
+    this.#readMessage(input);
     if (this.message === undefined) return noBytes;
-    const rest = intake.takeSome(chunk.length);
-    return intake.bytes.subarray(intake.start, intake.start + rest);
+    const rest = input.takeSome(chunk.length);
+    return input.bytes.subarray(input.start, input.start + rest);
   }
 
-  #readMessage(intake: ChunkReader): void {
-    if (this.fault !== undefined) return;
+  #readMessage(input: ChunkReader): void {
+    if (this.error !== undefined) return;
     if (this.#length < 0) {
-      if (!intake.take(lengthBytes)) return;
-      this.#length = readUint64(intake.bytes, intake.start);
+      if (!input.take(lengthBytes)) return;
+      this.#length = readUint64(input.bytes, input.start);
       if (this.#length > snapshotMessageBytesMax) {
-        this.fault = 'tooLarge';
+        this.error = 'tooLarge';
         return;
       }
     }
-    if (!intake.take(this.#length)) return;
-    const message = decodeMessage(intake.bytes, intake.start, intake.start + this.#length);
-    if (typeof message === 'number' || !isValidMessage(message)) this.fault = 'malformed';
+    if (!input.take(this.#length)) return;
+    const message = decodeMessage(input.bytes, input.start, input.start + this.#length);
+    if (typeof message === 'number' || !isValidMessage(message)) this.error = 'malformed';
     else {
       this.message = message;
       this.messageBytes = this.#length;

@@ -25,7 +25,7 @@ const [local, remote] = [0xa1n as MemberId, 0xb2n as MemberId];
 /** Feeds `bytes` to the decoder in random pieces. Returns all messages up to the first fault. */
 function readInPieces(random: Random, decoder: StreamDecoder, bytes: Bytes): Message[] {
   const messages: Message[] = [];
-  for (let at = 0; at < bytes.length && decoder.fault === undefined; ) {
+  for (let at = 0; at < bytes.length && decoder.error === undefined; ) {
     const end = Math.min(bytes.length, at + 1 + random.below(random.pick([1, 20, 400, 5000])));
     // As with a socket, the chunk is part of a larger buffer.
     const before = random.below(3);
@@ -143,12 +143,12 @@ test('the first append is sent in full, and the next one without what the receiv
 });
 
 /** Feeds `bytes` to the decoder and returns its fault. No message may come before the fault. */
-function faultOf(decoder: StreamDecoder, write: (to: Writer) => void): string | undefined {
+function errorOf(decoder: StreamDecoder, write: (to: Writer) => void): string | undefined {
   const to = new Writer();
   write(to);
   decoder.add(to.bytes, 0, to.at);
   equal(decoder.next(), undefined);
-  return decoder.fault;
+  return decoder.error;
 }
 
 const sized = (to: Writer, each: Message) => {
@@ -178,25 +178,25 @@ test('messages that no member sends are a fault', () => {
   ];
   for (const each of unsound) {
     equal(
-      faultOf(new MessageDecoder(), (to) => sized(to, each)),
+      errorOf(new MessageDecoder(), (to) => sized(to, each)),
       'malformed',
     );
     const asAppend = (to: Writer) => {
       to.byte(2);
       sized(to, each);
     };
-    equal(faultOf(new AppendDecoder(local, remote), asAppend), 'malformed');
+    equal(errorOf(new AppendDecoder(local, remote), asAppend), 'malformed');
   }
   equal(
-    faultOf(new MessageDecoder(), (to) => writeUint64(to, 512 * 1024 * 1024 + 1)),
+    errorOf(new MessageDecoder(), (to) => writeUint64(to, 512 * 1024 * 1024 + 1)),
     'tooLarge',
   );
   const garbage = (to: Writer) => to.raw(Uint8Array.of(0, 0, 0, 0, 0, 0, 0, 2, 0xff, 0xff), 0, 10);
-  equal(faultOf(new MessageDecoder(), garbage), 'malformed');
+  equal(errorOf(new MessageDecoder(), garbage), 'malformed');
 });
 
 test('inconsistent appends are a fault', () => {
-  const append = (write: (to: Writer) => void) => faultOf(new AppendDecoder(local, remote), write);
+  const append = (write: (to: Writer) => void) => errorOf(new AppendDecoder(local, remote), write);
   equal(
     append((to) => to.byte(3)),
     'malformed',
@@ -222,7 +222,7 @@ test('an announced length allocates no memory', () => {
   const before = process.memoryUsage().arrayBuffers;
   decoder.add(to.bytes, 0, to.at);
   equal(decoder.next(), undefined);
-  equal(decoder.fault, undefined);
+  equal(decoder.error, undefined);
   ok(process.memoryUsage().arrayBuffers - before < 1024 * 1024);
 });
 
@@ -247,11 +247,11 @@ test('a snapshot request is a message, followed by the unchanged database', () =
     const bytes = to.copy();
     const reader = new SnapshotPostReader();
     const rest: number[] = [];
-    equal(reader.midway, false);
+    equal(reader.hasPartialInput, false);
     for (let at = 0; at < bytes.length; ) {
       const end = Math.min(bytes.length, at + 1 + random.below(200));
       rest.push(...reader.add(bytes.subarray(at, end)));
-      if (end < 8) equal(reader.midway, true);
+      if (end < 8) equal(reader.hasPartialInput, true);
       at = end;
     }
     deepEqual(reader.message && plain(reader.message), sent);
@@ -261,19 +261,19 @@ test('a snapshot request is a message, followed by the unchanged database', () =
 });
 
 test('a snapshot message that is too long or malformed is a fault', () => {
-  const fault = (write: (to: Writer) => void) => {
+  const error = (write: (to: Writer) => void) => {
     const to = new Writer();
     write(to);
     const reader = new SnapshotPostReader();
     equal(reader.add(to.copy()).length, 0);
-    return reader.fault;
+    return reader.error;
   };
   equal(
-    fault((to) => writeUint64(to, 64 * 1024 * 1024 + 1)),
+    error((to) => writeUint64(to, 64 * 1024 * 1024 + 1)),
     'tooLarge',
   );
   equal(
-    fault((to) => sized(to, message(messageType.snap, { term: 1 }))),
+    error((to) => sized(to, message(messageType.snap, { term: 1 }))),
     'malformed',
   );
 });

@@ -14,11 +14,11 @@ export function isValidMessage(message: Message): boolean {
   if (Math.max(term, logTerm, index, commit, rejectHint) > indexMax) return false;
   if (snapshot !== undefined && Math.max(snapshot.metadata.index, snapshot.metadata.term) > indexMax) return false;
   if (message.type === messageType.snap && snapshot === undefined) return false;
-  return message.type === messageType.app ? follows(message) : message.entries.every(isKnownEntry);
+  return message.type === messageType.app ? hasContiguousEntries(message) : message.entries.every(isKnownEntry);
 }
 
 /** Whether the entries can be part of a log: consecutive indexes, and terms that never fall or exceed the sender's. */
-function follows(message: Message): boolean {
+function hasContiguousEntries(message: Message): boolean {
   let { index, logTerm: term } = message;
   for (const entry of message.entries) {
     if (entry.index !== ++index || entry.term < term || entry.term > message.term || !isKnownEntry(entry)) return false;

@@ -21,11 +21,11 @@ const texts: Readonly<Record<DecodeFailure, string>> = {
 export const failureText = (failure: DecodeFailure): string => texts[failure];
 
 /** The status of a unary call whose request cannot be decoded. */
-export function unaryRefusal(failure: DecodeFailure) {
+export function unaryDecodeError(failure: DecodeFailure) {
   return { code: grpcCode.internal, text: `grpc: error unmarshalling request: ${texts[failure]}` };
 }
 
 /** The status of a streaming call, in either direction, when a message cannot be decoded. */
-export function streamRefusal(failure: DecodeFailure) {
+export function streamDecodeError(failure: DecodeFailure) {
   return { code: grpcCode.internal, text: `grpc: failed to unmarshal the received message: ${texts[failure]}` };
 }

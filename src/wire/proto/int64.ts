@@ -1,5 +1,5 @@
 /** 64-bit integers as two unsigned halves or as a bigint. Hot code uses the halves and avoids creating bigints. */
-import { wide } from '../../base/bytes.js';
+import { joinHalves } from '../../base/bytes.js';
 
 const unsigned = new BigUint64Array(1);
 const signed = new BigInt64Array(unsigned.buffer);
@@ -37,6 +37,6 @@ export function highOf(value: bigint): number {
 /** Combines two halves into a signed number, or into a bigint if a number would lose digits. */
 export function int64Of(lo: number, hi: number): Int64 {
   const top = hi | 0;
-  if (top >= -0x20_0000 && top < 0x20_0000 && (top !== -0x20_0000 || lo !== 0)) return wide(lo, top);
+  if (top >= -0x20_0000 && top < 0x20_0000 && (top !== -0x20_0000 || lo !== 0)) return joinHalves(lo, top);
   return signedOf(lo, hi);
 }

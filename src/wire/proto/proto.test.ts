@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { BinaryWriter } from '@bufbuild/protobuf/wire';
 import { concatBytes, utf8 } from '../../base/bytes.js';
 import { forSeeds } from '../../base/fixtures/seeds.js';
-import { decodeFailure, streamRefusal, unaryRefusal } from './failure.js';
+import { decodeFailure, streamDecodeError, unaryDecodeError } from './failure.js';
 import { highOf, int64Of, lowOf, signedOf, unsignedOf } from './int64.js';
 import { Reader } from './reader.js';
 import { isUtf8 } from './utf8.js';
@@ -160,11 +160,11 @@ test('UTF-8 validation agrees with a strict decoder', () => {
 });
 
 test('refusals have the texts of grpc-go', () => {
-  deepEqual(unaryRefusal(decodeFailure.malformed), {
+  deepEqual(unaryDecodeError(decodeFailure.malformed), {
     code: 13,
     text: 'grpc: error unmarshalling request: proto: cannot parse invalid wire-format data',
   });
-  deepEqual(streamRefusal(decodeFailure.invalidUtf8), {
+  deepEqual(streamDecodeError(decodeFailure.invalidUtf8), {
     code: 13,
     text: 'grpc: failed to unmarshal the received message: string field contains invalid UTF-8',
   });

@@ -12,14 +12,14 @@
  *         default: reader.skip(tag);
  *       }
  */
-import { type Bytes, noBytes, text, wide } from '../../base/bytes.js';
+import { type Bytes, joinHalves, noBytes, text } from '../../base/bytes.js';
 import { type DecodeFailure, decodeFailure, messageDepthMax } from './failure.js';
 import { type Int64, int64Of, signedOf, unsignedOf } from './int64.js';
 import { rawText } from './raw-text.js';
 import { isUtf8 } from './utf8.js';
 
 /** The value of `at` after an error: beyond the end of any buffer. */
-const behindAll = 0x3fff_ffff;
+const pastAnyEnd = 0x3fff_ffff;
 const wireGroupStart = 3;
 const wireGroupEnd = 4;
 const groupNumberMax = 0x7fff_ffff;
@@ -56,7 +56,7 @@ export class Reader {
 
   fail(failure: DecodeFailure): void {
     if (this.failure === decodeFailure.none) this.failure = failure;
-    this.at = behindAll;
+    this.at = pastAnyEnd;
   }
 
   /** Reads a tag: field number times 8 plus wire type. Returns 0 at the end. */
@@ -135,7 +135,7 @@ export class Reader {
   /** Reads an unsigned 64-bit integer as a number, clamped to the largest safe integer. */
   uint64(): number {
     if (!this.varint()) return 0;
-    return Math.min(wide(this.lo, this.hi), Number.MAX_SAFE_INTEGER);
+    return Math.min(joinHalves(this.lo, this.hi), Number.MAX_SAFE_INTEGER);
   }
 
   /** Reads a signed 64-bit integer exactly. */
@@ -161,13 +161,13 @@ export class Reader {
   }
 
   /** Reads a length, and returns the offset at which the content that begins at `at` ends. */
-  stop(): number {
+  readEnd(): number {
     let length = 0;
     if (this.at < this.end && (this.bytes[this.at] as number) < 0x80) {
       length = this.bytes[this.at++] as number;
     } else {
       if (!this.varint()) return this.at;
-      length = this.hi === 0 ? this.lo : behindAll;
+      length = this.hi === 0 ? this.lo : pastAnyEnd;
     }
     const stop = this.at + length;
     if (stop <= this.end) return stop;
@@ -177,7 +177,7 @@ export class Reader {
 
   /** Skips length-delimited content and returns its end. The content is `bytes[fieldStart, end)`. */
   bytesField(): number {
-    const stop = this.stop();
+    const stop = this.readEnd();
     this.fieldStart = this.at;
     this.at = stop;
     return stop;
@@ -206,9 +206,9 @@ export class Reader {
   }
 
   /** Reads a string that is usually one of a few short ASCII words. These are not decoded, but only recognised. */
-  word(usual: readonly string[]): string {
+  word(candidates: readonly string[]): string {
     const { bytes, at } = this;
-    for (const word of usual) {
+    for (const word of candidates) {
       if (bytes[at] !== word.length || at + word.length >= this.end) continue;
       let same = 0;
       while (same < word.length && bytes[at + 1 + same] === word.charCodeAt(same)) same++;
@@ -222,7 +222,7 @@ export class Reader {
   /** Limits the reader to the nested message that begins here. Pass the result to `leave`. */
   enter(): number {
     const outer = this.end;
-    const stop = this.stop();
+    const stop = this.readEnd();
     if (this.failure === decodeFailure.none) this.end = stop;
     return outer;
   }

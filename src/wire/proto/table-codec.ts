@@ -33,7 +33,7 @@ interface Layout {
 
 const zeroes = { int: 0, count: 0, id: 0n, uid: 0n, bool: false, string: '', bytes: noBytes, message: undefined };
 const noItems: readonly never[] = Object.freeze([]);
-const isText = (kind: FieldKind) => kind === 'string' || kind === 'bytes' || kind === 'message';
+const isLengthDelimited = (kind: FieldKind) => kind === 'string' || kind === 'bytes' || kind === 'message';
 
 const layouts = new WeakMap<Table<unknown>, Layout>();
 
@@ -50,11 +50,11 @@ function newLayout(table: Table<unknown>): Layout {
   const blank: Values = {};
   const byTag = new Map<number, Field>();
   const fields = table.fields().map(([name, number, kind, label, of]): Field => {
-    const field = { name, tag: number * 8 + (isText(kind) ? 2 : 0), kind, label, of };
+    const field = { name, tag: number * 8 + (isLengthDelimited(kind) ? 2 : 0), kind, label, of };
     blank[name] = label === 'list' ? noItems : label === 'optional' ? undefined : zeroes[kind];
     byTag.set(field.tag, field);
     // Integers in a list are packed into one field, or stand alone.
-    if (label === 'list' && !isText(kind)) byTag.set(number * 8 + 2, { ...field, tag: number * 8 + 2 });
+    if (label === 'list' && !isLengthDelimited(kind)) byTag.set(number * 8 + 2, { ...field, tag: number * 8 + 2 });
     return field;
   });
   return { fields, byTag, blank };
@@ -64,14 +64,14 @@ const writer = new Writer(4096);
 /** For encoded messages, which live until their call has ended. */
 const encoded = new Slab();
 /** A writer that has grown beyond this is not kept. */
-const keptBytesMax = 1_048_576;
+const reusedBytesMax = 1_048_576;
 
 /** Returns bytes that nobody else uses. */
 export function encode<T>(table: Table<T>, message: Init<T>): Bytes {
   writer.reset();
   writeMessage(layoutOf(table), message as Values);
   const bytes = encoded.copy(writer.bytes, 0, writer.at);
-  if (writer.bytes.length > keptBytesMax) writer.bytes = new Uint8Array(4096);
+  if (writer.bytes.length > reusedBytesMax) writer.bytes = new Uint8Array(4096);
   return bytes;
 }
 
@@ -152,7 +152,7 @@ function readMessage({ byTag, blank }: Layout): Values {
 }
 
 function readItems(field: Field, list: unknown[]): void {
-  if (isText(field.kind) || (field.tag & 7) === 0) {
+  if (isLengthDelimited(field.kind) || (field.tag & 7) === 0) {
     list.push(readValue(field));
     return;
   }

@@ -16,14 +16,14 @@ const reader = new Reader();
 const depthMax = 100;
 
 /** Returns `bytes[start, end)` without such fields, at any depth. Undefined if the bytes are malformed. */
-export function wellTyped(schema: DescMessage, bytes: Bytes, start: number, end: number): Bytes | undefined {
-  return cleaned(schema, bytes.subarray(start, end), 1);
+export function dropMistypedFields(schema: DescMessage, bytes: Bytes, start: number, end: number): Bytes | undefined {
+  return cleanMessage(schema, bytes.subarray(start, end), 1);
 }
 
-function cleaned(schema: DescMessage, bytes: Bytes, depth: number): Bytes | undefined {
+function cleanMessage(schema: DescMessage, bytes: Bytes, depth: number): Bytes | undefined {
   if (depth > depthMax) return undefined;
   const known = new Map(schema.fields.map((field) => [field.number, field]));
-  const kept = new Writer(bytes.length + 16);
+  const out = new Writer(bytes.length + 16);
   const inner: { readonly field: DescField; readonly tag: number; readonly start: number; readonly end: number }[] = [];
   reader.open(bytes, 0, bytes.length);
   for (let tag = reader.tag(); tag !== 0; tag = reader.tag()) {
@@ -37,20 +37,20 @@ function cleaned(schema: DescMessage, bytes: Bytes, depth: number): Bytes | unde
       const from = reader.at;
       reader.skip(tag);
       if (!fits || (tag & 7) === WireType.StartGroup || reader.failure !== decodeFailure.none) continue;
-      kept.varint(tag);
-      kept.raw(bytes, from, reader.at);
+      out.varint(tag);
+      out.raw(bytes, from, reader.at);
     }
   }
   if (reader.failure !== decodeFailure.none) return undefined;
   for (const { field, tag, start, end } of inner) {
     const content =
-      field.message === undefined ? undefined : cleaned(field.message, bytes.subarray(start, end), depth + 1);
+      field.message === undefined ? undefined : cleanMessage(field.message, bytes.subarray(start, end), depth + 1);
     if (content === undefined) return undefined;
-    kept.varint(tag);
-    kept.varint(content.length);
-    kept.raw(content, 0, content.length);
+    out.varint(tag);
+    out.varint(content.length);
+    out.raw(content, 0, content.length);
   }
-  return kept.copy();
+  return out.copy();
 }
 
 function wireTypesOf(field: DescField): readonly number[] {

@@ -119,9 +119,9 @@ export function decodeSnapshot(bytes: Bytes, start: number, end: number): Snapsh
   return reader.failure === decodeFailure.none ? snapshot : reader.failure;
 }
 
-/** Continues with `begun` if the field has occurred before. */
-export function readSnapshot(from: Reader, begun: Snapshot | undefined): Snapshot {
-  const snapshot = begun ?? { data: noBytes, metadata: { confState: emptyConfState(), index: 0, term: 0 } };
+/** Continues with `existing` if the field has occurred before. */
+export function readSnapshot(from: Reader, existing: Snapshot | undefined): Snapshot {
+  const snapshot = existing ?? { data: noBytes, metadata: { confState: emptyConfState(), index: 0, term: 0 } };
   for (let tag = from.tag(); tag !== 0; tag = from.tag()) {
     if (tag === 0x0a) {
       snapshot.data = from.view();

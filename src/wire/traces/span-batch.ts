@@ -7,10 +7,10 @@ import { Writer } from '../proto/writer.js';
 import type { Attributes, Span } from './span.js';
 import { writeAttributes, writeSpan } from './span-writer.js';
 
-/** Like `sendSpans`, this is the default of OpenTelemetry's libraries. */
+/** Like `flushSpans`, this is the default of OpenTelemetry's libraries. */
 const spansMax = 2048;
 /** A batch with this many spans should be sent without waiting for more. */
-export const sendSpans = 512;
+export const flushSpans = 512;
 /** Collectors accept messages of up to 4 MiB. */
 const bytesMax = 2 << 20;
 

@@ -6,7 +6,7 @@ import type { Bytes } from '../../base/bytes.js';
 import type { Span, SpanHost } from './span.js';
 import { parseTraceParent, type TraceContext, traceFlag } from './trace-context.js';
 
-export interface TracerParts extends Pick<SpanHost, 'nowMs' | 'ended'> {
+export interface TracerDeps extends Pick<SpanHost, 'nowMs' | 'ended'> {
   /** How many of a million calls are traced if their clients do not decide. */
   readonly samplesPerMillion: number;
   randomBytes(length: number): Bytes;
@@ -16,41 +16,41 @@ const traceIdBytes = 16;
 const spanIdBytes = 8;
 
 export class Tracer implements SpanHost {
-  readonly #parts: TracerParts;
-  readonly #share: number;
+  readonly #deps: TracerDeps;
+  readonly #sampleRate: number;
 
-  constructor(parts: TracerParts) {
-    this.#parts = parts;
-    this.#share = parts.samplesPerMillion / 1_000_000;
+  constructor(deps: TracerDeps) {
+    this.#deps = deps;
+    this.#sampleRate = deps.samplesPerMillion / 1_000_000;
   }
 
   /**
    * The trace of a call with these values of `traceparent` and `tracestate`. Returns undefined if the call is not traced.
    */
   contextOf(parent: string | undefined, state = ''): TraceContext | undefined {
-    const given = parent === undefined ? undefined : parseTraceParent(parent, state);
-    if (given === undefined) return this.#begun();
-    return (given.flags & traceFlag.sampled) === 0 ? undefined : given;
+    const remote = parent === undefined ? undefined : parseTraceParent(parent, state);
+    if (remote === undefined) return this.#sampleNewTrace();
+    return (remote.flags & traceFlag.sampled) === 0 ? undefined : remote;
   }
 
   /** The id decides, so that all servers with the same share choose the same traces. */
-  #begun(): TraceContext | undefined {
-    if (this.#share === 0) return undefined;
-    const traceId = this.#parts.randomBytes(traceIdBytes);
+  #sampleNewTrace(): TraceContext | undefined {
+    if (this.#sampleRate === 0) return undefined;
+    const traceId = this.#deps.randomBytes(traceIdBytes);
     const drawn = new DataView(traceId.buffer, traceId.byteOffset).getUint32(spanIdBytes) & 0x7fff_ffff;
-    if (drawn >= this.#share * 0x8000_0000) return undefined;
+    if (drawn >= this.#sampleRate * 0x8000_0000) return undefined;
     return { traceId, parentId: undefined, flags: traceFlag.sampled, state: '' };
   }
 
   newId(): Bytes {
-    return this.#parts.randomBytes(spanIdBytes);
+    return this.#deps.randomBytes(spanIdBytes);
   }
 
   nowMs(): number {
-    return this.#parts.nowMs();
+    return this.#deps.nowMs();
   }
 
   ended(span: Span): void {
-    this.#parts.ended(span);
+    this.#deps.ended(span);
   }
 }

@@ -66,7 +66,7 @@ export interface Disk {
   remove(path: string, done: Done): void;
   syncDirectory(path: string, done: Done): void;
   /** Whether space is too scarce for files that only make writes faster. */
-  isTight?(): boolean;
+  isLowOnSpace?(): boolean;
   /** Calls back once the current call stack has ended. */
-  soon(call: () => void): void;
+  defer(call: () => void): void;
 }

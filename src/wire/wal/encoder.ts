@@ -21,10 +21,10 @@ export class WalEncoder {
   #start = 0;
   #dataStart = 0;
 
-  /** `sum` is the running CRC of everything encoded before. */
+  /** `crc` is the running CRC of everything encoded before. */
   constructor(
     readonly checksum: Checksum,
-    public sum: number,
+    public crc: number,
   ) {}
 
   entry(writer: Writer, entry: Entry): void {
@@ -55,12 +55,12 @@ export class WalEncoder {
   }
 
   /** Starts a segment with the running checksum, so that it can be read without the segments before it. */
-  chain(writer: Writer): void {
+  crcRecord(writer: Writer): void {
     const start = writer.at;
     writer.reserve(frameExtraBytes);
     writer.at += frameHeaderBytes;
     this.#head(writer, recordType.crc);
-    frame(writer, start);
+    finishFrame(writer, start);
   }
 
   #begin(writer: Writer, dataBytes: number): void {
@@ -73,14 +73,14 @@ export class WalEncoder {
   #end(writer: Writer, type: RecordType, size: number): void {
     const end = writer.at;
     check(end === this.#dataStart + size, 'a record is as long as it was measured');
-    this.sum = this.checksum(writer.bytes, this.#dataStart, end, this.sum);
+    this.crc = this.checksum(writer.bytes, this.#dataStart, end, this.crc);
     writer.at = this.#start + frameHeaderBytes;
     this.#head(writer, type);
     writer.bytes[writer.at++] = 0x1a;
     writer.varint(size);
     if (writer.at !== this.#dataStart) writer.bytes.copyWithin(writer.at, this.#dataStart, end);
     writer.at += size;
-    frame(writer, this.#start);
+    finishFrame(writer, this.#start);
   }
 
   #head(writer: Writer, type: RecordType): void {
@@ -88,12 +88,12 @@ export class WalEncoder {
     bytes[writer.at++] = 0x08;
     bytes[writer.at++] = type;
     bytes[writer.at++] = 0x10;
-    writer.varint64(this.sum, 0);
+    writer.varint64(this.crc, 0);
   }
 }
 
 /** Completes the frame that starts at `start`: appends its padding and fills in its length. */
-function frame(writer: Writer, start: number): void {
+function finishFrame(writer: Writer, start: number): void {
   const bytes = writer.bytes;
   const length = writer.at - start - frameHeaderBytes;
   const padding = -length & 7;

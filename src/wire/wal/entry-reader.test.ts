@@ -66,15 +66,15 @@ test('an intact log', () => {
 });
 
 test('a damaged log', () => {
-  let refused = 0;
+  let rejected = 0;
   for (let seed = 1; seed <= 40; seed++) {
     const random = new Random(seed);
     const { disk, writer, log, readFrom } = written(random);
-    disk.rot(`/wal/${writer.segments[2]?.name}`, random.below(random.oneIn(2) ? 64 : 4096), 1 << random.below(8));
+    disk.corrupt(`/wal/${writer.segments[2]?.name}`, random.below(random.oneIn(2) ? 64 : 4096), 1 << random.below(8));
     const { entries, errors } = readFrom(1);
     deepEqual(entries, log.slice(0, entries.length), `seed ${seed}`);
     equal(errors.length, entries.length < log.length ? 1 : 0);
-    refused += errors.length;
+    rejected += errors.length;
   }
-  ok(refused > 20);
+  ok(rejected > 20);
 });

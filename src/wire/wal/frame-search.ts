@@ -24,9 +24,9 @@ function isFrame(reader: Reader, bytes: Bytes, at: number, end: number): boolean
   const view = new DataView(bytes.buffer, bytes.byteOffset + at, frameHeaderBytes);
   const length = view.getUint32(0, true);
   const padding = -length & 7;
-  const mark = padding === 0 ? 0 : 0x80 | padding;
+  const paddingByte = padding === 0 ? 0 : 0x80 | padding;
   const start = at + frameHeaderBytes;
-  if (length === 0 || view.getUint32(4, true) !== mark * 0x100_0000 || start + length > end) return false;
+  if (length === 0 || view.getUint32(4, true) !== paddingByte * 0x100_0000 || start + length > end) return false;
   reader.open(bytes, start + 1, start + length);
   const type = reader.uint64();
   if (type === 0 || type > lastType || reader.tag() !== 0x10 || !reader.varint()) return false;

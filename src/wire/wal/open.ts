@@ -26,7 +26,7 @@ export interface WalTail {
   /** All segments in the directory. The last one is written to. */
   readonly segments: readonly Segment[];
   readonly offset: number;
-  readonly sum: number;
+  readonly crc: number;
   /** Index of the last entry or snapshot written. */
   readonly lastIndex: number;
   readonly hardState: HardState;
@@ -57,16 +57,16 @@ export interface OpenWal {
   readonly ignored: readonly string[];
 }
 
-export interface WalRefusal {
+export interface WalOpenError {
   /** One line, with etcd's wording where etcd has the same error. */
   readonly text: string;
   readonly file: string | undefined;
   readonly offset: number | undefined;
 }
 
-export type WalOpening =
+export type WalOpenResult =
   | { readonly ok: true; readonly wal: OpenWal }
-  | { readonly ok: false; readonly refusal: WalRefusal };
+  | { readonly ok: false; readonly refusal: WalOpenError };
 
 export interface OpenOptions {
   readonly disk: Disk;
@@ -106,55 +106,55 @@ export function walExists(disk: Disk, directory: string): boolean {
  */
 export function createWal(options: OpenOptions, metadata: Bytes): OpenWal {
   const { disk, directory, checksum } = options;
-  const making = `${directory}/${temporaryNames[0]}`;
+  const tempPath = `${directory}/${temporaryNames[0]}`;
   disk.makeDirectoryNow(directory);
-  disk.removeNow(making);
+  disk.removeNow(tempPath);
   const name = segmentName(0, 0);
   const writer = new Writer();
   const encoder = new WalEncoder(checksum, 0);
   const snapshot: SnapshotPosition = { index: 0, term: 0, confState: undefined };
-  encoder.chain(writer);
+  encoder.crcRecord(writer);
   encoder.metadata(writer, metadata);
   encoder.snapshot(writer, snapshot);
-  const file = disk.open(making);
+  const file = disk.open(tempPath);
   file.truncateNow(options.segmentBytes ?? segmentBytes);
   file.writeNow(writer.bytes, writer.at, 0);
   file.syncNow();
   file.close();
-  disk.renameNow(making, `${directory}/${name}`);
+  disk.renameNow(tempPath, `${directory}/${name}`);
   disk.syncDirectoryNow(directory);
   disk.syncDirectoryNow(parentOf(directory));
   const hardState: HardState = { term: 0, vote: noMember, commit: 0 };
   const segments = [{ name, sequence: 0, firstIndex: 0 }];
-  const tail: WalTail = { directory, segments, offset: writer.at, sum: encoder.sum, lastIndex: 0, hardState, metadata };
+  const tail: WalTail = { directory, segments, offset: writer.at, crc: encoder.crc, lastIndex: 0, hardState, metadata };
   return { tail, hardState, snapshot, snapshots: [snapshot], entries: [], repaired: undefined, ignored: [] };
 }
 
-export function openWal(options: OpenOptions): WalOpening {
+export function openWal(options: OpenOptions): WalOpenResult {
   const { disk, directory } = options;
   const listed = listSegments(disk.list(directory) ?? []);
   const selected = selectSegments(listed.segments, options.from?.index);
-  if (typeof selected === 'string') return refuse(selected);
+  if (typeof selected === 'string') return openFailure(selected);
   const reader = new SegmentReader(options.checksum);
   const replay = new WalReplay(options.from, options.payloads);
   const end = readSegments(options, selected, reader, replay);
-  if ('refusal' in end) return { ok: false, refusal: end.refusal };
+  if ('error' in end) return { ok: false, refusal: end.error };
   const failure = replay.finish();
-  if (failure !== undefined) return refuse(failure);
+  if (failure !== undefined) return openFailure(failure);
   const { from } = options;
   const snapshot =
     from === undefined ? replay.newestSnapshot() : replay.snapshots.findLast(({ index }) => index === from.index);
   const last = selected.at(-1);
   if (replay.metadata === undefined || snapshot === undefined || last === undefined)
-    return refuse('wal: no metadata or committed snapshot found');
-  const lost = lostEnd(options, {
+    return openFailure('wal: no metadata or committed snapshot found');
+  const endError = checkLogEnd(options, {
     reader,
     replay,
     end: end.end,
     wasRepaired: listed.ignored.includes(`${last.name}.broken`),
   });
-  if (lost !== undefined) return { ok: false, refusal: damage(lost, last.name, end.end.offset) };
-  const repaired = end.end.kind === 'torn' ? cut(disk, directory, last.name, end.end) : undefined;
+  if (endError !== undefined) return { ok: false, refusal: damageError(endError, last.name, end.end.offset) };
+  const repaired = end.end.kind === 'torn' ? truncateTornTail(disk, directory, last.name, end.end) : undefined;
   if (repaired === undefined) trim(disk, `${directory}/${last.name}`, end.end.offset);
   if (options.applied !== undefined) extend(options, `${directory}/${last.name}`, reader);
   for (const name of listed.temporary) disk.removeNow(`${directory}/${name}`);
@@ -163,7 +163,7 @@ export function openWal(options: OpenOptions): WalOpening {
     // Segments below a gap are never read. The next purge removes them.
     segments: listed.segments,
     offset: end.end.offset,
-    sum: reader.sum,
+    crc: reader.crc,
     lastIndex: replay.lastIndex,
     hardState: replay.hardState,
     metadata: replay.metadata,
@@ -180,10 +180,10 @@ export function openWal(options: OpenOptions): WalOpening {
  * the log may not contain the record. Or the file of a later one from the leader is lost, and no entries lead up to it.
  * In these cases the log itself determines where to start.
  */
-export function openWalAt(options: OpenOptions, newest: StartPosition | undefined): WalOpening {
+export function openWalAt(options: OpenOptions, newest: StartPosition | undefined): WalOpenResult {
   if (newest === undefined) return openWal(options);
-  const opening = openWal({ ...options, from: newest });
-  return opening.ok && !endsBeforeSnapshot(opening.wal) ? opening : openWal(options);
+  const result = openWal({ ...options, from: newest });
+  return result.ok && !endsBeforeSnapshot(result.wal) ? result : openWal(options);
 }
 
 function endsBeforeSnapshot({ snapshot, snapshots, entries, hardState }: OpenWal): boolean {
@@ -201,14 +201,14 @@ interface LogEnd {
 }
 
 /** Says what shows that records are missing after the last one, if anything does. */
-function lostEnd(options: OpenOptions, { reader, replay, end, wasRepaired }: LogEnd): string | undefined {
+function checkLogEnd(options: OpenOptions, { reader, replay, end, wasRepaired }: LogEnd): string | undefined {
   if (options.applied === undefined) return undefined;
   const last = replay.entries.at(-1)?.index ?? replay.lastIndex;
   const known = Math.max(options.applied, replay.hardState.commit);
   if (known > Math.max(last, replay.lastIndex))
     return `the end of the log is missing: it stops at entry ${last}, but entry ${known} was committed`;
-  const hasEndMark = end.kind === 'clean' && end.offset + frameHeaderBytes <= reader.length;
-  return isShort(options, reader) && !hasEndMark && !wasRepaired ? 'the file is truncated' : undefined;
+  const hasEndMarker = end.kind === 'clean' && end.offset + frameHeaderBytes <= reader.length;
+  return isShort(options, reader) && !hasEndMarker && !wasRepaired ? 'the file is truncated' : undefined;
 }
 
 /** Segments are made at their full length. */
@@ -223,7 +223,7 @@ function extend(options: OpenOptions, path: string, reader: SegmentReader): void
   file.close();
 }
 
-type ReadEnd = { readonly end: SegmentEnd } | { readonly refusal: WalRefusal };
+type ReadEnd = { readonly end: SegmentEnd } | { readonly error: WalOpenError };
 
 /** Reads all segments into `replay`. */
 function readSegments(
@@ -238,23 +238,23 @@ function readSegments(
     for (const before of window.records(`${directory}/${segment.name}`, reader, last)) {
       const failure = replay.take(reader);
       if (failure === undefined) continue;
-      return untilDamage ? endAt(before) : { refusal: damage(failure, segment.name, before) };
+      return untilDamage ? endAt(before) : { error: damageError(failure, segment.name, before) };
     }
     const end = reader.end as SegmentEnd;
     if (end.kind === 'damaged')
-      return untilDamage ? endAt(end.offset) : { refusal: damage(end.what, segment.name, end.offset) };
+      return untilDamage ? endAt(end.offset) : { error: damageError(end.reason, segment.name, end.offset) };
     if (last) return { end };
   }
-  return { refusal: { text: 'wal: file not found', file: undefined, offset: undefined } };
+  return { error: { text: 'wal: file not found', file: undefined, offset: undefined } };
 }
 
 const endAt = (offset: number): ReadEnd => ({ end: { kind: 'clean', offset } });
 
-function damage(what: string, file: string, offset: number): WalRefusal {
-  return { text: `${what}: in file '${file}' at position: ${offset}; ${damageAdvice}`, file, offset };
+function damageError(reason: string, file: string, offset: number): WalOpenError {
+  return { text: `${reason}: in file '${file}' at position: ${offset}; ${damageAdvice}`, file, offset };
 }
 
-function refuse(text: string): WalOpening {
+function openFailure(text: string): WalOpenResult {
   return { ok: false, refusal: { text, file: undefined, offset: undefined } };
 }
 
@@ -270,12 +270,12 @@ function trim(disk: Disk, path: string, offset: number): void {
 }
 
 /** Nothing reads the copy, so it stays empty if the disk has no room for it. */
-function keepCopy(disk: Disk, segment: string, length: number): void {
+function saveBrokenCopy(disk: Disk, segment: string, length: number): void {
   const path = `${segment}.broken`;
   disk.removeNow(path);
   const copy = disk.open(path);
   try {
-    if (disk.isTight?.() !== true) new SegmentWindow(disk).copy(segment, copy, length);
+    if (disk.isLowOnSpace?.() !== true) new SegmentWindow(disk).copy(segment, copy, length);
   } catch (cause) {
     if (!(cause instanceof DiskFailure) || cause.code === 'EIO') throw cause;
     copy.truncateNow(0);
@@ -285,14 +285,14 @@ function keepCopy(disk: Disk, segment: string, length: number): void {
 }
 
 /** Cuts the torn end off a segment, and fills its place with zeroes. */
-function cut(
+function truncateTornTail(
   disk: Disk,
   directory: string,
   name: string,
   end: { readonly offset: number; readonly writtenTo: number },
 ): WalRepair {
   const path = `${directory}/${name}`;
-  keepCopy(disk, path, end.writtenTo);
+  saveBrokenCopy(disk, path, end.writtenTo);
   disk.syncDirectoryNow(directory);
   const file = disk.open(path);
   const { sizeBytes } = file;

@@ -13,10 +13,10 @@ import { type Disk, DiskFailure, type DiskFile } from './disk.js';
 
 const zeroes = new Uint8Array(128 << 10);
 /** Preparing the next segment begins when this part of the current one is full. */
-const beginAtPart = 1 / 64;
+const startFraction = 1 / 64;
 /** No zeroes are written while the log's recent writes are longer than this on average. */
 const shortWriteBytes = 12 << 10;
-const newestShare = 1 / 64;
+const smoothingFactor = 1 / 64;
 
 export class SegmentPreallocator {
   readonly #disk: Disk;
@@ -24,12 +24,12 @@ export class SegmentPreallocator {
   readonly #segmentBytes: number;
   readonly #failed: (failure: DiskFailure) => void;
   #next: DiskFile | undefined;
-  #made = 0;
+  #createdCount = 0;
   #zeroedTo = 0;
   #meanWriteBytes = 0;
   #zeroing = false;
   #hasZeroes = false;
-  #taker: ((file: DiskFile) => void) | undefined;
+  #waiter: ((file: DiskFile) => void) | undefined;
   #closed = false;
   readonly #zeroed = (failure: DiskFailure | undefined) => this.#onZeroed(failure);
 
@@ -42,11 +42,11 @@ export class SegmentPreallocator {
 
   /** Called when a write of `bytes` has brought the log to `offset` in the current segment. */
   keepAhead(offset: number, bytes: number): void {
-    this.#meanWriteBytes += (bytes - this.#meanWriteBytes) * newestShare;
+    this.#meanWriteBytes += (bytes - this.#meanWriteBytes) * smoothingFactor;
     const size = this.#segmentBytes;
-    if (this.#zeroing || this.#closed || offset < size * beginAtPart) return;
-    if (this.#disk.isTight?.() === true) return this.#makeRoom();
-    const next = this.#next ?? this.#make('early');
+    if (this.#zeroing || this.#closed || offset < size * startFraction) return;
+    if (this.#disk.isLowOnSpace?.() === true) return this.#freeSpace();
+    const next = this.#next ?? this.#create('early');
     if (next === undefined) return;
     const length = Math.min(zeroes.length, size - this.#zeroedTo);
     if (length === 0 || this.#zeroedTo >= offset * 2 || this.#meanWriteBytes > shortWriteBytes) return;
@@ -57,10 +57,10 @@ export class SegmentPreallocator {
   }
 
   /** Hands over the next segment as soon as no write to it is in flight. */
-  take(taker: (file: DiskFile) => void): void {
-    check(this.#taker === undefined, 'only one new segment is started at a time');
-    if (this.#zeroing) this.#taker = taker;
-    else this.#handOver(taker);
+  take(waiter: (file: DiskFile) => void): void {
+    check(this.#waiter === undefined, 'only one new segment is started at a time');
+    if (this.#zeroing) this.#waiter = waiter;
+    else this.#handOver(waiter);
   }
 
   close(): void {
@@ -72,22 +72,22 @@ export class SegmentPreallocator {
     this.#disk.remove(path, () => {});
   }
 
-  #handOver(taker: (file: DiskFile) => void): void {
-    const file = this.#next ?? this.#make('needed');
+  #handOver(waiter: (file: DiskFile) => void): void {
+    const file = this.#next ?? this.#create('needed');
     this.#next = undefined;
     this.#zeroedTo = 0;
     this.#hasZeroes = false;
-    if (file !== undefined) taker(file);
+    if (file !== undefined) waiter(file);
   }
 
   /** Alternates between two names, because the previous file may not have been renamed yet. */
-  #make(when: 'early' | 'needed'): DiskFile | undefined {
-    const path = `${this.#directory}/${temporaryNames[this.#made % 2]}`;
+  #create(when: 'early' | 'needed'): DiskFile | undefined {
+    const path = `${this.#directory}/${temporaryNames[this.#createdCount % 2]}`;
     try {
       // Always creates a new file, because an existing one may contain records.
       this.#disk.removeNow(path);
       this.#next = this.#disk.open(path);
-      this.#made++;
+      this.#createdCount++;
       this.#next.truncateNow(this.#segmentBytes);
       return this.#next;
     } catch (error) {
@@ -100,21 +100,21 @@ export class SegmentPreallocator {
 
   #onZeroed(failure: DiskFailure | undefined): void {
     this.#zeroing = false;
-    const taker = this.#taker;
-    this.#taker = undefined;
-    const fatal = failure?.code === 'ENOSPC' || failure?.code === 'EDQUOT' ? this.#giveUpZeroes() : failure;
+    const waiter = this.#waiter;
+    this.#waiter = undefined;
+    const fatal = failure?.code === 'ENOSPC' || failure?.code === 'EDQUOT' ? this.#releaseZeroes() : failure;
     if (fatal !== undefined) this.#failed(fatal);
     else if (this.#closed) this.close();
-    else if (taker !== undefined) this.#handOver(taker);
+    else if (waiter !== undefined) this.#handOver(waiter);
   }
 
-  #makeRoom(): void {
-    const failure = this.#hasZeroes ? this.#giveUpZeroes() : undefined;
+  #freeSpace(): void {
+    const failure = this.#hasZeroes ? this.#releaseZeroes() : undefined;
     if (failure !== undefined) this.#failed(failure);
   }
 
   /** The zeroes only make later writes faster. On a full disk, their space is returned to the log itself. */
-  #giveUpZeroes(): DiskFailure | undefined {
+  #releaseZeroes(): DiskFailure | undefined {
     this.#zeroedTo = this.#segmentBytes;
     this.#hasZeroes = false;
     try {

@@ -48,7 +48,7 @@ function isClientRequest({ type, data }: Entry): boolean {
   return request.field > 0 && request.field < firstClusterField;
 }
 
-const roomBytes = 256 << 10;
+const slabBytes = 256 << 10;
 
 export class WalReplay {
   metadata: Bytes | undefined;
@@ -77,15 +77,15 @@ export class WalReplay {
   /** Whether `#base` is the index of a committed snapshot, and not just the start of the first segment. */
   #anchored: boolean;
   /** Whether an entry has been read. */
-  #begun = false;
+  #hasReadEntry = false;
   /** The term of the last entry that was read with the index of `from`. */
   #startTerm: number | undefined;
   /** The index of a leader's snapshot that has replaced all entries, unless an entry was written after it. */
   #replacedAt: number | undefined;
-  #room: Bytes = noBytes;
-  #roomUsed = 0;
+  #slab: Bytes = noBytes;
+  #slabUsed = 0;
   /** Earlier entries, kept until the leader's snapshot that replaced them is known to be committed. */
-  #aside: { readonly base: number; readonly entries: Entry[] } | undefined;
+  #superseded: { readonly base: number; readonly entries: Entry[] } | undefined;
 
   /** Without `from`, the newest committed snapshot is the start. */
   constructor(
@@ -114,7 +114,7 @@ export class WalReplay {
         if (typeof state === 'number') return 'a hard state is malformed';
         if (state.term < this.hardState.term) return `term ${state.term} follows term ${this.hardState.term}`;
         this.hardState = state;
-        this.#forgetCommitted();
+        this.#dropSnapshotted();
         return undefined;
       }
       case recordType.crc:
@@ -140,15 +140,16 @@ export class WalReplay {
     if (!found) return 'wal: snapshot not found';
     if (this.#replacedAt === start.index) this.entries = [];
     if (this.#base === start.index) return undefined;
-    if (this.#aside !== undefined && this.#base > start.index) this.#takeBack();
-    if (this.#base !== start.index && this.entries.length > 0) return this.#gap(start, this.entries[0] as Entry, 0);
+    if (this.#superseded !== undefined && this.#base > start.index) this.#restoreSuperseded();
+    if (this.#base !== start.index && this.entries.length > 0)
+      return this.#gapError(start, this.entries[0] as Entry, 0);
     this.#base = start.index;
     return undefined;
   }
 
   #dataOf(entry: Entry): Bytes {
     if (entry.index <= (this.from?.index ?? 0)) return noBytes;
-    if (!this.#exceedsLimit(entry) || !isClientRequest(entry)) return this.#keep(entry.data);
+    if (!this.#exceedsLimit(entry) || !isClientRequest(entry)) return this.#copy(entry.data);
     this.omittedTo = Math.max(this.omittedTo, entry.index);
     return noBytes;
   }
@@ -165,15 +166,15 @@ export class WalReplay {
    * Copies data so that it outlives the segment's buffer. Neighbouring entries share a buffer, because allocating one
    * for each would take longer than everything else.
    */
-  #keep(data: Bytes): Bytes {
+  #copy(data: Bytes): Bytes {
     if (data.length === 0) return noBytes;
-    if (data.length > this.#room.length - this.#roomUsed) {
-      this.#room = new Uint8Array(Math.max(roomBytes, data.length));
-      this.#roomUsed = 0;
+    if (data.length > this.#slab.length - this.#slabUsed) {
+      this.#slab = new Uint8Array(Math.max(slabBytes, data.length));
+      this.#slabUsed = 0;
     }
-    this.#room.set(data, this.#roomUsed);
-    this.#roomUsed += data.length;
-    return this.#room.subarray(this.#roomUsed - data.length, this.#roomUsed);
+    this.#slab.set(data, this.#slabUsed);
+    this.#slabUsed += data.length;
+    return this.#slab.subarray(this.#slabUsed - data.length, this.#slabUsed);
   }
 
   #takeMetadata(metadata: Bytes): string | undefined {
@@ -189,10 +190,10 @@ export class WalReplay {
     this.lastIndex = entry.index;
     this.#replacedAt = undefined;
     if (entry.index === this.from?.index) this.#startTerm = entry.term;
-    if (this.#aside !== undefined && entry.index <= this.#base) this.#takeBack();
+    if (this.#superseded !== undefined && entry.index <= this.#base) this.#restoreSuperseded();
     const at = entry.index - this.#base - 1;
-    const first = !this.#begun;
-    this.#begun = true;
+    const first = !this.#hasReadEntry;
+    this.#hasReadEntry = true;
     // After a purge, the first entry may be far above an old snapshot. Either a newer snapshot follows, or `finish`
     // refuses the log.
     if (this.from === undefined && first && at > 0) this.#anchored = false;
@@ -215,7 +216,7 @@ export class WalReplay {
     if (index > this.hardState.commit && term !== undefined && term !== position.term) this.#replacedAt = index;
     this.snapshots.push(position);
     this.lastIndex = Math.max(this.lastIndex, position.index);
-    this.#forgetCommitted();
+    this.#dropSnapshotted();
     return undefined;
   }
 
@@ -223,34 +224,34 @@ export class WalReplay {
   #takeAfterGap(entry: Entry): string | undefined {
     const start = this.from ?? { index: this.#base, term: 0 };
     const received = this.snapshots.some((position) => position.index === entry.index - 1);
-    if (this.from !== undefined || !received) return this.#gap(start, entry, this.entries.length);
-    this.#aside = { base: this.#base, entries: this.entries };
+    if (this.from !== undefined || !received) return this.#gapError(start, entry, this.entries.length);
+    this.#superseded = { base: this.#base, entries: this.entries };
     this.#base = entry.index - 1;
     this.entries = [entry];
     return undefined;
   }
 
   /** Drops entries that follow a snapshot whose hard state never reached the disk. They were never acknowledged. */
-  #takeBack(): void {
-    if (this.#aside === undefined) return;
-    this.#base = this.#aside.base;
-    this.entries = this.#aside.entries;
-    this.#aside = undefined;
+  #restoreSuperseded(): void {
+    if (this.#superseded === undefined) return;
+    this.#base = this.#superseded.base;
+    this.entries = this.#superseded.entries;
+    this.#superseded = undefined;
   }
 
-  #gap(start: StartPosition, entry: Entry, before: number): string {
+  #gapError(start: StartPosition, entry: Entry, before: number): string {
     return (
       `wal: slice bounds out of range, snapshot[Index: ${start.index}, Term: ${start.term}], ` +
       `current entry[Index: ${entry.index}, Term: ${entry.term}], len(ents): ${before}`
     );
   }
 
-  #forgetCommitted(): void {
+  #dropSnapshotted(): void {
     if (this.from !== undefined) return;
     const newest = this.newestSnapshot();
     if (newest === undefined || newest.index < this.#base) return;
     this.#anchored = true;
-    this.#aside = undefined;
+    this.#superseded = undefined;
     if (newest.index === this.#base) return;
     this.entries = this.entries.slice(newest.index - this.#base);
     this.#base = newest.index;

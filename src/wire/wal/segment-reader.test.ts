@@ -46,7 +46,7 @@ test('reads a log written by etcd', () => {
 function segment(sizes: readonly number[], sizeBytes = 64 << 10, fill = 7) {
   const writer = new Writer();
   const encoder = new WalEncoder(crc32c, 0);
-  encoder.chain(writer);
+  encoder.crcRecord(writer);
   encoder.metadata(writer, new Uint8Array([8, 1, 16, 1]));
   const starts = sizes.map((size, at) => {
     const start = writer.at;

@@ -24,7 +24,7 @@ import { frameBeginsIn } from './frame-search.js';
 export type SegmentEnd =
   | { readonly kind: 'clean'; readonly offset: number }
   | { readonly kind: 'torn'; readonly offset: number; readonly writtenTo: number }
-  | { readonly kind: 'damaged'; readonly offset: number; readonly writtenTo: number; readonly what: string };
+  | { readonly kind: 'damaged'; readonly offset: number; readonly writtenTo: number; readonly reason: string };
 
 /** The last record of a write that can be torn starts within this many bytes. The record itself may be longer. */
 export const tornBytesMax = 4 << 20;
@@ -37,7 +37,7 @@ const headRecords = 2;
 
 export class SegmentReader {
   /** The running checksum of all data so far. */
-  sum: number;
+  crc: number;
   bytes: Bytes = new Uint8Array(0);
   length = 0;
   last = false;
@@ -49,15 +49,15 @@ export class SegmentReader {
   dataEnd = 0;
   end: SegmentEnd | undefined;
 
-  #recordSum = 0;
+  #recordCrc = 0;
   #recordsRead = 0;
   readonly #reader = new Reader();
 
   constructor(
     readonly checksum: Checksum,
-    sum = 0,
+    crc = 0,
   ) {
-    this.sum = sum;
+    this.crc = crc;
   }
 
   /** `bytes[0, length)` is the whole file. `last` is true when no segment follows. */
@@ -98,24 +98,25 @@ export class SegmentReader {
     // A header lies within one sector, so it is never torn.
     if (bytes[offset + 7] !== (padding === 0 ? 0 : 0x80 | padding))
       return this.#damaged(length, 'a frame has no sound length');
-    if (stop > length) return this.#broken(stop, `unexpected EOF: [wal] max entry size limit exceeded when reading`);
-    if (!this.#record(start, start + frameLength)) return this.#broken(stop, 'the record is not well formed');
+    if (stop > length)
+      return this.#tornOrDamaged(stop, `unexpected EOF: [wal] max entry size limit exceeded when reading`);
+    if (!this.#record(start, start + frameLength)) return this.#tornOrDamaged(stop, 'the record is not well formed');
     if (this.type === recordType.crc) {
       // A reader that starts with this segment has no checksum yet and adopts the recorded one.
-      if (this.sum !== 0 && this.sum !== this.#recordSum) return this.#broken(stop, 'wal: crc mismatch');
-      this.sum = this.#recordSum;
+      if (this.crc !== 0 && this.crc !== this.#recordCrc) return this.#tornOrDamaged(stop, 'wal: crc mismatch');
+      this.crc = this.#recordCrc;
     } else {
-      const sum = this.checksum(bytes, this.dataStart, this.dataEnd, this.sum);
-      if (sum !== this.#recordSum) return this.#broken(stop, this.#mismatch(sum));
-      this.sum = sum;
+      const crc = this.checksum(bytes, this.dataStart, this.dataEnd, this.crc);
+      if (crc !== this.#recordCrc) return this.#tornOrDamaged(stop, this.#mismatch(crc));
+      this.crc = crc;
     }
     this.offset = stop;
     this.#recordsRead++;
     return true;
   }
 
-  #mismatch(sum: number): string {
-    return `walpb: crc mismatch: expected: ${this.#recordSum.toString(16)} computed: ${sum.toString(16)}`;
+  #mismatch(crc: number): string {
+    return `walpb: crc mismatch: expected: ${this.#recordCrc.toString(16)} computed: ${crc.toString(16)}`;
   }
 
   /** The length in the first seven bytes of the header. */
@@ -130,7 +131,7 @@ export class SegmentReader {
     const reader = this.#reader;
     reader.open(this.bytes, start, stop);
     this.type = 0;
-    this.#recordSum = 0;
+    this.#recordCrc = 0;
     this.dataStart = stop;
     this.dataEnd = stop;
     for (let tag = reader.tag(); tag !== 0; tag = reader.tag())
@@ -139,7 +140,7 @@ export class SegmentReader {
           this.type = reader.uint64();
           break;
         case 0x10:
-          this.#recordSum = reader.varint() ? reader.lo : 0;
+          this.#recordCrc = reader.varint() ? reader.lo : 0;
           break;
         case 0x1a:
           this.dataEnd = reader.bytesField();
@@ -165,14 +166,14 @@ export class SegmentReader {
   }
 
   /** The frame that starts at `offset` and claims to end at `stop` is not readable. */
-  #broken(stop: number, what: string): boolean {
+  #tornOrDamaged(stop: number, reason: string): boolean {
     const { bytes, offset, length } = this;
     const writtenTo = lastWritten(bytes, offset, length);
-    const inside = Math.min(stop, length);
-    const missing = stop > length || hasZeroSector(bytes, offset + frameHeaderBytes, inside);
-    const oneWrite = this.#isOneWrite(inside, writtenTo);
-    if (!this.last || this.#recordsRead < headRecords || !missing || !oneWrite || !this.#lengthAgrees(inside))
-      return this.#damaged(writtenTo, what);
+    const frameEnd = Math.min(stop, length);
+    const missing = stop > length || hasZeroSector(bytes, offset + frameHeaderBytes, frameEnd);
+    const oneWrite = this.#isOneWrite(frameEnd, writtenTo);
+    if (!this.last || this.#recordsRead < headRecords || !missing || !oneWrite || !this.#lengthAgrees(frameEnd))
+      return this.#damaged(writtenTo, reason);
     this.end = { kind: 'torn', offset, writtenTo };
     return false;
   }
@@ -182,11 +183,11 @@ export class SegmentReader {
   }
 
   /** Returns false when the record's own lengths are readable and contradict the header. */
-  #lengthAgrees(inside: number): boolean {
+  #lengthAgrees(frameEnd: number): boolean {
     const { bytes, offset } = this;
     const start = offset + frameHeaderBytes;
     const reader = this.#reader;
-    reader.open(bytes, start, Math.min(inside, start + 20));
+    reader.open(bytes, start, Math.min(frameEnd, start + 20));
     if (reader.tag() !== 0x08 || reader.uint64() === 0 || reader.tag() !== 0x10 || !reader.varint()) return true;
     const tagAt = reader.at;
     if (reader.tag() !== 0x1a || !reader.varint()) return true;
@@ -195,8 +196,8 @@ export class SegmentReader {
     return reader.at + reader.lo - start === this.#frameLength();
   }
 
-  #damaged(writtenTo: number, what: string): boolean {
-    this.end = { kind: 'damaged', offset: this.offset, writtenTo, what };
+  #damaged(writtenTo: number, reason: string): boolean {
+    this.end = { kind: 'damaged', offset: this.offset, writtenTo, reason };
     return false;
   }
 }

@@ -29,10 +29,10 @@ test('a window finds what the whole file shows, whatever the damage', () => {
     const isLast = random.below(3) > 0;
     const recordOf = ({ bytes, dataStart, dataEnd }: SegmentReader) => crc32c(bytes, dataStart, dataEnd);
 
-    const whole = new SegmentReader(crc32c);
+    const fullReader = new SegmentReader(crc32c);
     const expected = [];
-    whole.open(file, file.length, isLast);
-    for (let offset = 0; whole.next(); offset = whole.offset) expected.push([offset, recordOf(whole)]);
+    fullReader.open(file, file.length, isLast);
+    for (let offset = 0; fullReader.next(); offset = fullReader.offset) expected.push([offset, recordOf(fullReader)]);
 
     const disk = {
       read: () => ({ bytes: file, length: 0 }),
@@ -47,7 +47,7 @@ test('a window finds what the whole file shows, whatever the damage', () => {
       Array.from(records, (offset) => [offset, recordOf(reader)]),
       expected,
     );
-    deepEqual([reader.end, reader.sum, reader.length], [whole.end, whole.sum, whole.length]);
+    deepEqual([reader.end, reader.crc, reader.length], [fullReader.end, fullReader.crc, fullReader.length]);
     ends.add(reader.end?.kind);
   });
   equal(ends.size, 3);
@@ -57,7 +57,7 @@ test('applied requests beyond the limit are read without their data, and raft ge
   const put = Uint8Array.of(0x22, 3, 0x0a, 1, 0x6b);
   const [writer, encoder] = [new Writer(), new WalEncoder(crc32c, 0)];
   const snapshot = { index: 0, term: 0, confState: undefined };
-  encoder.chain(writer);
+  encoder.crcRecord(writer);
   encoder.snapshot(writer, snapshot);
   for (let index = 1; index <= 7; index++)
     encoder.entry(writer, { type: index === 4 ? entryType.confChange : entryType.normal, term: 2, index, data: put });

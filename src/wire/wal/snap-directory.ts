@@ -29,23 +29,23 @@ export class SnapDirectory {
   clean(): void {
     for (const name of this.#names())
       if (name.startsWith('tmp') || name.startsWith('db.tmp')) {
-        this.#log.info('found orphaned file; deleting', { path: this.#in(name) });
-        this.#disk.removeNow(this.#in(name));
+        this.#log.info('found orphaned file; deleting', { path: this.#pathOf(name) });
+        this.#disk.removeNow(this.#pathOf(name));
       }
   }
 
   save(snapshot: Snapshot, done: Done): void {
     const { term, index } = snapshot.metadata;
     const name = snapName(term, index);
-    const unfinished = this.#in(`tmp-${name}`);
+    const tempPath = this.#pathOf(`tmp-${name}`);
     const bytes = encodeSnapFile(snapshot, this.#checksum);
     const disk = this.#disk;
     // The next start removes the file if this cannot.
-    const fail = (failure: DiskFailure) => disk.remove(unfinished, () => done(failure));
+    const fail = (failure: DiskFailure) => disk.remove(tempPath, () => done(failure));
     let file: DiskFile;
     try {
-      disk.removeNow(unfinished);
-      file = disk.open(unfinished);
+      disk.removeNow(tempPath);
+      file = disk.open(tempPath);
     } catch (error) {
       if (!(error instanceof DiskFailure)) throw error;
       fail(error);
@@ -54,7 +54,7 @@ export class SnapDirectory {
     const renamed: Done = (failure) => (failure ? fail(failure) : disk.syncDirectory(this.#path, done));
     file.write(bytes, bytes.length, 0, (failure) => {
       file.close();
-      if (failure === undefined) disk.rename(unfinished, this.#in(name), renamed);
+      if (failure === undefined) disk.rename(tempPath, this.#pathOf(name), renamed);
       else fail(failure);
     });
   }
@@ -69,7 +69,7 @@ export class SnapDirectory {
       const snapshot = this.#read(name);
       if (snapshot === undefined) continue;
       const { term, index } = snapshot.metadata;
-      if (recorded === undefined || recorded.some((place) => place.term === term && place.index === index))
+      if (recorded === undefined || recorded.some((position) => position.term === term && position.index === index))
         return snapshot;
     }
     return undefined;
@@ -96,7 +96,7 @@ export class SnapDirectory {
   }
 
   #read(name: string): Snapshot | undefined {
-    const path = this.#in(name);
+    const path = this.#pathOf(name);
     const { bytes, length } = this.#disk.read(path);
     const read = decodeSnapFile(bytes, length, this.#checksum);
     if (read.ok) return read.snapshot;
@@ -111,7 +111,7 @@ export class SnapDirectory {
     const [first, ...rest] = names;
     if (first === undefined) done(undefined);
     else
-      this.#disk.remove(this.#in(first), (failure) => {
+      this.#disk.remove(this.#pathOf(first), (failure) => {
         if (failure === undefined) this.#removeAll(rest, done);
         else done(failure);
       });
@@ -122,7 +122,7 @@ export class SnapDirectory {
     return [...(this.#disk.list(this.#path) ?? [])].sort();
   }
 
-  #in(name: string): string {
+  #pathOf(name: string): string {
     return `${this.#path}/${name}`;
   }
 }

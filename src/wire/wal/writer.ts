@@ -62,7 +62,7 @@ class Region {
   batches = 0;
   mustSync = false;
   /** The segment that starts with this region. */
-  opens: Segment | undefined;
+  newSegment: Segment | undefined;
 }
 
 export class WalWriter {
@@ -70,7 +70,7 @@ export class WalWriter {
   readonly #directory: string;
   readonly #metadata: Bytes;
   readonly #encoder: WalEncoder;
-  readonly #supply: SegmentPreallocator;
+  readonly #preallocator: SegmentPreallocator;
   readonly #options: WriterOptions;
   readonly #segmentBytes: number;
 
@@ -113,7 +113,7 @@ export class WalWriter {
     this.#directory = tail.directory;
     this.#metadata = tail.metadata;
     this.#segmentBytes = options.segmentBytes ?? segmentBytes;
-    this.#encoder = new WalEncoder(options.checksum, tail.sum);
+    this.#encoder = new WalEncoder(options.checksum, tail.crc);
     this.#offset = tail.offset;
     this.#lastIndex = tail.lastIndex;
     this.#hardState = tail.hardState;
@@ -128,7 +128,9 @@ export class WalWriter {
     this.#file.syncNow();
     disk.syncDirectoryNow(tail.directory);
     disk.syncDirectoryNow(parentOf(tail.directory));
-    this.#supply = new SegmentPreallocator(disk, tail.directory, this.#segmentBytes, (failure) => this.#fail(failure));
+    this.#preallocator = new SegmentPreallocator(disk, tail.directory, this.#segmentBytes, (failure) =>
+      this.#fail(failure),
+    );
     this.#filling = this.#region();
   }
 
@@ -157,7 +159,7 @@ export class WalWriter {
   /** Ends the current segment before it is full, so that it can be released. Returns the next one's sequence number. */
   startSegment(): number {
     if (this.#state !== 'open') return this.#sequence;
-    this.#beginSegment();
+    this.#rollSegment();
     this.#pump();
     return this.#sequence;
   }
@@ -165,7 +167,7 @@ export class WalWriter {
   append(batch: WalBatch): void {
     check(this.#state === 'open' || this.#state === 'failed', 'nothing is appended to a closed log');
     if (this.#state === 'failed') return;
-    if (this.#offset >= this.#segmentBytes) this.#beginSegment();
+    if (this.#offset >= this.#segmentBytes) this.#rollSegment();
     this.#encode(batch);
     if (batch.mustSync) {
       this.#filling.mustSync = true;
@@ -174,9 +176,9 @@ export class WalWriter {
     } else if (this.#barrier !== undefined) {
       this.#barrier.batches++;
     } else if (++this.#idleBatches === 1) {
-      this.#disk.soon(this.#reportIdle);
+      this.#disk.defer(this.#reportIdle);
     }
-    if (this.#offset >= this.#segmentBytes) this.#beginSegment();
+    if (this.#offset >= this.#segmentBytes) this.#rollSegment();
     this.#pump();
   }
 
@@ -222,26 +224,26 @@ export class WalWriter {
     const encoder = this.#encoder;
     const { snapshot, entries, hardState } = batch;
     if (snapshot !== undefined) {
-      encoder.snapshot(this.#room(), snapshot.metadata);
+      encoder.snapshot(this.#nextWriter(), snapshot.metadata);
       this.#lastIndex = Math.max(this.#lastIndex, snapshot.metadata.index);
     }
     for (let i = 0; i < entries.length; i++) {
       const entry = entries[i];
       if (entry === undefined) break;
       check(entry.index <= this.#lastIndex + 1, 'the log has no gap, because no start could read past one');
-      encoder.entry(this.#room(), entry);
+      encoder.entry(this.#nextWriter(), entry);
       this.#lastIndex = entry.index;
     }
     if (hardState !== undefined) {
       check(hardState.commit <= this.#lastIndex, 'the log holds everything that it says is committed');
-      encoder.hardState(this.#room(), hardState);
+      encoder.hardState(this.#nextWriter(), hardState);
       this.#hardState = hardState;
     }
     this.#offset = this.#filling.offset + this.#filling.writer.at;
   }
 
   /** The writer for the next record. */
-  #room(): Writer {
+  #nextWriter(): Writer {
     const { writer, offset } = this.#filling;
     if (writer.at < (this.#sealed.length > 0 ? queuedRegionBytesMax : regionBytesMax)) return writer;
     this.#offset = offset + writer.at;
@@ -260,21 +262,21 @@ export class WalWriter {
     region.offset = this.#offset;
     region.batches = 0;
     region.mustSync = false;
-    region.opens = undefined;
+    region.newSegment = undefined;
     return region;
   }
 
-  #beginSegment(): void {
+  #rollSegment(): void {
     if (this.#filling.writer.at > 0) this.#sealed.push(this.#filling);
     this.#offset = 0;
     const region = this.#region();
     const sequence = this.#sequence + 1;
     const firstIndex = this.#lastIndex + 1;
     this.#sequence = sequence;
-    region.opens = { name: segmentName(sequence, firstIndex), sequence, firstIndex };
+    region.newSegment = { name: segmentName(sequence, firstIndex), sequence, firstIndex };
     region.mustSync = true;
     const encoder = this.#encoder;
-    encoder.chain(region.writer);
+    encoder.crcRecord(region.writer);
     encoder.metadata(region.writer, this.#metadata);
     const { term, vote, commit } = this.#hardState;
     if (term !== 0 || vote !== 0n || commit !== 0) encoder.hardState(region.writer, this.#hardState);
@@ -289,7 +291,7 @@ export class WalWriter {
     const region = this.#sealed.shift();
     this.#writing = region;
     if (region === undefined) this.#finish();
-    else if (region.opens !== undefined) this.#cut(region, region.opens);
+    else if (region.newSegment !== undefined) this.#cut(region, region.newSegment);
     else this.#write(region);
   }
 
@@ -314,7 +316,7 @@ export class WalWriter {
     const end = this.#writtenTo;
     const bytes = writer.at;
     this.#pump();
-    this.#supply.keepAhead(end, bytes);
+    this.#preallocator.keepAhead(end, bytes);
     if (batches > 0 && !this.#hasFailed()) this.#options.persisted(batches);
   }
 
@@ -334,7 +336,7 @@ export class WalWriter {
       this.#onWritten(undefined);
     });
     const begin = this.#unlessFailed(() =>
-      this.#supply.take((file) => {
+      this.#preallocator.take((file) => {
         this.#file = file;
         const renamed = this.#unlessFailed(() => this.#disk.syncDirectory(this.#directory, named));
         const written = this.#unlessFailed(() => this.#disk.rename(file.path, path, renamed));
@@ -375,7 +377,7 @@ export class WalWriter {
     this.#closed = undefined;
     if (this.#previous !== this.#file) this.#previous?.close();
     this.#file.close();
-    this.#supply.close();
+    this.#preallocator.close();
     closed();
   }
 
@@ -394,7 +396,7 @@ export class WalWriter {
     if (this.#state !== 'closing') return;
     this.#state = 'closed';
     this.#file.close();
-    this.#supply.close();
+    this.#preallocator.close();
     this.#closed?.();
   }
 }

@@ -9,8 +9,8 @@ import { PeerMessages } from '../../../dist/member/peers/peer-messages.js';
 import { requestField } from '../../../dist/member/ports/member-api.js';
 import { Inbox } from '../../../dist/member/replica/inbox.js';
 import { RaftLoop } from '../../../dist/member/replica/raft-loop.js';
-import { Replica } from '../../../dist/member/replica/replica.js';
-import { Restoring } from '../../../dist/member/snapshot/restoring.js';
+import { LocalMember } from '../../../dist/member/replica/replica.js';
+import { Restorer } from '../../../dist/member/snapshot/restoring.js';
 import { StateCommitter } from '../../../dist/member/state/state-committer.js';
 import { MemoryStorage } from '../../../dist/raft/memory-storage.js';
 import { entryType } from '../../../dist/wire/raftpb/types.js';
@@ -30,7 +30,7 @@ around(WalWriter.prototype, 'append', (proceed, [batch]) => {
 // etcd passes this point with each heartbeat, although it writes nothing then. Its tests rely on that to stall a write
 // of an idle leader.
 around(RaftLoop.prototype, 'tick', (proceed, _, self) => {
-  if (self.leader.isOwn && beforeSave.awaitsFirstSleep) self.node.propose([new Uint8Array()]);
+  if (self.leader.isSelf && beforeSave.awaitsFirstSleep) self.node.propose([new Uint8Array()]);
   proceed();
 });
 around(WalWriter.prototype, 'close', (proceed) => {
@@ -47,9 +47,9 @@ around(MemberLog.prototype, 'onPersisted', (proceed, [listener]) => {
 
 const beforeLeaderSend = new Failpoint('raftBeforeLeaderSend');
 const beforeFollowerSend = new Failpoint('raftBeforeFollowerSend');
-/** @type {Replica | undefined} */
+/** @type {LocalMember | undefined} */
 let replica;
-around(Replica.prototype, 'endTurn', (proceed, _, self) => {
+around(LocalMember.prototype, 'endTurn', (proceed, _, self) => {
   replica = self;
   proceed();
 });
@@ -67,7 +67,7 @@ around(Inbox.prototype, 'received', (proceed) => {
 // Entries
 
 const beforePublishing = new Failpoint('beforePublishing');
-around(Replica.prototype, 'propose', (proceed, [field]) => {
+around(LocalMember.prototype, 'propose', (proceed, [field]) => {
   if (field === requestField.clusterMemberAttrSet) beforePublishing.hit();
   return proceed();
 });
@@ -112,7 +112,7 @@ around(MemoryStorage.prototype, 'applySnapshot', (proceed, _, storage) => {
   return result;
 });
 
-surround(Restoring.prototype, 'begin', { before: new Failpoint('raftAfterSaveSnap') });
+surround(Restorer.prototype, 'start', { before: new Failpoint('raftAfterSaveSnap') });
 
 const beforeOpenSnapshot = new Failpoint('applyBeforeOpenSnapshot');
 const afterOpenSnapshot = new Failpoint('applyAfterOpenSnapshot');

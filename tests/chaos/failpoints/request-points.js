@@ -3,7 +3,7 @@
 import { Lessor } from '../../../dist/lease/lessor.js';
 import { RangeStreamMethod } from '../../../dist/rpc/range-stream.js';
 import { WatchMethod } from '../../../dist/rpc/watch.js';
-import { WatchAnswers } from '../../../dist/rpc/watch-answers.js';
+import { WatchResponder } from '../../../dist/rpc/watch-answers.js';
 import { Failpoint } from './failpoint.js';
 import { around, during, surround } from './wrap.js';
 
@@ -19,7 +19,7 @@ around(WatchMethod.prototype, 'open', (proceed, [call], method) => {
   methods.set(call, method);
   proceed();
 });
-around(WatchAnswers.prototype, 'events', (proceed, [call]) => {
+around(WatchResponder.prototype, 'events', (proceed, [call]) => {
   const term = Object.hasOwn(call, 'writable') ? undefined : beforeSendWatchResponse.evaluate();
   if (term?.action === 'sleep') holdResponses(call, term.sleepMs);
   proceed();

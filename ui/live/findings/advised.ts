@@ -1,6 +1,6 @@
 /** The headlines of the findings that are a row of `advice.ts`. */
-import { type AdviceKind, shownValues } from '../../../src/diagnosis/advice';
-import type { Advised } from '../../../src/diagnosis/finding';
+import { type AdviceKind, formatValues } from '../../../src/diagnosis/advice';
+import type { SimpleFinding } from '../../../src/diagnosis/finding';
 import { type Text, t } from '../../app/texts';
 import { duration, size } from '../../components/format';
 import { asVerdict, noteOf, type Verdict } from './presentation';
@@ -83,10 +83,10 @@ const headlines: { readonly [Kind in AdviceKind]?: Headline } = {
   },
 };
 
-export function advisedVerdict(finding: Advised): Verdict | undefined {
+export function advisedVerdict(finding: SimpleFinding): Verdict | undefined {
   const headline = headlines[finding.kind];
   if (headline === undefined) return undefined;
-  const values = shownValues(finding.values, { size, duration });
+  const values = formatValues(finding.values, { size, duration });
   const [name, value, about] = headline.keyMetric;
   const [amount = '–', unit = ''] = String(values[value]).split(' ');
   // A self-repair does not affect clients.

@@ -1,6 +1,6 @@
 /** The types with which the dashboard presents the findings of `src/diagnosis/` and their remedies. */
 
-import type { Detailed, Details, Finding } from '../../../src/diagnosis/finding';
+import type { DetailedFinding, Details, Finding } from '../../../src/diagnosis/finding';
 import { wordingOf } from '../../../src/diagnosis/wording';
 import type { Cluster, Member } from '../../../src/http/ui-api/views';
 import { nameOf } from '../../api/membership';
@@ -52,7 +52,7 @@ export interface Note {
 
 /** Presents one kind of finding. Returns undefined if another finding already covers it. */
 export type FindingPresenter<Kind extends keyof Details> = (
-  finding: Detailed<Kind>,
+  finding: DetailedFinding<Kind>,
   facts: Facts,
 ) => Verdict | undefined;
 

@@ -201,7 +201,7 @@
 {{- mulf (trimSuffix $unit (toString .)) (get $units $unit | default 1) -}}
 {{- end }}
 
-{{/* Whether a pod template keeps the log in a folder wal outside member. way-back.ts has the same pattern. */}}
+{{/* Whether a pod template keeps the log in a folder wal outside member. rollback-target.ts has the same pattern. */}}
 {{- define "quorate.hasSeparateLog" -}}
 {{- $found := regexFind `(-wal-dir|ETCD_WAL_DIR(","value":)?)[=", \\]+[^" ]*/wal\b` (dig "spec" "containers" list . | toJson) -}}
 {{- and (ne $found "") (not (hasSuffix "/member/wal" $found)) -}}

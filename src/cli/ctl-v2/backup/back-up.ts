@@ -16,11 +16,11 @@ import { checksum } from '../../../disk/checksum.js';
 import { NodeDisk } from '../../../disk/disk.js';
 import { databaseIn, isGoDataDir } from '../../../disk/go-data-dir.js';
 import { logFolderOf, snapFolderOf } from '../../../disk/member-folders.js';
-import { isVacant, makeDirectory } from '../../../disk/new-directory.js';
+import { createDataDir, isEmptyDir } from '../../../disk/new-directory.js';
 import { ReadOnlyDisk } from '../../../disk/offline/read-only-disk.js';
 import { metaRecord } from '../../../disk/offline/rewritten-database.js';
 import { newestSnapshot, openStoppedLog } from '../../../disk/offline/stopped-log.js';
-import { UnfinishedFile } from '../../../disk/unfinished-file.js';
+import { AtomicFile } from '../../../disk/unfinished-file.js';
 import { appliedKey, buckets, storageVersionKey } from '../../../mvcc/buckets.js';
 import { BoltPlan, BoltWriter } from '../../../wire/bolt/bolt-writer.js';
 import type { Snapshot } from '../../../wire/raftpb/types.js';
@@ -30,7 +30,7 @@ import { metadataBytes } from '../../../wire/wal/records.js';
 import { SnapDirectory } from '../../../wire/wal/snap-directory.js';
 import { snapName } from '../../../wire/wal/snap-file.js';
 import { WalWriter } from '../../../wire/wal/writer.js';
-import { type KeptLog, keptEntries } from './kept-entries.js';
+import { type BackupLog, filterLog } from './kept-entries.js';
 
 export interface BackupOptions {
   readonly dataDir: string;
@@ -44,19 +44,19 @@ export interface BackupOptions {
 /** Creates the backup, even while the member is running. On failure, it removes its partial output. */
 export async function backUp({ dataDir, walDir, backupDir, backupWalDir }: BackupOptions): Promise<void> {
   if (!hasV2Keys(dataDir)) throw new Error(`${dataDir} is not a data directory of etcd 3.5 or older`);
-  for (const dir of [backupDir, backupWalDir]) if (!isVacant(dir)) throw new Error(`${dir} is not empty`);
+  for (const dir of [backupDir, backupWalDir]) if (!isEmptyDir(dir)) throw new Error(`${dir} is not empty`);
   const log = openStoppedLog(logFolderOf({ dataDir, walDir }), newestSnapshot(snapFolderOf(dataDir)));
   if (typeof log === 'string') throw new Error(log);
   const snapshot = snapshotOf(log, snapFolderOf(dataDir));
-  const kept = keptEntries(log.entries, log.hardState);
-  const fill = async (unfinished: string) => {
-    const folders = makeDataDirectory(new NodeDisk(), unfinished);
+  const backupLog = filterLog(log.entries, log.hardState);
+  const fill = async (tempDir: string) => {
+    const folders = makeDataDirectory(new NodeDisk(), tempDir);
     rmSync(folders.values, { recursive: true });
     if (snapshot !== undefined) copySnapshot(snapshot, snapFolderOf(dataDir), folders.snap);
-    writeDatabase(join(folders.snap, 'db'), kept.hardState.commit);
-    await writeLog(backupWalDir || folders.wal, snapshot, kept);
+    writeDatabase(join(folders.snap, 'db'), backupLog.hardState.commit);
+    await writeLog(backupWalDir || folders.wal, snapshot, backupLog);
   };
-  await makeDirectory(backupDir, fill, join(dataDir, 'member'));
+  await createDataDir(backupDir, fill, join(dataDir, 'member'));
 }
 
 /** Detects etcd 3.5 or older by the lack of a storage version. etcd 3.6 introduced that and dropped the v2 keys. */
@@ -85,13 +85,13 @@ function writeDatabase(path: string, applied: number): void {
   writer.begin(bucket);
   writer.add(appliedKey, value);
   writer.end();
-  const file = new UnfinishedFile(path, '.tmp');
+  const file = new AtomicFile(path, '.tmp');
   for (let piece = writer.take(); piece !== undefined; piece = writer.take()) file.write(piece);
   file.finish();
 }
 
 /** Writes the WAL with new member and cluster IDs, so that the copy is never mistaken for the original. */
-function writeLog(directory: string, snapshot: Snapshot | undefined, { entries, hardState }: KeptLog): Promise<void> {
+function writeLog(directory: string, snapshot: Snapshot | undefined, { entries, hardState }: BackupLog): Promise<void> {
   const disk = new NodeDisk();
   const id = () => randomBytes(8).readBigUInt64BE();
   const metadata = metadataBytes({ memberId: id() as MemberId, clusterId: id() as ClusterId });

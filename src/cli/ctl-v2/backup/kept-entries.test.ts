@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { noMember } from '../../../base/ids.js';
 import { Writer } from '../../../wire/proto/writer.js';
 import { type EntryType, entryType } from '../../../wire/raftpb/types.js';
-import { keptEntries } from './kept-entries.js';
+import { filterLog } from './kept-entries.js';
 
 const utf8 = (text: string) => new TextEncoder().encode(text);
 
@@ -35,7 +35,7 @@ const log: readonly (readonly [data: Uint8Array, type?: EntryType])[] = [
 
 test('what is kept', () => {
   const entries = log.map(([data, type = entryType.normal], i) => ({ type, term: 2, index: 11 + i, data }));
-  const kept = keptEntries(entries, { term: 2, vote: noMember, commit: 16 });
+  const kept = filterLog(entries, { term: 2, vote: noMember, commit: 16 });
   deepEqual(
     kept.entries.map(({ index, data }) => [index, data]),
     [1, 3, 5, 7].map((at, i) => [11 + i, log[at]?.[0]]),

@@ -8,17 +8,17 @@ import { InternalRaftRequest, v2Field } from '../../../wire/messages/raft-reques
 import { decodeV2Request, plainV2Request } from '../../../wire/messages/v2-request.js';
 import { type Entry, entryType, type HardState } from '../../../wire/raftpb/types.js';
 
-export interface KeptLog {
+export interface BackupLog {
   readonly entries: readonly Entry[];
   readonly hardState: HardState;
 }
 
-export function keptEntries(entries: readonly Entry[], hardState: HardState): KeptLog {
+export function filterLog(entries: readonly Entry[], hardState: HardState): BackupLog {
   const kept: Entry[] = [];
   let { commit } = hardState;
   for (const [at, entry] of entries.entries()) {
-    const leftOut = at - kept.length;
-    if (belongs(entry)) kept.push({ ...entry, index: entry.index - leftOut });
+    const droppedCount = at - kept.length;
+    if (isBackedUp(entry)) kept.push({ ...entry, index: entry.index - droppedCount });
     else if (entry.index <= hardState.commit) commit--;
   }
   return { entries: kept, hardState: { ...hardState, commit } };
@@ -26,14 +26,14 @@ export function keptEntries(entries: readonly Entry[], hardState: HardState): Ke
 
 const request = new InternalRaftRequest();
 
-function belongs({ type, data }: Entry): boolean {
+function isBackedUp({ type, data }: Entry): boolean {
   if (type !== entryType.normal) return false;
   // A new leader appends an empty entry.
   if (data.length === 0) return true;
   request.decode(data, 0, data.length);
   if (request.field !== v2Field) return false;
   const { method, path } = decodeV2Request(data, 0, data.length) ?? plainV2Request;
-  return method !== 'PUT' || !ofMember.test(path);
+  return method !== 'PUT' || !memberAttributesPath.test(path);
 }
 
-const ofMember = /^\/0\/members\/[0-9a-f]{1,16}\/attributes/i;
+const memberAttributesPath = /^\/0\/members\/[0-9a-f]{1,16}\/attributes/i;

@@ -1,7 +1,7 @@
 /** Users and roles of the v2 API, at `/v2/auth`. */
 import type { Session } from '../session.js';
 import type { ApiRequest, Reply } from './exchange.js';
-import { adminAnswer } from './responses.js';
+import { parseAdminReply } from './responses.js';
 import { cleanPath, escapePath } from './url-text.js';
 
 export interface Permissions {
@@ -35,7 +35,7 @@ export function requestAccount(
   change?: UserChange | RoleChange,
 ): Promise<Reply> {
   const body = change === undefined ? {} : { body: JSON.stringify(change), type: 'application/json' };
-  return session.ask({ method, path: escapePath(cleanPath(`/v2/auth/${path}`)), ...body });
+  return session.send({ method, path: escapePath(cleanPath(`/v2/auth/${path}`)), ...body });
 }
 
 /** Sends a request under `/v2/auth` and returns the parsed response. */
@@ -44,5 +44,5 @@ export async function callAuthApi(
 ): Promise<unknown> {
   const reply = await requestAccount(session, method, path, change);
   // If listing roles fails, report the status code instead of the server's message.
-  return adminAnswer(reply, method === 'GET' && path === 'roles' ? [] : undefined);
+  return parseAdminReply(reply, method === 'GET' && path === 'roles' ? [] : undefined);
 }

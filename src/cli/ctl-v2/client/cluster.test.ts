@@ -23,45 +23,45 @@ async function serve(listener: RequestListener): Promise<string> {
 }
 
 const access = { dialing: new SecureDialing({}, silentLogger), domain: undefined, login: 'ada:secret' };
-const ask = (endpoints: readonly string[], limits: SendOptions = {}, timeoutMs = 0) =>
-  new Cluster(endpoints, access, timeoutMs).ask({ method: 'GET', path: '/v2/keys/a' }, limits);
+const send = (endpoints: readonly string[], limits: SendOptions = {}, timeoutMs = 0) =>
+  new Cluster(endpoints, access, timeoutMs).send({ method: 'GET', path: '/v2/keys/a' }, limits);
 
 const good = await serve(({ headers, url }, response) => {
   response.setHeader('X-Etcd-Index', '7').end(`${headers.authorization} ${url}`);
 });
 const leaderless = await serve((_, response) => response.writeHead(503).end());
-const silent = await serve(() => {});
-const refusing = 'http://127.0.0.1:1';
+const unresponsive = await serve(() => {});
+const closedPort = 'http://127.0.0.1:1';
 
 test('the next member', async () => {
   const reply = { status: 200, index: '7', body: 'Basic YWRhOnNlY3JldA== /v2/keys/a' };
   // The order is random.
-  for (let i = 0; i < 10; i++) deepEqual(await ask([leaderless, refusing, good]), reply);
+  for (let i = 0; i < 10; i++) deepEqual(await send([leaderless, closedPort, good]), reply);
 });
 
 test('a redirection', async () => {
   const moved = await serve((_, response) => response.writeHead(307, { Location: `${good}/moved` }).end());
-  equal((await ask([moved])).body, 'Basic YWRhOnNlY3JldA== /moved');
+  equal((await send([moved])).body, 'Basic YWRhOnNlY3JldA== /moved');
   const circle = await serve((_, response) => response.writeHead(307, { Location: '/' }).end());
-  await rejects(ask([circle], { isOnce: true }), new NoResponse('client: too many redirects', false));
+  await rejects(send([circle], { noRetry: true }), new NoResponse('client: too many redirects', false));
 });
 
 test('no member at all', async () => {
   const text = 'dial tcp 127.0.0.1:1: connect: connection refused';
   const unavailable = 'client: etcd cluster is unavailable or misconfigured';
-  await rejects(ask([refusing]), (cause: ClusterUnavailable) => {
+  await rejects(send([closedPort]), (cause: ClusterUnavailable) => {
     equal(cause.message, `${unavailable}; error #0: ${text}\n`);
     equal(cause.details, `error #0: ${text}\n\n`);
     return cause instanceof ClusterUnavailable;
   });
-  await rejects(ask([refusing], { isOnce: true }), new NoResponse(text, true));
+  await rejects(send([closedPort], { noRetry: true }), new NoResponse(text, true));
   const noLeader = new NoResponse(`client: etcd member ${leaderless} has no leader`, false);
-  await rejects(ask([leaderless], { isOnce: true }), noLeader);
+  await rejects(send([leaderless], { noRetry: true }), noLeader);
 });
 
 test('time limits', async () => {
-  const late = new NoResponse(`client: endpoint ${silent} exceeded header timeout`, false);
-  await rejects(ask([silent], { isOnce: true }, 1), late);
+  const late = new NoResponse(`client: endpoint ${unresponsive} exceeded header timeout`, false);
+  await rejects(send([unresponsive], { noRetry: true }, 1), late);
   const aborted = new NoResponse('context deadline exceeded', true);
-  await rejects(ask([silent], { signal: AbortSignal.timeout(1) }), aborted);
+  await rejects(send([unresponsive], { signal: AbortSignal.timeout(1) }), aborted);
 });

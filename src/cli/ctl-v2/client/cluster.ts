@@ -4,26 +4,26 @@
  * Requests that are not idempotent are sent only once.
  */
 import { ClusterUnavailable, NoResponse } from './errors.js';
-import { type Access, type ApiRequest, exchange, type Limits, type Reply } from './exchange.js';
+import { type ApiRequest, type ConnectOptions, exchange, type Reply, type Timeouts } from './exchange.js';
 
 export interface SendOptions {
   /** Aborts the call, including its retries. */
   readonly signal?: AbortSignal;
-  readonly isOnce?: boolean;
+  readonly noRetry?: boolean;
   /** Marks a long poll, which has no response timeout. */
-  readonly waits?: boolean;
+  readonly isLongPoll?: boolean;
 }
 
-const forever = new AbortController().signal;
+const neverAborted = new AbortController().signal;
 
 export class Cluster {
-  readonly #access: Access;
+  readonly #access: ConnectOptions;
   /** The timeout for the response headers, or 0 for none. */
   readonly #timeoutMs: number;
   #endpoints: readonly string[];
-  #first = 0;
+  #pinnedIndex = 0;
 
-  constructor(endpoints: readonly string[], access: Access, timeoutMs: number) {
+  constructor(endpoints: readonly string[], access: ConnectOptions, timeoutMs: number) {
     this.#endpoints = shuffled(endpoints);
     this.#access = access;
     this.#timeoutMs = timeoutMs;
@@ -37,37 +37,37 @@ export class Cluster {
   useEndpoints(endpoints: readonly string[]): void {
     if ([...endpoints].sort().join() === [...this.#endpoints].sort().join()) return;
     this.#endpoints = shuffled(endpoints);
-    this.#first = 0;
+    this.#pinnedIndex = 0;
   }
 
   /**
    * Sends a request. Rejects with `ClusterUnavailable` if all members fail, or `NoResponse` if it times out or may not
    * be retried.
    */
-  async ask(
+  async send(
     apiRequest: ApiRequest,
-    { signal = forever, isOnce = false, waits = false }: SendOptions = {},
+    { signal = neverAborted, noRetry = false, isLongPoll = false }: SendOptions = {},
   ): Promise<Reply> {
-    const faults: NoResponse[] = [];
+    const errors: NoResponse[] = [];
     const count = this.#endpoints.length;
     for (let i = 0; i < count; i++) {
-      const at = (this.#first + i) % count;
-      const limits = { signal, headMs: waits ? 0 : this.#timeoutMs };
-      const reply = await this.#askMember(this.#endpoints[at] as string, apiRequest, limits);
+      const at = (this.#pinnedIndex + i) % count;
+      const limits = { signal, headerTimeoutMs: isLongPoll ? 0 : this.#timeoutMs };
+      const reply = await this.#sendTo(this.#endpoints[at] as string, apiRequest, limits);
       if (!(reply instanceof NoResponse)) {
-        this.#first = at;
+        this.#pinnedIndex = at;
         return reply;
       }
-      if (isOnce || signal.aborted) throw reply;
-      faults.push(reply);
+      if (noRetry || signal.aborted) throw reply;
+      errors.push(reply);
     }
-    throw new ClusterUnavailable(faults);
+    throw new ClusterUnavailable(errors);
   }
 
-  async #askMember(endpoint: string, apiRequest: ApiRequest, limits: Limits): Promise<Reply | NoResponse> {
+  async #sendTo(endpoint: string, apiRequest: ApiRequest, limits: Timeouts): Promise<Reply | NoResponse> {
     try {
       const reply = await exchange(endpoint, apiRequest, this.#access, limits);
-      return reply.status < 500 ? reply : new NoResponse(refusalText(endpoint, reply.status), false);
+      return reply.status < 500 ? reply : new NoResponse(serverErrorText(endpoint, reply.status), false);
     } catch (cause) {
       if (cause instanceof NoResponse) return cause;
       throw cause;
@@ -81,7 +81,7 @@ const serverErrors: Readonly<Record<number, string>> = {
   504: 'Gateway Timeout',
 };
 
-function refusalText(endpoint: string, status: number): string {
+function serverErrorText(endpoint: string, status: number): string {
   if (status === 500 || status === 503) return `client: etcd member ${endpoint} has no leader`;
   return `client: etcd member ${endpoint} returns server error [${serverErrors[status] ?? ''}]`;
 }

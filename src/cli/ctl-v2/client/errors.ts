@@ -17,7 +17,7 @@ export class NoResponse extends ClientError {
   constructor(
     text: string,
     /** Whether the member was unreachable, as opposed to, for example, having an invalid certificate. */
-    readonly isConnection: boolean,
+    readonly isUnreachable: boolean,
   ) {
     super(text);
   }
@@ -28,11 +28,11 @@ export class ClusterUnavailable extends ClientError {
   override readonly name = 'ClusterUnavailable';
   override readonly details: string;
 
-  constructor(readonly faults: readonly NoResponse[]) {
-    super(`client: etcd cluster is unavailable or misconfigured${numbered(faults, '; ')}`);
-    this.details = `${numbered(faults, '')}\n`;
+  constructor(readonly errors: readonly NoResponse[]) {
+    super(`client: etcd cluster is unavailable or misconfigured${numbered(errors, '; ')}`);
+    this.details = `${numbered(errors, '')}\n`;
   }
 }
 
-const numbered = (faults: readonly Error[], separator: string): string =>
-  faults.map(({ message }, i) => `${separator}error #${i}: ${message}\n`).join('');
+const numbered = (errors: readonly Error[], separator: string): string =>
+  errors.map(({ message }, i) => `${separator}error #${i}: ${message}\n`).join('');

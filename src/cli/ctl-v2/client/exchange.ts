@@ -1,5 +1,5 @@
 /** A single HTTP request to a member. */
-import { anyOf } from '../../../base/any-of.js';
+import { anySignal } from '../../../base/any-of.js';
 import { timerDelayMs } from '../../../base/timer-limit.js';
 import { request } from '../../../net/http-client.js';
 import type { SecureDialing } from '../../../net/tls/secure-dialing.js';
@@ -21,7 +21,7 @@ export interface Reply {
   readonly body: string;
 }
 
-export interface Access {
+export interface ConnectOptions {
   readonly dialing: SecureDialing;
   /** The domain that certificates must be valid for, instead of the host. */
   readonly domain?: string | undefined;
@@ -31,11 +31,11 @@ export interface Access {
   readonly onRequest?: ((apiRequest: ApiRequest, url: string) => void) | undefined;
 }
 
-export interface Limits {
+export interface Timeouts {
   /** Aborts the request, including redirects. */
   readonly signal: AbortSignal;
   /** The timeout for the response headers, or 0 for none. */
-  readonly headMs: number;
+  readonly headerTimeoutMs: number;
 }
 
 const redirectsMax = 10;
@@ -44,8 +44,8 @@ const redirectsMax = 10;
 export async function exchange(
   endpoint: string,
   apiRequest: ApiRequest,
-  access: Access,
-  limits: Limits,
+  access: ConnectOptions,
+  limits: Timeouts,
 ): Promise<Reply> {
   let url = `${endpoint.replace(/\/+$/, '')}${apiRequest.path}`;
   for (let count = 0; count <= redirectsMax; count++) {
@@ -63,14 +63,15 @@ export async function exchange(
 async function requestOnce(
   url: string,
   { method, body, type }: ApiRequest,
-  access: Access,
-  { signal, headMs }: Limits,
+  access: ConnectOptions,
+  { signal, headerTimeoutMs }: Timeouts,
 ) {
   const origin = originOf(url);
   const { pathname, search, username, password } = new URL(`http://${userInfoOf(url)}host${url.slice(origin.length)}`);
   const credentials = access.login ?? (username === '' ? undefined : decodeURIComponent(`${username}:${password}`));
-  const late = new AbortController();
-  const timer = headMs === 0 ? undefined : setTimeout(() => late.abort(), timerDelayMs(headMs));
+  const headerTimeout = new AbortController();
+  const timer =
+    headerTimeoutMs === 0 ? undefined : setTimeout(() => headerTimeout.abort(), timerDelayMs(headerTimeoutMs));
   return request(origin, {
     ...{ method, path: pathname + search, body, dialing: access.dialing, serverName: access.domain },
     headers: {
@@ -78,12 +79,12 @@ async function requestOnce(
       ...(body !== undefined && { 'Content-Length': Buffer.byteLength(body) }),
       ...(credentials !== undefined && { Authorization: `Basic ${Buffer.from(credentials).toString('base64')}` }),
     },
-    signal: anyOf(signal, late.signal),
-    replyBytesMax: Number.POSITIVE_INFINITY,
+    signal: anySignal(signal, headerTimeout.signal),
+    responseBytesMax: Number.POSITIVE_INFINITY,
     onHeaders: () => clearTimeout(timer),
   }).catch(({ cause }: Error) => {
     clearTimeout(timer);
-    throw late.signal.aborted
+    throw headerTimeout.signal.aborted
       ? new NoResponse(`client: endpoint ${origin.replace(userInfoOf(url), '')} exceeded header timeout`, false)
       : cause;
   });
@@ -93,7 +94,7 @@ async function requestOnce(
 const originOf = (url: string): string => /^[^/]*\/\/[^/?#]*/.exec(url)?.[0] ?? url;
 const userInfoOf = (url: string): string => /\/\/(.*@)/.exec(originOf(url))?.[1] ?? '';
 
-const gone = [
+const unreachableCodes = [
   'ECONNREFUSED',
   'ECONNRESET',
   'EHOSTUNREACH',
@@ -110,5 +111,5 @@ function asNoResponse(cause: unknown): NoResponse {
   const { code, syscall }: NodeJS.ErrnoException = cause instanceof AggregateError ? (cause.errors[0] ?? cause) : cause;
   // The member closed the connection without responding.
   if (code === 'ECONNRESET' && syscall === undefined) return new NoResponse('EOF', false);
-  return new NoResponse(dialErrorText(cause), code !== undefined && gone.includes(code));
+  return new NoResponse(dialErrorText(cause), code !== undefined && unreachableCodes.includes(code));
 }

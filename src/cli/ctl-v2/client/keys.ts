@@ -3,7 +3,7 @@ import type { JsonOut } from '../../../base/json.js';
 import type { Session } from '../session.js';
 import type { SendOptions } from './cluster.js';
 import type { ApiRequest, Reply } from './exchange.js';
-import { keyAnswer } from './responses.js';
+import { parseKeyReply } from './responses.js';
 import { cleanPath, encodeParameters, escapePath, type Parameters } from './url-text.js';
 
 export interface KeyNode {
@@ -43,7 +43,7 @@ export function getKey(
 /** Sets a key. `parameters` holds the conditions, and `form` holds the value and TTL. */
 export function setKey(session: Session, key: string, parameters: Parameters, form: Parameters): Promise<KeyEvent> {
   // A create is not retried, because the retry could fail on the key that the first attempt created.
-  return send(session, 'PUT', key, { parameters, form, isOnce: parameters.prevExist === 'false' });
+  return send(session, 'PUT', key, { parameters, form, noRetry: parameters.prevExist === 'false' });
 }
 
 /** Creates a key in `directory`, named after the store's next index. */
@@ -52,7 +52,7 @@ export const addInOrder = (session: Session, directory: string, form: Parameters
 
 /** Deletes a key. It is not retried, because the first attempt may already have deleted it. */
 export const deleteKey = (session: Session, key: string, parameters: Parameters): Promise<KeyEvent> =>
-  send(session, 'DELETE', key, { parameters, isOnce: true });
+  send(session, 'DELETE', key, { parameters, noRetry: true });
 
 /** Yields the changes of a key after an index, or from now on if the index is 0. */
 export async function* changesOf(
@@ -65,7 +65,7 @@ export async function* changesOf(
   for (;;) {
     const parameters = { recursive: String(flags.isRecursive), wait: 'true', waitIndex: String(next) };
     const path = `${pathOf(key)}?${encodeParameters(parameters)}`;
-    const reply = await cluster.ask({ method: 'GET', path }, { waits: true });
+    const reply = await cluster.send({ method: 'GET', path }, { isLongPoll: true });
     // The long poll ended without an event.
     if (reply.status === 200 && reply.body === '') continue;
     const event = eventOf(reply);
@@ -74,7 +74,7 @@ export async function* changesOf(
   }
 }
 
-interface Sent extends Pick<SendOptions, 'isOnce'> {
+interface KeyRequest extends Pick<SendOptions, 'noRetry'> {
   readonly parameters?: Parameters;
   readonly form?: Parameters;
 }
@@ -83,7 +83,7 @@ async function send(
   session: Session,
   method: ApiRequest['method'],
   key: string,
-  { parameters = {}, form, isOnce }: Sent,
+  { parameters = {}, form, noRetry }: KeyRequest,
 ) {
   const query = encodeParameters(parameters);
   const apiRequest: ApiRequest = {
@@ -91,7 +91,7 @@ async function send(
     path: `${pathOf(key)}${query === '' ? '' : `?${query}`}`,
     ...(form !== undefined && { body: encodeParameters(form), type: 'application/x-www-form-urlencoded' }),
   };
-  return eventOf(await session.ask(apiRequest, isOnce === undefined ? {} : { isOnce }));
+  return eventOf(await session.send(apiRequest, noRetry === undefined ? {} : { noRetry }));
 }
 
 /** Large integers are parsed as strings to preserve their precision. */
@@ -115,7 +115,7 @@ interface WireEvent {
 }
 
 function eventOf(reply: Reply): KeyEvent {
-  const { action = '', node = {}, prevNode } = keyAnswer(reply) as WireEvent;
+  const { action = '', node = {}, prevNode } = parseKeyReply(reply) as WireEvent;
   return { action, node: nodeOf(node), prevNode: prevNode ? nodeOf(prevNode) : null, index: reply.index };
 }
 

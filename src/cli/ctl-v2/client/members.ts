@@ -1,9 +1,9 @@
 /** The members of the cluster, at `/v2/members`. */
 import { parseMemberUrls } from '../../../base/urls.js';
-import { refused } from '../failure.js';
+import { failure } from '../failure.js';
 import type { Cluster } from './cluster.js';
 import type { ApiRequest } from './exchange.js';
-import { adminAnswer } from './responses.js';
+import { parseAdminReply } from './responses.js';
 
 export interface Member {
   readonly id: string;
@@ -16,18 +16,20 @@ export interface Member {
 const path = '/v2/members';
 
 export async function listMembers(cluster: Cluster, signal: AbortSignal): Promise<readonly Member[]> {
-  const reply = await cluster.ask({ method: 'GET', path }, { signal });
-  const { members } = adminAnswer(reply, []) as { readonly members: readonly Member[] | null };
-  return (members ?? []).map(complete);
+  const reply = await cluster.send({ method: 'GET', path }, { signal });
+  const { members } = parseAdminReply(reply, []) as { readonly members: readonly Member[] | null };
+  return (members ?? []).map(normalize);
 }
 
 export async function leaderOf(cluster: Cluster, signal: AbortSignal): Promise<Member> {
-  return complete(adminAnswer(await cluster.ask({ method: 'GET', path: `${path}/leader` }, { signal }), []) as Member);
+  return normalize(
+    parseAdminReply(await cluster.send({ method: 'GET', path: `${path}/leader` }, { signal }), []) as Member,
+  );
 }
 
 export async function addMember(cluster: Cluster, url: string, signal: AbortSignal): Promise<Member> {
-  const reply = await cluster.ask({ method: 'POST', path, ...peerUrls([url]) }, { signal });
-  return complete(adminAnswer(reply, [409]) as Member);
+  const reply = await cluster.send({ method: 'POST', path, ...peerUrls([url]) }, { signal });
+  return normalize(parseAdminReply(reply, [409]) as Member);
 }
 
 export async function updateMember(
@@ -37,16 +39,16 @@ export async function updateMember(
   signal: AbortSignal,
 ): Promise<void> {
   const apiRequest: ApiRequest = { method: 'PUT', path: `${path}/${encodeURIComponent(id)}`, ...peerUrls(urls) };
-  adminAnswer(await cluster.ask(apiRequest, { signal }), [404, 409]);
+  parseAdminReply(await cluster.send(apiRequest, { signal }), [404, 409]);
 }
 
 export async function removeMember(cluster: Cluster, id: string, signal: AbortSignal): Promise<void> {
-  const reply = await cluster.ask({ method: 'DELETE', path: `${path}/${id}` }, { signal });
+  const reply = await cluster.send({ method: 'DELETE', path: `${path}/${id}` }, { signal });
   // 410 Gone means that the member was already removed.
-  if (reply.status !== 410) adminAnswer(reply, []);
+  if (reply.status !== 410) parseAdminReply(reply, []);
 }
 
-const complete = ({ id, name, peerURLs, clientURLs }: Member): Member => ({
+const normalize = ({ id, name, peerURLs, clientURLs }: Member): Member => ({
   id,
   name,
   peerURLs: peerURLs ?? [],
@@ -55,6 +57,6 @@ const complete = ({ id, name, peerURLs, clientURLs }: Member): Member => ({
 
 function peerUrls(texts: readonly string[]): Pick<ApiRequest, 'body' | 'type'> {
   const urls = parseMemberUrls(texts);
-  if (!urls.ok) throw refused(urls.why);
+  if (!urls.ok) throw failure(urls.why);
   return { body: JSON.stringify({ peerURLs: urls.value }), type: 'application/json' };
 }

@@ -1,10 +1,10 @@
 /** Formats help texts in the layout of etcdctl v2. */
 import type { CommandFlag } from '../../command-tree.js';
-import { on } from '../../flags.js';
+import { bool } from '../../flags.js';
 import type { Command, Group, Program } from './command.js';
 
-export const helpFlag: CommandFlag = { ...on('help', 'show help'), short: 'h' };
-export const versionFlag: CommandFlag = { ...on('version', 'print the version'), short: 'v' };
+export const helpFlag: CommandFlag = { ...bool('help', 'show help'), short: 'h' };
+export const versionFlag: CommandFlag = { ...bool('version', 'print the version'), short: 'v' };
 
 type Row = readonly [left: string, right: string];
 
@@ -29,9 +29,9 @@ export function groupHelp(program: Program, { name, about, commands }: Group): s
   ].join('\n');
 }
 
-/** Formats a command's help. `above` is the full name of its parent. */
-export function commandHelp(above: string, { name, about, arguments: words, details, flags }: Command): string {
-  const fullName = `${above} ${name}`;
+/** Formats a command's help. `parent` is the full name of its parent. */
+export function commandHelp(parent: string, { name, about, arguments: words, details, flags }: Command): string {
+  const fullName = `${parent} ${name}`;
   const options = flags.length === 0 ? '' : ' [command options]';
   return [
     `NAME:\n   ${fullName} - ${about}\n`,
@@ -48,11 +48,11 @@ function flagRow({ name, short, type, fallback, help }: CommandFlag): Row {
   const [, placeholder = 'value'] = /`(.*?)`/.exec(help) ?? [];
   const value = type === 'bool' ? '' : ` ${placeholder}`;
   const names = short === undefined ? [name] : [name, short];
-  const isShown = type !== 'bool' && type !== 'strings' && fallback !== '';
-  const shown = type === 'string' ? `"${fallback}"` : fallback;
+  const showsDefault = type !== 'bool' && type !== 'strings' && fallback !== '';
+  const defaultText = type === 'string' ? `"${fallback}"` : fallback;
   return [
     names.map((each) => `${each.length > 1 ? '--' : '-'}${each}${value}`).join(', '),
-    help.replace(/`(.*?)`/, '$1') + (isShown ? ` (default: ${shown})` : ''),
+    help.replace(/`(.*?)`/, '$1') + (showsDefault ? ` (default: ${defaultText})` : ''),
   ];
 }
 

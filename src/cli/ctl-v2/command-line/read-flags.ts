@@ -24,8 +24,8 @@ export function readFlags(words: readonly string[], flags: readonly CommandFlag[
     const { name, value: text } = each;
     const flag = findFlag(name, flags);
     check(flag !== undefined, 'the scan accepts only known flags');
-    const fault = faultOf(flag, text);
-    if (fault !== undefined) return invalidValueText(name, text, fault, flag.type === 'bool');
+    const error = validateValue(flag, text);
+    if (error !== undefined) return invalidValueText(name, text, error, flag.type === 'bool');
     if ((spellings.get(flag.name) ?? name) !== name)
       return `Cannot use two forms of the same flag: ${flag.short} ${flag.name}`;
     spellings.set(flag.name, name);
@@ -37,7 +37,7 @@ export function readFlags(words: readonly string[], flags: readonly CommandFlag[
 export const findFlag = (name: string, flags: readonly CommandFlag[]): CommandFlag | undefined =>
   flags.find((flag) => flag.name === name || flag.short === name);
 
-function faultOf({ type }: CommandFlag, text: string): string | undefined {
+function validateValue({ type }: CommandFlag, text: string): string | undefined {
   if (type === 'bool') return parseBoolean(text) === undefined ? 'parse error' : undefined;
   if (type === 'duration') return parseDurationMs(text) === undefined ? 'parse error' : undefined;
   if (type !== 'int') return undefined;

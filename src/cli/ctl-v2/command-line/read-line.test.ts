@@ -1,12 +1,12 @@
 // Proves: flags may stand before or after the arguments of a command, and are read and refused as Go's package `flag` does.
 import { deepEqual, equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { duration, int, on, text, texts } from '../../flags.js';
+import { bool, duration, int, text, texts } from '../../flags.js';
 import { flagsFirst } from './flags-first.js';
 import { readFlags } from './read-flags.js';
 
 const flags = [
-  { ...on('recursive', ''), short: 'r' },
+  { ...bool('recursive', ''), short: 'r' },
   int('ttl', ''),
   duration('timeout', ''),
   text('value', ''),

@@ -1,11 +1,11 @@
 /** `cluster-health` asks every member whether it is healthy. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { on } from '../../flags.js';
+import { bool } from '../../flags.js';
 import { ClientError } from '../client/errors.js';
-import { type Access, exchange } from '../client/exchange.js';
+import { type ConnectOptions, exchange } from '../client/exchange.js';
 import { listMembers, type Member } from '../client/members.js';
 import type { Command } from '../command-line/command.js';
-import { accessOf, debugPrinter, openGivenCluster } from '../connect.js';
+import { connectOptionsOf, debugPrinter, openGivenCluster } from '../connect.js';
 import { exitCode, Failure, keyAction } from '../failure.js';
 import type { Session } from '../session.js';
 
@@ -15,12 +15,12 @@ export const clusterHealthCommand: Command = {
   name: 'cluster-health',
   about: 'check the health of the etcd cluster',
   arguments: ' ',
-  flags: [{ ...on('forever', 'forever check the health every 10 second until CTRL+C'), short: 'f' }],
+  flags: [{ ...bool('forever', 'forever check the health every 10 second until CTRL+C'), short: 'f' }],
   run: keyAction(async (session) => {
     const isForever = session.isOn('forever');
     if (isForever) process.once('SIGINT', () => process.exit(0));
     const members = await membersOf(session);
-    const access = accessOf(session);
+    const access = connectOptionsOf(session);
     for (;;) {
       const healthy = await countHealthy(session, members, access);
       const isHealthy = healthy === members.length;
@@ -37,27 +37,27 @@ async function membersOf(session: Session): Promise<readonly Member[]> {
   const cluster = await openGivenCluster(session);
   debugPrinter(session)(`Cluster-Endpoints: ${cluster.endpoints.join(', ')}`);
   try {
-    return await listMembers(cluster, session.timeLimit());
+    return await listMembers(cluster, session.timeoutSignal());
   } catch (cause) {
     session.print('cluster may be unhealthy: failed to list members');
     throw cause;
   }
 }
 
-async function countHealthy(session: Session, members: readonly Member[], access: Access): Promise<number> {
+async function countHealthy(session: Session, members: readonly Member[], access: ConnectOptions): Promise<number> {
   let healthy = 0;
   for (const member of members) if (await isHealthy(session, member, access)) healthy++;
   return healthy;
 }
 
 /** Checks a member's health at the first of its client URLs that responds. */
-async function isHealthy(session: Session, { id, clientURLs }: Member, access: Access): Promise<boolean> {
+async function isHealthy(session: Session, { id, clientURLs }: Member, access: ConnectOptions): Promise<boolean> {
   if (clientURLs.length === 0) {
     session.print(`member ${id} is unreachable: no available published client urls`);
     return false;
   }
   for (const url of clientURLs) {
-    const health = await healthAt(url, access, session.timeLimit());
+    const health = await healthAt(url, access, session.timeoutSignal());
     if (typeof health === 'boolean') {
       const state = health ? 'healthy' : 'unhealthy';
       session.print(`member ${id} is ${state}: got ${state} result from ${url}`);
@@ -70,9 +70,9 @@ async function isHealthy(session: Session, { id, clientURLs }: Member, access: A
 }
 
 /** Returns an error message if the member does not respond. */
-async function healthAt(url: string, access: Access, signal: AbortSignal): Promise<boolean | string> {
+async function healthAt(url: string, access: ConnectOptions, signal: AbortSignal): Promise<boolean | string> {
   try {
-    const { body } = await exchange(url, { method: 'GET', path: '/health' }, access, { signal, headMs: 0 });
+    const { body } = await exchange(url, { method: 'GET', path: '/health' }, access, { signal, headerTimeoutMs: 0 });
     const { health } = Object(JSON.parse(body)) as { readonly health?: unknown };
     return health === true || health === 'true';
   } catch (cause) {

@@ -19,13 +19,13 @@ const server = createServer(({ url: path = '' }, response) => {
     clientURLs,
   });
   const members = [member('a', url), member('b', unreachable, `${url}/ill`), member('c', unreachable), member('d')];
-  const answers: Readonly<Record<string, unknown>> = {
+  const responses: Readonly<Record<string, unknown>> = {
     '/v2/members': { members },
     '/v2/members/leader': members[0],
     '/health': { health: 'true' },
     '/ill/health': { health: false },
   };
-  response.end(JSON.stringify(answers[path]));
+  response.end(JSON.stringify(responses[path]));
 });
 
 before(async () => {
@@ -53,12 +53,12 @@ test('members', async () => {
 test('their health', async () => {
   const { code, out } = await run('cluster-health');
   equal(code, 5);
-  const refused = `Get "${unreachable}/health": dial tcp 127.0.0.1:1: connect: connection refused`;
+  const dialError = `Get "${unreachable}/health": dial tcp 127.0.0.1:1: connect: connection refused`;
   deepEqual(out.split('\n'), [
     `member a is healthy: got healthy result from ${url}`,
-    `failed to check the health of member b on ${unreachable}: ${refused}`,
+    `failed to check the health of member b on ${unreachable}: ${dialError}`,
     `member b is unhealthy: got unhealthy result from ${url}/ill`,
-    `failed to check the health of member c on ${unreachable}: ${refused}`,
+    `failed to check the health of member c on ${unreachable}: ${dialError}`,
     `member c is unreachable: [${unreachable}] are all unreachable`,
     'member d is unreachable: no available published client urls',
     'cluster is degraded',

@@ -3,12 +3,12 @@
 import { quote } from '../../../base/go-text.js';
 import { shellCommand } from '../../../base/shell-word.js';
 import { limitForNewMember } from '../../../cluster/replica-limit.js';
-import { samplesIn, totalOf, vitalsOf } from '../../../diagnosis/vitals.js';
+import { parseSamples, totalOf, vitalsOf } from '../../../diagnosis/vitals.js';
 import { exchange } from '../client/exchange.js';
 import { addMember, leaderOf, listMembers, type Member, removeMember, updateMember } from '../client/members.js';
 import type { Command, Group } from '../command-line/command.js';
-import { accessOf } from '../connect.js';
-import { adminAction, exitCode, Failure, refused } from '../failure.js';
+import { connectOptionsOf } from '../connect.js';
+import { adminAction, exitCode, Failure, failure } from '../failure.js';
 import type { Session } from '../session.js';
 import { noArguments, onlyArgument } from './only-arguments.js';
 
@@ -22,10 +22,10 @@ const memberCommand = (
 const listCommand = memberCommand('list', 'enumerate existing cluster members', ' ', async (session) => {
   noArguments(session);
   const cluster = await session.cluster();
-  const limit = session.timeLimit();
-  const members = await listMembers(cluster, limit);
-  const leader = await leaderOf(cluster, limit).catch((cause: unknown) => {
-    if (cause instanceof Error) throw refused(`Failed to get leader:  ${cause.message}`);
+  const signal = session.timeoutSignal();
+  const members = await listMembers(cluster, signal);
+  const leader = await leaderOf(cluster, signal).catch((cause: unknown) => {
+    if (cause instanceof Error) throw failure(`Failed to get leader:  ${cause.message}`);
     throw cause;
   });
   for (const member of members) session.print(memberLine(member, member.id === leader.id));
@@ -39,29 +39,29 @@ function memberLine({ id, name, peerURLs, clientURLs }: Member, isLeader: boolea
 const addCommand = memberCommand('add', 'add a new member to the etcd cluster', '<name> <peerURL>', async (session) => {
   const [name, url, ...others] = session.args;
   if (name === undefined || url === undefined || others.length > 0)
-    throw refused('Provide a name and a single member peerURL');
+    throw failure('Provide a name and a single member peerURL');
   const cluster = await session.cluster();
-  const limit = session.timeLimit();
-  const { id } = await addMember(cluster, url, limit);
+  const signal = session.timeoutSignal();
+  const { id } = await addMember(cluster, url, signal);
   session.print(`Added member named ${name} with ID ${id} to cluster`);
-  const members = await listMembers(cluster, limit);
+  const members = await listMembers(cluster, signal);
   const urls = members.flatMap((member) =>
     member.peerURLs.map((each) => `${member.id === id ? name : member.name}=${each}`),
   );
   session.print(`\nETCD_NAME=${quote(name)}`);
   session.print(`ETCD_INITIAL_CLUSTER=${quote(urls.join())}`);
   session.print('ETCD_INITIAL_CLUSTER_STATE="existing"');
-  const learnersMax = await limitBesideLearners(session, members);
+  const learnersMax = await maxLearnersOf(session, members);
   if (learnersMax !== undefined) session.print(`ETCD_MAX_LEARNERS="${learnersMax}"`);
 });
 
 /** The `--max-learners` for a new member, if there may be a learner. The v2 API reports neither, but the metrics do. */
-async function limitBesideLearners(session: Session, members: readonly Member[]): Promise<number | undefined> {
-  const limits = { signal: session.timeLimit(), headMs: 0 };
+async function maxLearnersOf(session: Session, members: readonly Member[]): Promise<number | undefined> {
+  const limits = { signal: session.timeoutSignal(), headerTimeoutMs: 0 };
   const metricsAt = (url: string) =>
-    exchange(url, { method: 'GET', path: '/metrics' }, accessOf(session), limits).then(
-      ({ body }) => samplesIn(body),
-      () => samplesIn(''),
+    exchange(url, { method: 'GET', path: '/metrics' }, connectOptionsOf(session), limits).then(
+      ({ body }) => parseSamples(body),
+      () => parseSamples(''),
     );
   const all = await Promise.all(members.flatMap(({ clientURLs }) => clientURLs.map(metricsAt)));
   const flags = all.map((samplesOf) => totalOf(samplesOf('etcd_server_is_learner')));
@@ -74,15 +74,15 @@ const about = 'remove an existing member from the etcd cluster';
 const removeCommand = memberCommand('remove', about, '<memberID>', async (session) => {
   const id = onlyArgument(session, 'Provide a single member ID');
   const cluster = await session.cluster();
-  const limit = session.timeLimit();
-  const members = await listMembers(cluster, limit);
-  const namesake = members.find(({ name }) => name === id);
-  if (namesake !== undefined) session.output.err(hint(namesake));
+  const signal = session.timeoutSignal();
+  const members = await listMembers(cluster, signal);
+  const byName = members.find(({ name }) => name === id);
+  if (byName !== undefined) session.output.err(hint(byName));
   if (!members.some((member) => member.id === id))
-    throw refused(`Couldn't find a member in the cluster with an ID of ${id}.`);
-  await removeMember(cluster, id, limit).catch((cause: unknown) => {
+    throw failure(`Couldn't find a member in the cluster with an ID of ${id}.`);
+  await removeMember(cluster, id, signal).catch((cause: unknown) => {
     if (!(cause instanceof Error)) throw cause;
-    throw new Failure(`Received an error trying to remove member ${id}: ${cause.message}`, exitCode.refused);
+    throw new Failure(`Received an error trying to remove member ${id}: ${cause.message}`, exitCode.adminError);
   });
   session.print(`Removed member ${id} from cluster`);
 });
@@ -97,10 +97,10 @@ const updateCommand = memberCommand(
   async (session) => {
     const [id, urls, ...others] = session.args;
     if (id === undefined || urls === undefined || others.length > 0)
-      throw refused(
+      throw failure(
         'Provide an ID and a list of comma separated peerURL (0xabcd http://example.com,http://example1.com)',
       );
-    await updateMember(await session.cluster(), id, urls.split(','), session.timeLimit());
+    await updateMember(await session.cluster(), id, urls.split(','), session.timeoutSignal());
     session.print(`Updated member with ID ${id} in cluster`);
   },
 );

@@ -1,5 +1,5 @@
 /** `get` prints the value of a key, and `ls` the keys in a directory. */
-import { on } from '../../flags.js';
+import { bool } from '../../flags.js';
 import { getKey, type KeyNode } from '../client/keys.js';
 import type { Command } from '../command-line/command.js';
 import { exitCode, Failure, keyAction } from '../failure.js';
@@ -7,8 +7,8 @@ import { printEvent } from '../printing.js';
 import type { Session } from '../session.js';
 import { keyOf } from './key-arguments.js';
 
-const sortFlag = on('sort', 'returns result in sorted order');
-const quorumFlag = { ...on('quorum', 'require quorum for get request'), short: 'q' };
+const sortFlag = bool('sort', 'returns result in sorted order');
+const quorumFlag = { ...bool('quorum', 'require quorum for get request'), short: 'q' };
 
 const read = (session: Session, key: string) =>
   getKey(session, key, {
@@ -35,8 +35,8 @@ export const lsCommand: Command = {
   arguments: '[key]',
   flags: [
     sortFlag,
-    { ...on('recursive', 'returns all key names recursively for the given path'), short: 'r' },
-    on('p', 'append slash (/) to directories'),
+    { ...bool('recursive', 'returns all key names recursively for the given path'), short: 'r' },
+    bool('p', 'append slash (/) to directories'),
     quorumFlag,
   ],
   run: keyAction(async (session) => {

@@ -1,5 +1,5 @@
 /** `rm` and `rmdir`. */
-import { int, on, text } from '../../flags.js';
+import { bool, int, text } from '../../flags.js';
 import { deleteKey } from '../client/keys.js';
 import type { Parameters } from '../client/url-text.js';
 import type { Command } from '../command-line/command.js';
@@ -21,8 +21,8 @@ export const rmCommand: Command = {
   about: 'remove a key or a directory',
   arguments: '<key>',
   flags: [
-    on('dir', 'removes the key if it is an empty directory or a key-value pair'),
-    { ...on('recursive', 'removes the key and all child keys(if it is a directory)'), short: 'r' },
+    bool('dir', 'removes the key if it is an empty directory or a key-value pair'),
+    { ...bool('recursive', 'removes the key and all child keys(if it is a directory)'), short: 'r' },
     text('with-value', 'previous value'),
     int('with-index', 'previous index'),
   ],

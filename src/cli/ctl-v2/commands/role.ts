@@ -1,14 +1,14 @@
 /** `role`: adds, shows and changes the roles of the v2 API. */
-import { on, text } from '../../flags.js';
+import { bool, text } from '../../flags.js';
 import { callAuthApi, type Permissions, type Role } from '../client/accounts.js';
 import { cleanPath } from '../client/url-text.js';
 import type { Command, Group } from '../command-line/command.js';
-import { adminAction, refused } from '../failure.js';
+import { adminAction, failure } from '../failure.js';
 import type { Session } from '../session.js';
 import { noArguments, onlyArgument } from './only-arguments.js';
 
 const nameOf = (session: Session): string => onlyArgument(session, 'Please provide a role name');
-const nothing: Permissions = { kv: { read: null, write: null } };
+const noPermissions: Permissions = { kv: { read: null, write: null } };
 
 const roleCommand = (name: string, about: string, run: (session: Session) => Promise<void>): Command => ({
   name,
@@ -25,8 +25,8 @@ const addCommand: Command = {
       () => true,
       () => false,
     );
-    if (exists) throw refused(`Role ${role} already exists`);
-    await callAuthApi(session, 'PUT', `roles/${role}`, { role, permissions: nothing });
+    if (exists) throw failure(`Role ${role} already exists`);
+    await callAuthApi(session, 'PUT', `roles/${role}`, { role, permissions: noPermissions });
     session.print(`Role ${role} created`);
   }),
   arguments: '<role> ',
@@ -60,24 +60,24 @@ const pathCommand = (name: 'grant' | 'revoke', about: string, [path, verb]: read
     const changed = permissionsOf(session);
     const role = nameOf(session);
     await callAuthApi(session, 'GET', `roles/${role}`);
-    await callAuthApi(session, 'PUT', `roles/${role}`, { role, permissions: nothing, [name]: changed });
+    await callAuthApi(session, 'PUT', `roles/${role}`, { role, permissions: noPermissions, [name]: changed });
     session.print(`Role ${role} updated`);
   }),
   flags: [
     text('path', path),
-    on('read', `${verb} read${name === 'grant' ? '-only' : ''} access`),
-    on('write', `${verb} write${name === 'grant' ? '-only' : ''} access`),
-    { ...on('readwrite', `${verb} read-write access`), short: 'rw' },
+    bool('read', `${verb} read${name === 'grant' ? '-only' : ''} access`),
+    bool('write', `${verb} write${name === 'grant' ? '-only' : ''} access`),
+    { ...bool('readwrite', `${verb} read-write access`), short: 'rw' },
   ],
 });
 
 function permissionsOf(session: Session): Permissions {
   const path = session.text('path');
-  if (path === '') throw refused('No path specified; please use `--path`');
+  if (path === '') throw failure('No path specified; please use `--path`');
   const clean = cleanPath(path);
-  if (clean !== path) throw refused(`Not canonical path; please use \`--path=${clean}\``);
+  if (clean !== path) throw failure(`Not canonical path; please use \`--path=${clean}\``);
   const chosen = ['read', 'write', 'readwrite'].filter((flag) => session.isOn(flag));
-  if (chosen.length !== 1) throw refused('Please specify exactly one of --read, --write or --readwrite');
+  if (chosen.length !== 1) throw failure('Please specify exactly one of --read, --write or --readwrite');
   const [access = ''] = chosen;
   return { kv: { read: access.includes('read') ? [path] : null, write: access.includes('write') ? [path] : null } };
 }

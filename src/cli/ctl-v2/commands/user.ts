@@ -1,21 +1,21 @@
 /** `user`: adds, shows and changes the users of the v2 API. */
-import { askPassword } from '../../ctl/ask-password.js';
+import { promptPassword } from '../../ctl/ask-password.js';
 import { texts } from '../../flags.js';
 import { callAuthApi, type Role, requestAccount, type UserChange } from '../client/accounts.js';
-import { adminAnswer } from '../client/responses.js';
+import { parseAdminReply } from '../client/responses.js';
 import type { Command, Group } from '../command-line/command.js';
-import { adminAction, refused } from '../failure.js';
+import { adminAction, failure } from '../failure.js';
 import type { Session } from '../session.js';
 import { noArguments, onlyArgument } from './only-arguments.js';
 
 const nameOf = (session: Session): string => onlyArgument(session, 'Please provide a username');
 
 /** Creates or updates a user. Returns whether the user was created. */
-async function change(session: Session, user: string, changed: Omit<UserChange, 'user' | 'roles'>): Promise<boolean> {
+async function putUser(session: Session, user: string, changed: Omit<UserChange, 'user' | 'roles'>): Promise<boolean> {
   const { password, grant, revoke } = changed;
-  const wanted = { user, password, roles: null, grant, revoke };
-  const reply = await requestAccount(session, 'PUT', `users/${user}`, wanted);
-  adminAnswer(reply);
+  const body = { user, password, roles: null, grant, revoke };
+  const reply = await requestAccount(session, 'PUT', `users/${user}`, body);
+  parseAdminReply(reply);
   return reply.status === 201;
 }
 
@@ -28,10 +28,10 @@ const userCommand = (name: string, about: string, run: (session: Session) => Pro
 });
 
 const addCommand = userCommand('add', 'add a new user for the etcd cluster', async (session) => {
-  const [, user = '', given] = /^(.*?)(?::(.*))?$/s.exec(nameOf(session)) ?? [];
+  const [, user = '', inline] = /^(.*?)(?::(.*))?$/s.exec(nameOf(session)) ?? [];
   await session.cluster();
-  const password = given ?? (await askPassword(session.output, 'New password: '));
-  await change(session, user, { password: password || undefined });
+  const password = inline ?? (await promptPassword(session.output, 'New password: '));
+  await putUser(session, user, { password: password || undefined });
   session.print(`User ${user} created`);
 });
 
@@ -62,9 +62,9 @@ const removeCommand = userCommand('remove', 'remove a user for the etcd cluster'
 const passwdCommand = userCommand('passwd', 'change password for a user', async (session) => {
   const user = nameOf(session);
   await session.cluster();
-  const password = await askPassword(session.output, 'New password: ');
-  if (await change(session, user, { password: password || undefined }))
-    throw refused(`User ${user} did not exist, and has been created`);
+  const password = await promptPassword(session.output, 'New password: ');
+  if (await putUser(session, user, { password: password || undefined }))
+    throw failure(`User ${user} did not exist, and has been created`);
   session.print('Password updated');
 });
 
@@ -72,9 +72,9 @@ const passwdCommand = userCommand('passwd', 'change password for a user', async 
 const rolesCommand = (name: 'grant' | 'revoke', about: string): Command => ({
   ...userCommand(name, about, async (session) => {
     const roles = session.texts('roles');
-    if (roles.length === 0) throw refused('No roles specified; please use `--roles`');
+    if (roles.length === 0) throw failure('No roles specified; please use `--roles`');
     const user = nameOf(session);
-    await change(session, user, { [name]: roles });
+    await putUser(session, user, { [name]: roles });
     session.print(`User ${user} updated`);
   }),
   flags: [texts('roles', 'List of roles to grant or revoke')],

@@ -1,8 +1,8 @@
 /** `watch` prints changes, and `exec-watch` runs a program for each. Both exit with 0 when interrupted. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { childDescriptors, startFaultText } from '../../ctl/child.js';
-import { int, on } from '../../flags.js';
+import { childDescriptors, spawnErrorText } from '../../ctl/child.js';
+import { bool, int } from '../../flags.js';
 import { changesOf, type KeyEvent } from '../client/keys.js';
 import type { Command } from '../command-line/command.js';
 import { badArguments, exitCode, Failure, keyAction } from '../failure.js';
@@ -22,9 +22,9 @@ export const watchCommand: Command = {
   about: 'watch a key for changes',
   arguments: '<key>',
   flags: [
-    { ...on('forever', 'forever watch a key until CTRL+C'), short: 'f' },
+    { ...bool('forever', 'forever watch a key until CTRL+C'), short: 'f' },
     afterFlag,
-    { ...on('recursive', 'returns all values for key and child keys'), short: 'r' },
+    { ...bool('recursive', 'returns all values for key and child keys'), short: 'r' },
   ],
   run: keyAction(async (session) => {
     for await (const event of changes(session, keyOf(session))) {
@@ -40,7 +40,7 @@ export const execWatchCommand: Command = {
   name: 'exec-watch',
   about: 'watch a key for changes and exec an executable',
   arguments: '<key> <command> [args...]',
-  flags: [afterFlag, { ...on('recursive', 'watch all values for key and child keys'), short: 'r' }],
+  flags: [afterFlag, { ...bool('recursive', 'watch all values for key and child keys'), short: 'r' }],
   keepsSeparator: true,
   run: keyAction(async (session) => {
     const { key, program } = keyAndProgram(session.args);
@@ -73,6 +73,6 @@ async function start([program = '', ...args]: readonly string[], { action, node 
   try {
     await once(spawn(program, args, { env, stdio: childDescriptors() }), 'spawn');
   } catch (cause) {
-    throw new Failure(startFaultText(program, cause as NodeJS.ErrnoException), exitCode.badArguments);
+    throw new Failure(spawnErrorText(program, cause as NodeJS.ErrnoException), exitCode.badArguments);
   }
 }

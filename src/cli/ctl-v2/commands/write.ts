@@ -1,17 +1,17 @@
 /** Commands that write a value: `set` always writes, `mk` only creates, and `update` only overwrites. */
-import { int, on, text } from '../../flags.js';
+import { bool, int, text } from '../../flags.js';
 import { addInOrder, setKey } from '../client/keys.js';
 import type { Command } from '../command-line/command.js';
 import { keyAction } from '../failure.js';
 import { printEvent } from '../printing.js';
 import { indexOf, keyOf, readValue, ttlFlag, ttlOf } from './key-arguments.js';
 
-const both = '<key> <value>';
+const keyAndValue = '<key> <value>';
 
 export const setCommand: Command = {
   name: 'set',
   about: 'set the value of a key',
-  arguments: both,
+  arguments: keyAndValue,
   details: `Set sets the value of a key.
 
    When <value> begins with '-', <value> is interpreted as a flag.
@@ -31,22 +31,22 @@ export const setCommand: Command = {
 export const mkCommand: Command = {
   name: 'mk',
   about: 'make a new key with a given value',
-  arguments: both,
-  flags: [on('in-order', 'create in-order key under directory <key>'), ttlFlag],
+  arguments: keyAndValue,
+  flags: [bool('in-order', 'create in-order key under directory <key>'), ttlFlag],
   run: keyAction(async (session) => {
     const key = keyOf(session);
     const form = { value: await readValue(session), ...ttlOf(session) };
-    const made = session.isOn('in-order')
+    const created = session.isOn('in-order')
       ? addInOrder(session, key, form)
       : setKey(session, key, { prevExist: 'false' }, form);
-    printEvent(session, await made);
+    printEvent(session, await created);
   }),
 };
 
 export const updateCommand: Command = {
   name: 'update',
   about: 'update an existing key with a given value',
-  arguments: both,
+  arguments: keyAndValue,
   flags: [ttlFlag],
   run: keyAction(async (session) => {
     const key = keyOf(session);

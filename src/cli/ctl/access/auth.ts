@@ -7,13 +7,13 @@ import { groups } from '../groups.js';
 import { messageFormats } from '../printable.js';
 import { inSession, type Session } from '../session.js';
 
-const command = (name: string, short: string, act: (session: Session) => Promise<void>): Command => ({
+const command = (name: string, short: string, action: (session: Session) => Promise<void>): Command => ({
   use: name,
   short,
   flags: [],
   run: inSession(async (session) => {
     if (session.args.length > 0) throw badArguments(`auth ${name} command does not accept any arguments`);
-    await act(session);
+    await action(session);
   }),
 });
 

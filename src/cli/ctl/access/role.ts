@@ -6,7 +6,7 @@ import { rangeEndOfPrefix } from '../../../base/range-ends.js';
 import type { Span } from '../../../client/kv/keys.js';
 import { type AuthRoleGetResponse, authService, type Permission, PermissionType } from '../../../gen/api.js';
 import type { Command, CommandFlag } from '../../command-tree.js';
-import { on } from '../../flags.js';
+import { bool } from '../../flags.js';
 import { argumentBytes } from '../argument-bytes.js';
 import { callAndConfirm, formatConfirmation } from '../confirmation.js';
 import { badArguments } from '../failure.js';
@@ -17,8 +17,8 @@ import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
 
 const rangeFlags = (verb: 'grant' | 'revoke'): readonly CommandFlag[] => [
-  on('prefix', `${verb} a prefix permission`),
-  on('from-key', `${verb} a permission of keys that are greater than or equal to the given key using byte compare`),
+  bool('prefix', `${verb} a prefix permission`),
+  bool('from-key', `${verb} a permission of keys that are greater than or equal to the given key using byte compare`),
 ];
 
 const roleArgument = (session: Session, command: string): string =>
@@ -167,9 +167,9 @@ function rangeText(key: Text, rangeEnd: Bytes): Text {
 /** Formats a role's read permissions, followed by its write permissions. */
 function permissionLines(permissions: readonly Permission[]): Text {
   const { READ, WRITE, READWRITE } = PermissionType;
-  const of = (type: PermissionType) =>
+  const linesOf = (type: PermissionType) =>
     permissions.filter(({ permType }) => permType === type || permType === READWRITE).map(permissionLine);
-  return ['KV Read:\n', ...of(READ), 'KV Write:\n', ...of(WRITE)];
+  return ['KV Read:\n', ...linesOf(READ), 'KV Write:\n', ...linesOf(WRITE)];
 }
 
 function permissionLine({ key, rangeEnd }: Permission): Text {

@@ -1,8 +1,8 @@
 /** `quoratectl user` */
 import { authService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
-import { on, text } from '../../flags.js';
-import { askPassword } from '../ask-password.js';
+import { bool, text } from '../../flags.js';
+import { promptPassword } from '../ask-password.js';
 import { callAndConfirm } from '../confirmation.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
@@ -17,7 +17,7 @@ const userArgument = (session: Session, command: string): string =>
 
 /** Prompts for a new password, or reads one word from standard input in non-interactive mode. */
 async function newPassword(session: Session, user: string): Promise<string> {
-  if (session.isOn('interactive')) return askNewPassword(session, user);
+  if (session.isOn('interactive')) return promptNewPassword(session, user);
   return (await readLine()).trim().split(/\s/, 1)[0] ?? '';
 }
 
@@ -25,9 +25,9 @@ const addCommand: Command = {
   use: 'add <user name or user:password> [options]',
   short: 'Adds a new user',
   flags: [
-    on('interactive', 'Read password from stdin instead of interactive terminal', 'true'),
+    bool('interactive', 'Read password from stdin instead of interactive terminal', 'true'),
     text('new-user-password', 'Supply password from the command line flag'),
-    on('no-password', 'Create a user without password (CN based auth only)'),
+    bool('no-password', 'Create a user without password (CN based auth only)'),
   ],
   run: inSession(async (session) => {
     const credentials = await newUser(session, userArgument(session, 'add'));
@@ -38,9 +38,9 @@ const addCommand: Command = {
 };
 
 async function newUser(session: Session, word: string): Promise<{ name: string; password: string }> {
-  const given = session.text('new-user-password');
-  if (session.isOn('no-password') || given !== '')
-    return { name: word, password: session.isOn('no-password') ? '' : given };
+  const fromFlag = session.text('new-user-password');
+  if (session.isOn('no-password') || fromFlag !== '')
+    return { name: word, password: session.isOn('no-password') ? '' : fromFlag };
   const colon = word.indexOf(':');
   if (colon < 0) return { name: word, password: await newPassword(session, word) };
   if (colon === 0) throw badArguments('empty user name is not allowed');
@@ -60,7 +60,7 @@ const deleteCommand: Command = {
 const getCommand: Command = {
   use: 'get <user name> [options]',
   short: 'Gets detailed information of a user',
-  flags: [on('detail', 'Show permissions of roles granted to the user')],
+  flags: [bool('detail', 'Show permissions of roles granted to the user')],
   run: inSession(async (session) => {
     const name = userArgument(session, 'get');
     const response = await session.call(authService.userGet, { name });
@@ -97,7 +97,7 @@ const listCommand: Command = {
 const passwordCommand: Command = {
   use: 'passwd <user name> [options]',
   short: 'Changes password of user',
-  flags: [on('interactive', 'If true, read password from stdin instead of interactive terminal', 'true')],
+  flags: [bool('interactive', 'If true, read password from stdin instead of interactive terminal', 'true')],
   run: inSession(async (session) => {
     const name = userArgument(session, 'passwd');
     const password = await newPassword(session, name);
@@ -105,9 +105,9 @@ const passwordCommand: Command = {
   }),
 };
 
-function userAndRole({ args }: Session, refusal: string): readonly [user: string, role: string] {
+function userAndRole({ args }: Session, message: string): readonly [user: string, role: string] {
   const [user, role] = args;
-  if (user === undefined || role === undefined || args.length !== 2) throw badArguments(refusal);
+  if (user === undefined || role === undefined || args.length !== 2) throw badArguments(message);
   return [user, role];
 }
 
@@ -116,8 +116,8 @@ const grantCommand: Command = {
   short: 'Grants a role to a user',
   flags: [],
   run: inSession(async (session) => {
-    const refusal = 'user grant command requires user name and role name as its argument';
-    const [user, role] = userAndRole(session, refusal);
+    const message = 'user grant command requires user name and role name as its argument';
+    const [user, role] = userAndRole(session, message);
     await callAndConfirm(session, authService.userGrantRole, { user, role }, `Role ${role} is granted to user ${user}`);
   }),
 };
@@ -127,8 +127,8 @@ const revokeCommand: Command = {
   short: 'Revokes a role from a user',
   flags: [],
   run: inSession(async (session) => {
-    const refusal = 'user revoke-role requires user name and role name as its argument';
-    const [name, role] = userAndRole(session, refusal);
+    const message = 'user revoke-role requires user name and role name as its argument';
+    const [name, role] = userAndRole(session, message);
     await callAndConfirm(
       session,
       authService.userRevokeRole,
@@ -148,10 +148,10 @@ export const userCommand: Command = {
 };
 
 /** Asks twice, because the input is hidden. */
-async function askNewPassword(session: Session, user: string): Promise<string> {
-  const password = await askPassword(session.output, `Password of ${user}: `);
+async function promptNewPassword(session: Session, user: string): Promise<string> {
+  const password = await promptPassword(session.output, `Password of ${user}: `);
   if (password === '') throw badArguments('empty password');
-  const again = await askPassword(session.output, `Type password of ${user} again for confirmation: `);
-  if (password !== again) throw badArguments('given passwords are different');
+  const confirmation = await promptPassword(session.output, `Type password of ${user} again for confirmation: `);
+  if (password !== confirmation) throw badArguments('given passwords are different');
   return password;
 }

@@ -3,34 +3,34 @@
 import { visibleText } from '../../../base/visible-text.js';
 import type { BackupReport, MemberReports } from '../../../http/ui-api/views.js';
 import type { Session } from '../session.js';
-import { ViewApi } from '../view-api.js';
+import { QuorateApi } from '../view-api.js';
 
 export type NamedReport = BackupReport & { readonly name: string };
 
-export class BackupApi extends ViewApi {
+export class BackupApi extends QuorateApi {
   constructor(session: Session, preferred?: readonly string[]) {
     super(session, 'the backup status', preferred);
   }
 
   /** Returns a report from each reachable member that has backups enabled. */
   async reports(): Promise<NamedReport[]> {
-    const { members = [] }: Partial<MemberReports<BackupReport>> = Object(await this.ask('GET', '/quorate/backups'));
+    const { members = [] }: Partial<MemberReports<BackupReport>> = Object(await this.fetch('GET', '/quorate/backups'));
     return members.flatMap(({ name, told }) => (told ?? []).map((report) => ({ ...report, name })));
   }
 
   /** Returns the cluster's backup chains, or undefined if the endpoint does not report them, as with etcd or a proxy. */
   async chains(): Promise<string[] | undefined> {
     // Non-root users can see only the chain of the member that they query.
-    const ofOneMember = async () => [Object(await this.ask('GET', '/quorate/backups/chain'))];
+    const queryOneMember = async () => [Object(await this.fetch('GET', '/quorate/backups/chain'))];
     const reports: { chain?: unknown }[] | undefined = await this.reports()
-      .catch(ofOneMember)
+      .catch(queryOneMember)
       .catch(() => undefined);
     return reports?.flatMap(({ chain }) => (typeof chain === 'string' && chain !== '' ? [chain] : []));
   }
 
   /** Requests a snapshot and returns the log index that it will include. */
   async requestSnapshot(): Promise<number> {
-    return Number(Object(await this.ask('POST', '/quorate/backups/snapshot')).index);
+    return Number(Object(await this.fetch('POST', '/quorate/backups/snapshot')).index);
   }
 }
 

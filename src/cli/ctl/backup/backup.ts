@@ -1,16 +1,16 @@
 /** `quoratectl backup restore`: restores the keys under a prefix from a backup into the running cluster. */
 import { setTimeout } from 'node:timers/promises';
-import type { Mark } from '../../../backup/format/names.js';
-import { faultText } from '../../../base/fault.js';
+import type { HistoryMark } from '../../../backup/format/names.js';
+import { errorText } from '../../../base/fault.js';
 import { idToHex } from '../../../base/ids.js';
 import { visibleLines } from '../../../base/visible-text.js';
 import { EtcdError } from '../../../client/errors.js';
 import { kvService } from '../../../gen/api.js';
-import { choiceOf, pointFlags, sourceFlags, sourceOf } from '../../backup-flags.js';
+import { parsePointFlags, pointFlags, sourceFlags, sourceOf } from '../../backup-flags.js';
 import { localTimeNote } from '../../backup-time.js';
 import { openBundle } from '../../bundle.js';
 import type { Command } from '../../command-tree.js';
-import { on, text } from '../../flags.js';
+import { bool, text } from '../../flags.js';
 import { argumentBytes } from '../argument-bytes.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
@@ -29,10 +29,10 @@ By default, only keys that are missing now are created. A key is attached to its
 if it has expired. The keys are written in several transactions, as new revisions. If that fails halfway, run it again.`,
   flags: [
     text('prefix', 'restore the keys with this prefix; "" means all keys'),
-    on('dry-run', 'print what would happen to each key without making changes'),
-    on('overwrite', 'also restore keys whose value has changed'),
-    on('delete', 'also delete keys under the prefix that did not exist at the restore point'),
-    on('with-leased', 'also restore keys whose lease has expired, without a lease'),
+    bool('dry-run', 'print what would happen to each key without making changes'),
+    bool('overwrite', 'also restore keys whose value has changed'),
+    bool('delete', 'also delete keys under the prefix that did not exist at the restore point'),
+    bool('with-leased', 'also restore keys whose lease has expired, without a lease'),
     ...pointFlags,
     ...sourceFlags,
   ],
@@ -43,7 +43,7 @@ export const backupCommand: Command = {
   use: 'backup <subcommand>',
   short: 'Restores keys from the continuous backup, or adds a snapshot to it',
   group: groups.maintenance,
-  isOwn: true,
+  isExtension: true,
   flags: [],
   commands: [restoreCommand, snapshotNowCommand],
 };
@@ -52,38 +52,38 @@ async function restorePrefix(session: Session): Promise<void> {
   const place = session.onlyArgument('backup restore requires one location: a directory or s3://BUCKET/PREFIX');
   if (!session.isGiven('prefix'))
     throw badArguments('backup restore requires --prefix; to restore a whole cluster, use quorateutl backup restore');
-  const [source, choice] = [sourceOf(place, session.flags), choiceOf(session.flags, session.line.given)];
+  const [source, choice] = [sourceOf(place, session.flags), parsePointFlags(session.flags, session.line.given)];
   if (!source.ok) throw badArguments(source.why);
   if (!choice.ok) throw badArguments(choice.why);
   session.output.err(localTimeNote(session.text('time')));
   const prefix = argumentBytes(session.text('prefix'));
   // Read from the cluster first, so that an unreachable cluster is detected before the download.
   const key = prefix.length > 0 ? prefix : Uint8Array.of(0);
-  const headerNow = async () => (await session.bulkCaller().call(kvService.range, { key, countOnly: true })).header;
-  const header = await headerNow();
+  const fetchHeader = async () => (await session.bulkCaller().call(kvService.range, { key, countOnly: true })).header;
+  const header = await fetchHeader();
   const chains = choice.value.chain ? [] : await new BackupApi(session).chains();
-  const wanted = { ...choice.value, cluster: { id: idToHex(header?.clusterId ?? 0n), chains: chains ?? [] } };
+  const selection = { ...choice.value, cluster: { id: idToHex(header?.clusterId ?? 0n), chains: chains ?? [] } };
   const restore = new PrefixRestore(session);
   try {
-    const { withBackup } = await backupReading();
-    await withBackup(source.value, wanted, session.output, async (state, description) => {
+    const { withBackup } = await loadBackupReader();
+    await withBackup(source.value, selection, session.output, async (state, description) => {
       session.print(`From ${description}:\n`);
-      if (!choice.value.chain && !chains?.length) unconfirmedChain(session, chains !== undefined);
+      if (!choice.value.chain && !chains?.length) reportUnconfirmedChain(session, chains !== undefined);
       else if (!choice.value.chain)
-        await refuseForeignPoint(session, state, {
-          chains: wanted.cluster.chains,
-          revision: Number((await headerNow())?.revision),
+        await rejectForeignPoint(session, state, {
+          chains: selection.cluster.chains,
+          revision: Number((await fetchHeader())?.revision),
         });
       await restore.run(prefix, () => state.pairs(prefix));
     });
   } catch (cause) {
     if (cause instanceof EtcdError || cause instanceof Failure) throw cause;
-    throw new Failure(visibleLines(faultText(cause)), exitCode.error);
+    throw new Failure(visibleLines(errorText(cause)), exitCode.error);
   } finally {
     session.print(restore.summary);
   }
   if (restore.summary === '') session.print('Neither the backup nor the cluster has a key with this prefix.\n');
-  if (wanted.target.kind === 'latest' && !restore.hasFoundOlder)
+  if (selection.target.kind === 'latest' && !restore.hasDifferences)
     session.print(
       'That is the newest state in the backup. To undo a change, choose an earlier point with --time or --revision.\n',
     );
@@ -92,30 +92,30 @@ async function restorePrefix(session: Session): Promise<void> {
 
 /**
  * Warns or fails if the cluster has not confirmed the chain. A matching cluster ID is not proof, because clusters with
- * the same peer URLs share it. `isDenied` means that the members reported having no chain.
+ * the same peer URLs share it. `hasNoChain` means that the members reported having no chain.
  */
-function unconfirmedChain(session: Session, isDenied: boolean): void {
-  const doubt =
+function reportUnconfirmedChain(session: Session, hasNoChain: boolean): void {
+  const message =
     'cannot confirm that this backup chain belongs to this cluster, because another cluster may have had the same ID';
-  if ((isDenied || session.isOn('overwrite') || session.isOn('delete')) && !session.isOn('dry-run'))
-    throw new Failure(`${doubt}: to use it anyway, select it with --chain`, exitCode.error);
-  session.output.err(`Warning: ${doubt}\n`);
+  if ((hasNoChain || session.isOn('overwrite') || session.isOn('delete')) && !session.isOn('dry-run'))
+    throw new Failure(`${message}: to use it anyway, select it with --chain`, exitCode.error);
+  session.output.err(`Warning: ${message}\n`);
 }
 
 /** A report follows its upload by a moment. */
 const reportLagMs = 2000;
 
 /** A copy of the cluster may have continued its chain since the cluster last uploaded to it. */
-async function refuseForeignPoint(
+async function rejectForeignPoint(
   session: Session,
-  point: Pick<Mark, 'index' | 'revision'>,
+  point: Pick<HistoryMark, 'index' | 'revision'>,
   { chains, revision }: { readonly chains: readonly string[]; readonly revision: number },
 ) {
   // Only root gets reports.
   const isSaved = () =>
     new BackupApi(session).reports().then(
       (reports) => hasSaved(reports, chains, point.index),
-      (cause: unknown) => faultText(cause).includes('permission denied'),
+      (cause: unknown) => errorText(cause).includes('permission denied'),
     );
   if (point.revision <= revision && ((await isSaved()) || (await setTimeout(reportLagMs).then(isSaved)))) return;
   throw new Failure(
@@ -128,7 +128,7 @@ async function refuseForeignPoint(
 type BackupReading = typeof import('../../backup-reading.js');
 
 /** Loads the backup reader lazily, because it includes the whole state machine. */
-async function backupReading(): Promise<BackupReading> {
+async function loadBackupReader(): Promise<BackupReading> {
   // Importing through a variable keeps the module out of this bundle.
   const module = '../../backup-reading.js';
   return (openBundle('backup-reading')?.run() ?? (await import(module))) as BackupReading;

@@ -41,30 +41,30 @@ type Action = keyof typeof actions;
 
 export class PrefixRestore {
   readonly #session: Session;
-  readonly #writes: BatchWriter;
+  readonly #writer: BatchWriter;
   readonly #counts = new Map<Action, number>();
   readonly #leases = new Map<bigint, boolean>();
 
   constructor(session: Session) {
     this.#session = session;
-    this.#writes = new BatchWriter(session.bulkCaller(), (write, outcome) =>
+    this.#writer = new BatchWriter(session.bulkCaller(), (write, outcome) =>
       this.#count(outcome === 'written' ? actionOf(write) : outcome),
     );
   }
 
   async run(prefix: Bytes, saved: () => Iterator<StoredPair>): Promise<void> {
-    await warnOfQuotas(this.#session, { under: prefix, writes: () => this.#planned(prefix, saved()) });
+    await warnOfQuotas(this.#session, { under: prefix, writes: () => this.#plannedWrites(prefix, saved()) });
     // A lease may have ended during the forecast.
     this.#leases.clear();
     const isPreview = this.#session.isOn('dry-run');
     for await (const [old, live] of joinByKey(saved(), pairsUnder(this.#session.bulkCaller(), prefix))) {
-      const decided = await this.#decide(old, live);
-      const action = typeof decided === 'string' ? decided : actionOf(decided);
+      const decision = await this.#decide(old, live);
+      const action = typeof decision === 'string' ? decision : actionOf(decision);
       if (isPreview && action !== 'same') this.#session.print(previewLine(action, old, live));
-      if (isPreview || typeof decided === 'string') this.#count(action);
-      else await this.#writes.add(decided);
+      if (isPreview || typeof decision === 'string') this.#count(action);
+      else await this.#writer.add(decision);
     }
-    await this.#writes.flush();
+    await this.#writer.flush();
   }
 
   /** The number of keys with each outcome so far, one per line. */
@@ -77,7 +77,7 @@ export class PrefixRestore {
   }
 
   /** Whether any key in the backup is missing or different in the cluster. */
-  get hasFoundOlder(): boolean {
+  get hasDifferences(): boolean {
     return [...this.#counts.keys()].some((action) => !['same', 'keepNewer', 'delete'].includes(action));
   }
 
@@ -88,9 +88,9 @@ export class PrefixRestore {
       return live && session.isOn('delete') ? { key: live.key, modRevision, put: undefined } : 'keepNewer';
     if (live !== undefined && equalBytes(old.value, live.value)) return 'same';
     if (live !== undefined && !session.isOn('overwrite')) return 'keepChanged';
-    const hasEnded = old.lease !== 0n && !(await this.#isAlive(old.lease));
-    if (hasEnded && !session.isOn('with-leased')) return 'leaseEnded';
-    return { key: old.key, modRevision, put: { value: old.value, lease: hasEnded ? 0n : old.lease } };
+    const isExpired = old.lease !== 0n && !(await this.#isAlive(old.lease));
+    if (isExpired && !session.isOn('with-leased')) return 'leaseEnded';
+    return { key: old.key, modRevision, put: { value: old.value, lease: isExpired ? 0n : old.lease } };
   }
 
   async #isAlive(id: bigint): Promise<boolean> {
@@ -101,10 +101,10 @@ export class PrefixRestore {
     return isAlive;
   }
 
-  async *#planned(prefix: Bytes, saved: Iterator<StoredPair>): AsyncGenerator<Write> {
+  async *#plannedWrites(prefix: Bytes, saved: Iterator<StoredPair>): AsyncGenerator<Write> {
     for await (const [old, live] of joinByKey(saved, pairsUnder(this.#session.bulkCaller(), prefix))) {
-      const decided = await this.#decide(old, live);
-      if (typeof decided !== 'string') yield decided;
+      const decision = await this.#decide(old, live);
+      if (typeof decision !== 'string') yield decision;
     }
   }
 

@@ -3,16 +3,16 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { visibleJson, visibleText } from '../../../base/visible-text.js';
 import type { Command } from '../../command-tree.js';
-import { addressingOf } from '../context/addressing.js';
+import { connectionFlagsOf } from '../context/addressing.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { inSession, type Session } from '../session.js';
 import { BackupApi, type NamedReport, problemLines } from './backup-reports.js';
 
 const pollMs = 250;
 /** How long a snapshot request may take to reach all members. */
-const spreadMs = 10_000;
+const propagationMs = 10_000;
 /** How long to wait while no member is the uploader. This exceeds the slowest takeover. */
-const vacantMsMax = 120_000;
+const noUploaderMsMax = 120_000;
 
 export const snapshotNowCommand: Command = {
   use: 'snapshot',
@@ -25,7 +25,7 @@ It requires the root role. It waits for as long as the upload takes, unless --co
     if (session.args.length > 0)
       throw badArguments('backup snapshot takes no arguments: it saves to the location set by --backup-to');
     session.configure();
-    const { place, chain, contents } = await untilSaved(session, new BackupApi(session));
+    const { place, chain, contents } = await waitForSnapshot(session, new BackupApi(session));
     const { revision = 0, timeMs = 0 } = contents?.snapshot ?? {};
     const time = new Date(timeMs).toISOString();
     const text = `Snapshot of revision ${revision} (${time}) is in chain ${chain} at ${place}`;
@@ -35,21 +35,21 @@ It requires the root role. It waits for as long as the upload takes, unless --co
   }),
 };
 
-async function untilSaved(session: Session, api: BackupApi): Promise<NamedReport> {
-  const failure = (why: string, reports: readonly NamedReport[]) =>
-    new Failure(`${why}\n${problemLines(reports).join('')}`.trimEnd(), exitCode.error);
+async function waitForSnapshot(session: Session, api: BackupApi): Promise<NamedReport> {
+  const failure = (reason: string, reports: readonly NamedReport[]) =>
+    new Failure(`${reason}\n${problemLines(reports).join('')}`.trimEnd(), exitCode.error);
   const before = await api.reports();
   if (before.length === 0)
     throw failure(
-      `no reachable member has --backup-to set. To save a file, use ${addressingOf(session)('quoratectl snapshot save FILE')}`,
+      `no reachable member has --backup-to set. To save a file, use ${connectionFlagsOf(session)('quoratectl snapshot save FILE')}`,
       [],
     );
   const index = await api.requestSnapshot();
-  const beganMs = performance.now();
+  const startedMs = performance.now();
   const timeoutMs = session.isGiven('command-timeout') ? session.durationMs('command-timeout') : Infinity;
   const hasFailed = ({ name, error, uploadFailures }: NamedReport) =>
     error !== '' && uploadFailures > (before.find((each) => each.name === name)?.uploadFailures ?? 0);
-  for (let activeMs = beganMs; ; await sleep(pollMs)) {
+  for (let activeMs = startedMs; ; await sleep(pollMs)) {
     const reports = await api.reports();
     const active = reports.filter(({ isActive }) => isActive);
     const saved = active.find(({ contents }) => (contents?.snapshot.index ?? -1) >= index);
@@ -57,14 +57,14 @@ async function untilSaved(session: Session, api: BackupApi): Promise<NamedReport
     const nowMs = performance.now();
     if (active.length > 0) activeMs = nowMs;
     if ((active.length > 0 ? active : reports).every(hasFailed)) throw failure('the snapshot was not saved', reports);
-    if (nowMs - activeMs > vacantMsMax)
+    if (nowMs - activeMs > noUploaderMsMax)
       throw failure(
         'no member is uploading the backup, or the uploader runs 0.2.0, which cannot take snapshots on request',
         reports,
       );
-    if (nowMs - beganMs > timeoutMs) throw failure('the snapshot was not saved within --command-timeout', reports);
+    if (nowMs - startedMs > timeoutMs) throw failure('the snapshot was not saved within --command-timeout', reports);
     // Repeat the request, because the member that received it may have restarted before passing it on.
-    if (reports.every(({ wantedIndex }) => wantedIndex < index) && nowMs - beganMs > spreadMs)
+    if (reports.every(({ wantedIndex }) => wantedIndex < index) && nowMs - startedMs > propagationMs)
       await api.requestSnapshot();
   }
 }

@@ -1,39 +1,39 @@
 /** `quoratectl check`: measures a cluster's write performance and memory use. */
 
-import { faultText } from '../../../base/fault.js';
+import { errorText } from '../../../base/fault.js';
 import { quote } from '../../../base/go-text.js';
 import { shellCommand } from '../../../base/shell-word.js';
 import { type DeleteRangeResponse, kvService, maintenanceService } from '../../../gen/api.js';
 import type { Command, CommandFlag } from '../../command-tree.js';
-import { on, text } from '../../flags.js';
+import { bool, text } from '../../flags.js';
 import { endpointsOf } from '../connect.js';
-import { addressingOf } from '../context/addressing.js';
-import { badFeature, errorText, exitCode, Failure, invalidInput } from '../failure.js';
+import { connectionFlagsOf } from '../context/addressing.js';
+import { badFeature, exitCode, Failure, goErrorText, invalidInput } from '../failure.js';
 import { groups } from '../groups.js';
 import { keyRange } from '../kv/key-range.js';
 import { fetchMetrics } from '../metrics.js';
 import { warnOfLoad } from '../quota-forecast.js';
 import { inSession, type Session } from '../session.js';
-import { Load } from './load.js';
+import { LoadGenerator } from './load.js';
 
 /** Cleanup gets a longer timeout, because it deletes and compacts many keys. */
-const cleaning = { timeoutMs: 30_000 };
+const cleanupOptions = { timeoutMs: 30_000 };
 const sizes = { small: 's', medium: 'm', large: 'l', xLarge: 'xl' } as const;
 type Size = (typeof sizes)[keyof typeof sizes];
 
 const perfSeconds = 60;
 const slowestSecondsMax = 0.5;
-const deviationSecondsMax = 0.1;
+const stddevSecondsMax = 0.1;
 /** The fraction of the target write rate that is needed to pass. */
-const shareMin = 0.9;
+const rateFractionMin = 0.9;
 
-const rates: Readonly<Record<Size, { readonly clients: number; readonly writesPerSecond: number }>> = {
+const perfLoads: Readonly<Record<Size, { readonly clients: number; readonly writesPerSecond: number }>> = {
   s: { clients: 50, writesPerSecond: 150 },
   m: { clients: 200, writesPerSecond: 1000 },
   l: { clients: 500, writesPerSecond: 8000 },
   xl: { clients: 1000, writesPerSecond: 15_000 },
 };
-const amounts: Readonly<Record<Size, { readonly clients: number; readonly pairs: number }>> = {
+const datascaleLoads: Readonly<Record<Size, { readonly clients: number; readonly pairs: number }>> = {
   s: { clients: 50, pairs: 10_000 },
   m: { clients: 200, pairs: 100_000 },
   l: { clients: 500, pairs: 1_000_000 },
@@ -41,9 +41,9 @@ const amounts: Readonly<Record<Size, { readonly clients: number; readonly pairs:
 };
 
 function sizeOf(session: Session): Size {
-  const given = session.text('load');
-  const size = Object.entries(sizes).find((names) => names.includes(given))?.[1];
-  if (size === undefined) throw badFeature(`unknown load option ${given}`);
+  const name = session.text('load');
+  const size = Object.entries(sizes).find((names) => names.includes(name))?.[1];
+  if (size === undefined) throw badFeature(`unknown load option ${name}`);
   return size;
 }
 
@@ -61,16 +61,16 @@ const checkFlags = (kind: 'performance' | 'datascale', more: string): readonly C
     `The prefix for writing the ${kind} check's keys.`,
     kind === 'performance' ? '/etcdctl-check-perf/' : '/etcdctl-check-datascale/',
   ),
-  on('auto-compact', 'Compact storage with last revision after test is finished.'),
-  on('auto-defrag', 'Defragment storage after test is finished.'),
+  bool('auto-compact', 'Compact storage with last revision after test is finished.'),
+  bool('auto-defrag', 'Defragment storage after test is finished.'),
 ];
 
 /** Fails unless the prefix is empty, because the check deletes everything under it afterwards. */
-async function demandEmpty(session: Session, mark: string): Promise<void> {
+async function requireEmpty(session: Session, quoteMark: string): Promise<void> {
   const prefix = session.text('prefix');
   const { kvs } = await session.call(kvService.range, { ...keyRange([prefix], true, false), limit: 1 });
   if (kvs.length === 0) return;
-  const remedy = mark + addressingOf(session)(shellCommand('quoratectl del --prefix', prefix)) + mark;
+  const remedy = quoteMark + connectionFlagsOf(session)(shellCommand('quoratectl del --prefix', prefix)) + quoteMark;
   throw invalidInput(`prefix ${quote(prefix)} has keys. Delete with ${remedy} first`);
 }
 
@@ -78,23 +78,23 @@ async function clean(session: Session): Promise<void> {
   const deleted: DeleteRangeResponse = await session.call(
     kvService.deleteRange,
     keyRange([session.text('prefix')], true, false),
-    cleaning,
+    cleanupOptions,
   );
   if (session.isOn('auto-compact')) {
     const revision = deleted.header?.revision ?? 0;
     session.print(`Compacting with revision ${revision}\n`);
-    await session.call(kvService.compact, { revision, physical: true }, cleaning);
+    await session.call(kvService.compact, { revision, physical: true }, cleanupOptions);
     session.print(`Compacted with revision ${revision}\n`);
   }
   if (!session.isOn('auto-defrag')) return;
   for (const endpoint of await endpointsOf(session)) {
     session.print(`Defragmenting ${quote(endpoint)}\n`);
-    await session.call(maintenanceService.defragment, {}, { ...cleaning, endpoint });
+    await session.call(maintenanceService.defragment, {}, { ...cleanupOptions, endpoint });
     session.print(`Defragmented ${quote(endpoint)}\n`);
   }
 }
 
-function tellErrors(session: Session, { errors }: Load): void {
+function printErrors(session: Session, { errors }: LoadGenerator): void {
   if (errors.size > 0) session.print('FAIL: too many errors\n');
   for (const [error, count] of errors) session.print(`FAIL: ERROR(${error}) -> ${count}\n`);
 }
@@ -107,30 +107,30 @@ const perfCommand: Command = {
     '. Different workload models use different configurations in terms of number of clients and expected throughput.',
   ),
   run: inSession(async (session) => {
-    const rate = rates[sizeOf(session)];
-    await demandEmpty(session, "'");
+    const rate = perfLoads[sizeOf(session)];
+    await requireEmpty(session, "'");
     const options = { ...rate, prefix: session.text('prefix'), keyBytes: 256, valueBytes: 1024 };
     const [perSecond, bytesEach] = [rate.writesPerSecond, options.keyBytes + options.valueBytes];
     await warnOfLoad(session, options.prefix, { keys: perSecond * perfSeconds, bytesEach, perSecond });
-    const load = new Load(await session.channel(), options);
-    await load.run((_begun, seconds) => seconds >= perfSeconds);
+    const load = new LoadGenerator(await session.channel(), options);
+    await load.run((_started, seconds) => seconds >= perfSeconds);
     await clean(session).catch((cause: unknown) =>
-      session.print(`FAIL: Cleanup failed during key deletion: ERROR(${errorText(cause)})\n`),
+      session.print(`FAIL: Cleanup failed during key deletion: ERROR(${goErrorText(cause)})\n`),
     );
-    tellErrors(session, load);
-    const { writesPerSecond, slowestSeconds, deviationSeconds } = load;
-    const isFast = writesPerSecond / rate.writesPerSecond > shareMin;
+    printErrors(session, load);
+    const { writesPerSecond, slowestSeconds, stddevSeconds } = load;
+    const isRateOk = writesPerSecond / rate.writesPerSecond > rateFractionMin;
     const writes = `${Math.floor(writesPerSecond) + 1} writes/s`;
-    session.print(isFast ? `PASS: Throughput is ${writes}\n` : `FAIL: Throughput too low: ${writes}\n`);
-    const isPrompt = slowestSeconds <= slowestSecondsMax;
+    session.print(isRateOk ? `PASS: Throughput is ${writes}\n` : `FAIL: Throughput too low: ${writes}\n`);
+    const isTimeOk = slowestSeconds <= slowestSecondsMax;
     const slowest = `${slowestSeconds.toFixed(6)}s`;
-    session.print(isPrompt ? `PASS: Slowest request took ${slowest}\n` : `Slowest request took too long: ${slowest}\n`);
-    const isSteady = deviationSeconds <= deviationSecondsMax;
-    const deviation = `${deviationSeconds.toFixed(6)}s`;
-    session.print(isSteady ? `PASS: Stddev is ${deviation}\n` : `Stddev too high: ${deviation}\n`);
-    const isGood = load.errors.size === 0 && isFast && isPrompt && isSteady;
-    session.print(isGood ? 'PASS\n' : 'FAIL\n');
-    if (!isGood) throw new Failure('', exitCode.error);
+    session.print(isTimeOk ? `PASS: Slowest request took ${slowest}\n` : `Slowest request took too long: ${slowest}\n`);
+    const isStddevOk = stddevSeconds <= stddevSecondsMax;
+    const deviation = `${stddevSeconds.toFixed(6)}s`;
+    session.print(isStddevOk ? `PASS: Stddev is ${deviation}\n` : `Stddev too high: ${deviation}\n`);
+    const hasPassed = load.errors.size === 0 && isRateOk && isTimeOk && isStddevOk;
+    session.print(hasPassed ? 'PASS\n' : 'FAIL\n');
+    if (!hasPassed) throw new Failure('', exitCode.error);
   }),
 };
 
@@ -140,8 +140,8 @@ const datascaleCommand: Command = {
   long: 'Measures how much memory the member of the first endpoint needs for keys and values.',
   flags: checkFlags('datascale', ''),
   run: inSession(async (session) => {
-    const { clients, pairs } = amounts[sizeOf(session)];
-    await demandEmpty(session, '');
+    const { clients, pairs } = datascaleLoads[sizeOf(session)];
+    await requireEmpty(session, '');
     const before = await memoryOf(session, 'before');
     session.print(
       `Start data scale check for work load [${pairs} key-value pairs, 1024 bytes per key-value, ${clients} concurrent clients].\n`,
@@ -153,11 +153,11 @@ const datascaleCommand: Command = {
       // Each client waits for its answer, and a request is refused if its turn is over half a second away.
       perSecond: 2 * clients,
     });
-    const load = new Load(await session.channel(), options);
-    await load.run((begun) => begun >= pairs);
+    const load = new LoadGenerator(await session.channel(), options);
+    await load.run((started) => started >= pairs);
     const used = (await memoryOf(session, 'after')) - before;
     await clean(session);
-    tellErrors(session, load);
+    printErrors(session, load);
     if (load.errors.size > 0) throw new Failure('', exitCode.error);
     session.print(`PASS: Approximate system memory used : ${(used / 2 ** 20).toFixed(2)} MB.\n`);
   }),
@@ -187,6 +187,6 @@ async function residentBytes(session: Session, endpoint: string): Promise<number
     const metrics = await fetchMetrics(session, endpoint, session.durationMs('command-timeout'));
     return metrics(metric) ?? `could not find: ${metric}`;
   } catch (cause) {
-    return `fetch error: ${faultText(cause)}`;
+    return `fetch error: ${errorText(cause)}`;
   }
 }

@@ -4,7 +4,7 @@ import { performance } from 'node:perf_hooks';
 import { concatBytes, utf8 } from '../../../base/bytes.js';
 import type { Caller } from '../../../client/caller.js';
 import { kvService } from '../../../gen/api.js';
-import { errorText } from '../failure.js';
+import { goErrorText } from '../failure.js';
 
 export interface LoadOptions {
   readonly prefix: string;
@@ -16,13 +16,13 @@ export interface LoadOptions {
   readonly writesPerSecond?: number;
 }
 
-export class Load {
+export class LoadGenerator {
   readonly #caller: Caller;
   readonly #options: LoadOptions;
-  readonly #tookSeconds: number[] = [];
-  readonly #beganMs = performance.now();
+  readonly #latencySeconds: number[] = [];
+  readonly #startedMs = performance.now();
   #endedMs = 0;
-  #begun = 0;
+  #startedCount = 0;
   /** How often each error has occurred. */
   readonly errors = new Map<string, number>();
 
@@ -32,15 +32,15 @@ export class Load {
   }
 
   get written(): number {
-    return this.#tookSeconds.length;
+    return this.#latencySeconds.length;
   }
 
-  /** Writes until `isOver` returns true, then waits for the outstanding writes. */
-  async run(isOver: (begun: number, seconds: number) => boolean): Promise<void> {
+  /** Writes until `isDone` returns true, then waits for the outstanding writes. */
+  async run(isDone: (started: number, seconds: number) => boolean): Promise<void> {
     const client = async () => {
-      while (!isOver(this.#begun, this.#seconds())) {
-        const number = this.#begun++;
-        await this.#turn(number);
+      while (!isDone(this.#startedCount, this.#seconds())) {
+        const number = this.#startedCount++;
+        await this.#waitUntilDue(number);
         await this.#write();
       }
     };
@@ -48,10 +48,10 @@ export class Load {
     this.#endedMs = performance.now();
   }
 
-  readonly #seconds = () => (performance.now() - this.#beganMs) / 1000;
+  readonly #seconds = () => (performance.now() - this.#startedMs) / 1000;
 
   /** Waits until write `number` is due. */
-  async #turn(number: number): Promise<void> {
+  async #waitUntilDue(number: number): Promise<void> {
     const { writesPerSecond } = this.#options;
     if (writesPerSecond === undefined) return;
     const waitMs = (number / writesPerSecond - this.#seconds()) * 1000;
@@ -61,27 +61,27 @@ export class Load {
   async #write(): Promise<void> {
     const { prefix, keyBytes, valueBytes } = this.#options;
     const key = concatBytes([utf8(prefix), new Uint8Array(randomBytes(keyBytes))]);
-    const beganMs = performance.now();
+    const startedMs = performance.now();
     try {
       await this.#caller.call(kvService.put, { key, value: new Uint8Array(valueBytes) });
-      this.#tookSeconds.push((performance.now() - beganMs) / 1000);
+      this.#latencySeconds.push((performance.now() - startedMs) / 1000);
     } catch (cause) {
-      const text = errorText(cause);
+      const text = goErrorText(cause);
       this.errors.set(text, (this.errors.get(text) ?? 0) + 1);
     }
   }
 
   get writesPerSecond(): number {
-    return this.written / ((this.#endedMs - this.#beganMs) / 1000);
+    return this.written / ((this.#endedMs - this.#startedMs) / 1000);
   }
 
   get slowestSeconds(): number {
-    return this.#tookSeconds.reduce((most, each) => Math.max(most, each), 0);
+    return this.#latencySeconds.reduce((max, each) => Math.max(max, each), 0);
   }
 
-  get deviationSeconds(): number {
-    const mean = this.#tookSeconds.reduce((sum, each) => sum + each, 0) / this.written;
-    const squares = this.#tookSeconds.reduce((sum, each) => sum + (each - mean) ** 2, 0);
+  get stddevSeconds(): number {
+    const mean = this.#latencySeconds.reduce((sum, each) => sum + each, 0) / this.written;
+    const squares = this.#latencySeconds.reduce((sum, each) => sum + (each - mean) ** 2, 0);
     return Math.sqrt(squares / this.written);
   }
 }

@@ -33,27 +33,27 @@ function formatAlarms(response: AlarmResponse, isHex: boolean): Printable {
   };
 }
 
-type Alarms = (session: Session) => Promise<AlarmResponse>;
+type AlarmAction = (session: Session) => Promise<AlarmResponse>;
 
-const list: Alarms = (session) => session.call(maintenanceService.alarm, { action: AlarmRequestAlarmAction.GET });
+const list: AlarmAction = (session) => session.call(maintenanceService.alarm, { action: AlarmRequestAlarmAction.GET });
 
 /** Disarms the alarms one by one, because a request must name a specific alarm. */
-const disarm: Alarms = async (session) => {
-  const ended: AlarmMember[] = [];
+const disarm: AlarmAction = async (session) => {
+  const disarmed: AlarmMember[] = [];
   for (const alarm of (await list(session)).alarms) {
     const request = { action: AlarmRequestAlarmAction.DEACTIVATE, ...alarm };
-    ended.push(...(await session.call(maintenanceService.alarm, request)).alarms);
+    disarmed.push(...(await session.call(maintenanceService.alarm, request)).alarms);
   }
-  return { alarms: ended };
+  return { alarms: disarmed };
 };
 
-const command = (name: string, short: string, act: Alarms): Command => ({
+const command = (name: string, short: string, action: AlarmAction): Command => ({
   use: name,
   short,
   flags: [],
   run: inSession(async (session) => {
     if (session.args.length > 0) throw badArguments(`alarm ${name} command accepts no arguments`);
-    session.show(formatAlarms(await act(session), session.isHex));
+    session.show(formatAlarms(await action(session), session.isHex));
   }),
 });
 

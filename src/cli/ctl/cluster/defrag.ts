@@ -3,10 +3,10 @@ import { performance } from 'node:perf_hooks';
 import { printDuration } from '../../../base/go-text.js';
 import { maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
-import { errorText, exitCode, Failure } from '../failure.js';
+import { exitCode, Failure, goErrorText } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
-import { chosenEndpoints, clusterFlag } from './endpoints.js';
+import { clusterFlag, selectEndpoints } from './endpoints.js';
 
 export const defragCommand: Command = {
   use: 'defrag',
@@ -16,11 +16,11 @@ export const defragCommand: Command = {
   run: inSession(async (session) => {
     let failures = 0;
     // Defragment one member at a time, because it may be unresponsive meanwhile.
-    const endpoints = await chosenEndpoints(session, true);
+    const endpoints = await selectEndpoints(session, true);
     const clusterId = session.isOn('cluster') ? await clusterIdAt(session) : undefined;
     for (const endpoint of endpoints) {
-      const beganMs = performance.now();
-      const took = () => `etcd member[${endpoint}]. took ${printDuration(performance.now() - beganMs)}`;
+      const startedMs = performance.now();
+      const took = () => `etcd member[${endpoint}]. took ${printDuration(performance.now() - startedMs)}`;
       try {
         // An advertised name may lead elsewhere from this machine.
         if (clusterId !== undefined && (await clusterIdAt(session, endpoint)) !== clusterId)
@@ -28,7 +28,7 @@ export const defragCommand: Command = {
         await session.call(maintenanceService.defragment, {}, { endpoint });
         session.print(`Finished defragmenting ${took()}\n`);
       } catch (cause) {
-        session.output.err(`Failed to defragment ${took()}. (${errorText(cause)})\n`);
+        session.output.err(`Failed to defragment ${took()}. (${goErrorText(cause)})\n`);
         failures++;
       }
     }

@@ -5,11 +5,11 @@ import { printDuration } from '../../../base/go-text.js';
 import { EtcdError } from '../../../client/errors.js';
 import { AlarmRequestAlarmAction, kvService, maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
-import { errorText, exitCode, Failure } from '../failure.js';
+import { exitCode, Failure, goErrorText } from '../failure.js';
 import { field, textField } from '../fields.js';
 import { inSession, type Session } from '../session.js';
 import { alarmName } from './alarm.js';
-import { chosenEndpoints } from './endpoints.js';
+import { selectEndpoints } from './endpoints.js';
 
 interface Health {
   readonly endpoint: string;
@@ -23,30 +23,30 @@ export const healthCommand: Command = {
   short: 'Checks the healthiness of endpoints specified in `--endpoints` flag',
   flags: [],
   run: inSession(async (session) => {
-    const endpoints = await chosenEndpoints(session);
+    const endpoints = await selectEndpoints(session);
     const healths = await Promise.all(endpoints.map((endpoint) => healthOf(session, endpoint)));
-    if (session.format === 'simple') for (const health of healths) tell(session, health);
+    if (session.format === 'simple') for (const health of healths) printHealth(session, health);
     else show(session, healths);
     if (healths.some(({ error }) => error !== '')) throw new Failure('unhealthy cluster', exitCode.error);
   }),
 };
 
-async function healthOf(command: Session, endpoint: string): Promise<Health> {
+async function healthOf(parent: Session, endpoint: string): Promise<Health> {
   // A shared login could wait at a stalled member, and so fail the checks of the others.
-  const session = command.at(endpoint);
-  const beganMs = performance.now();
-  const outcome = await agree(session, endpoint).then(
+  const session = parent.at(endpoint);
+  const startedMs = performance.now();
+  const quorumError = await checkQuorum(session, endpoint).then(
     () => undefined,
-    (cause: unknown) => errorText(cause),
+    (cause: unknown) => goErrorText(cause),
   );
-  const took = printDuration(performance.now() - beganMs);
-  const error = outcome ?? (await alarmsOf(session, endpoint));
+  const took = printDuration(performance.now() - startedMs);
+  const error = quorumError ?? (await alarmsOf(session, endpoint));
   await session.close();
   return { endpoint, health: error === '', took, error };
 }
 
 /** Tests the quorum with a linearizable read of an arbitrary key. */
-async function agree(session: Session, endpoint: string): Promise<void> {
+async function checkQuorum(session: Session, endpoint: string): Promise<void> {
   try {
     await session.call(kvService.range, { key: utf8('health') }, { endpoint });
   } catch (cause) {
@@ -65,7 +65,7 @@ async function alarmsOf(session: Session, endpoint: string): Promise<string> {
   }
 }
 
-function tell({ output }: Session, { endpoint, took, error }: Health): void {
+function printHealth({ output }: Session, { endpoint, took, error }: Health): void {
   if (error === '') output.out(`${endpoint} is healthy: successfully committed proposal: took = ${took}\n`);
   else output.err(`${endpoint} is unhealthy: failed to commit proposal: ${error}\n`);
 }

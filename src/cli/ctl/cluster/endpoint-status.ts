@@ -38,14 +38,14 @@ ${headings.join(', ')}.`,
   run: inSession(async (session) => {
     // Scripts get the number that etcdctl would print.
     const exactQuota = ['simple', 'table'].includes(session.format);
-    const { answers, failure } = await fanOut(session, 'status', statusMethod, { exactQuota });
-    const rows = () => answers.map(([endpoint, status]) => rowOf(endpoint, status));
+    const { responses, failure } = await fanOut(session, 'status', statusMethod, { exactQuota });
+    const rows = () => responses.map(([endpoint, status]) => rowOf(endpoint, status));
     session.show({
       simple: () => rows().map((row) => `${row.join(', ')}\n`),
       table: () => [headings, ...rows()],
-      fields: () => answers.map(([endpoint, status]) => statusFields(endpoint, status, session.isHex)),
+      fields: () => responses.map(([endpoint, status]) => statusFields(endpoint, status, session.isHex)),
       json: () =>
-        answers.map(([endpoint, status]) => ({ Endpoint: endpoint, Status: messageJson(StatusResponse, status) })),
+        responses.map(([endpoint, status]) => ({ Endpoint: endpoint, Status: messageJson(StatusResponse, status) })),
     });
     // The error has been printed already.
     if (failure !== undefined) throw new Failure('', exitCode.error);

@@ -17,13 +17,13 @@ const hashCommand: Command = {
   flags: [int('rev', 'maximum revision to hash (default: latest revision)')],
   run: inSession(async (session) => {
     const request = { revision: session.number('rev') };
-    const { answers, failure } = await fanOut(session, 'hash', maintenanceService.hashKV, request);
-    const rows = () => answers.map(([endpoint, { hash, hashRevision }]) => [endpoint, `${hash}`, `${hashRevision}`]);
+    const { responses, failure } = await fanOut(session, 'hash', maintenanceService.hashKV, request);
+    const rows = () => responses.map(([endpoint, { hash, hashRevision }]) => [endpoint, `${hash}`, `${hashRevision}`]);
     session.show({
       simple: () => rows().map((row) => `${row.join(', ')}\n`),
       table: () => [['endpoint', 'hash', 'hash revision'], ...rows()],
       fields: () =>
-        answers.map(([endpoint, { header, hash, hashRevision }]) => [
+        responses.map(([endpoint, { header, hash, hashRevision }]) => [
           headerFields(header, session.isHex),
           textField('Endpoint', endpoint),
           field('Hash', hash),
@@ -31,7 +31,10 @@ const hashCommand: Command = {
           '\n',
         ]),
       json: () =>
-        answers.map(([endpoint, response]) => ({ Endpoint: endpoint, HashKV: messageJson(HashKVResponse, response) })),
+        responses.map(([endpoint, response]) => ({
+          Endpoint: endpoint,
+          HashKV: messageJson(HashKVResponse, response),
+        })),
     });
     if (failure !== undefined) throw failure;
   }),

@@ -1,46 +1,48 @@
 /** Selects the endpoints for commands that query each member individually. */
 import { clusterService, maintenanceService } from '../../../gen/api.js';
 import type { CommandFlag } from '../../command-tree.js';
-import { on } from '../../flags.js';
+import { bool } from '../../flags.js';
 import { endpointsOf, usesDiscovery } from '../connect.js';
-import { errorText, exitCode, Failure } from '../failure.js';
+import { exitCode, Failure, goErrorText } from '../failure.js';
 import type { Session } from '../session.js';
 
-export const clusterFlag: CommandFlag = on('cluster', 'use all endpoints from the cluster member list');
+export const clusterFlag: CommandFlag = bool('cluster', 'use all endpoints from the cluster member list');
 
-/** Returns `--endpoints`, or all members' client URLs if `--cluster` is set. `changes`: the command is not only a read. */
-export async function chosenEndpoints(session: Session, changes = false): Promise<readonly string[]> {
+/**
+ * Returns `--endpoints`, or all members' client URLs if `--cluster` is set. `isWrite`: the command is not only a read.
+ */
+export async function selectEndpoints(session: Session, isWrite = false): Promise<readonly string[]> {
   session.configure();
   // etcdctl ignores discovery here, and so would act on whatever listens at the default endpoint.
-  const isTyped = (flag: string) => session.line.given.has(flag);
-  const isNamed = session.isGiven('endpoints') && (isTyped('endpoints') || !isTyped('discovery-srv'));
+  const isOnCli = (flag: string) => session.line.given.has(flag);
+  const isExplicit = session.isGiven('endpoints') && (isOnCli('endpoints') || !isOnCli('discovery-srv'));
   if (!session.isOn('cluster')) {
-    if (isNamed || !usesDiscovery(session)) return session.text('endpoints').split(',');
+    if (isExplicit || !usesDiscovery(session)) return session.text('endpoints').split(',');
     const found = await endpointsOf(session);
     if (found.length === 0) throw new Failure('discovery found no endpoint that may be used', exitCode.error);
     return found;
   }
   const { header, members } = await session.call(clusterService.memberList, { linearizable: true }).catch((cause) => {
-    throw new Failure(`failed to fetch endpoints from etcd cluster member list: ${errorText(cause)}`, exitCode.error);
+    throw new Failure(`failed to fetch endpoints from etcd cluster member list: ${goErrorText(cause)}`, exitCode.error);
   });
-  const given = await endpointsOf(session);
+  const endpoints = await endpointsOf(session);
   const headerAt = async (endpoint: string) => {
     const calls = await session.memberCalls();
-    const status = await calls.call(maintenanceService.status, {}, { endpoint, timeoutMs: checkMs }).catch(() => {});
+    const status = await calls.call(maintenanceService.status, {}, { endpoint, timeoutMs: probeMs }).catch(() => {});
     return status?.header;
   };
   // Single members with default settings all have the same IDs, so only the user's endpoint is sure to be right.
   const soleEndpoint = async (): Promise<string | undefined> => {
     if (members.length !== 1) return undefined;
-    if (given.length === 1) return given[0];
-    const headers = await Promise.all(given.map(headerAt));
-    return given.find((_, i) => headers[i]?.memberId === members[0]?.ID);
+    if (endpoints.length === 1) return endpoints[0];
+    const headers = await Promise.all(endpoints.map(headerAt));
+    return endpoints.find((_, i) => headers[i]?.memberId === members[0]?.ID);
   };
-  const sole = changes ? await soleEndpoint() : undefined;
+  const sole = isWrite ? await soleEndpoint() : undefined;
   if (sole !== undefined) return [members[0]?.clientURLs.find((url) => url.endsWith(`://${sole}`)) ?? sole];
-  const checked = async (url: string): Promise<string> => {
+  const verifyUrl = async (url: string): Promise<string> => {
     // A proxy's list of proxies has no cluster ID.
-    if (!header?.clusterId || given.some((each) => hostOf(each) === hostOf(url))) return url;
+    if (!header?.clusterId || endpoints.some((each) => hostOf(each) === hostOf(url))) return url;
     const clusterId = (await headerAt(url))?.clusterId;
     if (clusterId !== undefined && clusterId !== header.clusterId)
       throw new Failure(
@@ -49,10 +51,10 @@ export async function chosenEndpoints(session: Session, changes = false): Promis
       );
     return (isLocal(url) && (await soleEndpoint())) || url;
   };
-  return Promise.all(members.flatMap(({ clientURLs }) => clientURLs).map(checked));
+  return Promise.all(members.flatMap(({ clientURLs }) => clientURLs).map(verifyUrl));
 }
 
-const checkMs = 2000;
+const probeMs = 2000;
 
 export const hostOf = (endpoint: string) => endpoint.replace(/^\w+:\/\/|\/$/g, '').replace(/^localhost:/, '127.0.0.1:');
 

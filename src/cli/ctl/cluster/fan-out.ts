@@ -1,11 +1,11 @@
 /** Sends the same request to every endpoint. A failure is reported, and does not stop the remaining requests. */
 import type { Init, Method } from '../../../base/message-table.js';
-import { errorText } from '../failure.js';
+import { goErrorText } from '../failure.js';
 import type { Session } from '../session.js';
-import { chosenEndpoints } from './endpoints.js';
+import { selectEndpoints } from './endpoints.js';
 
-export interface Answers<Response> {
-  readonly answers: readonly (readonly [endpoint: string, response: Response])[];
+export interface FanOutResult<Response> {
+  readonly responses: readonly (readonly [endpoint: string, response: Response])[];
   /** The last failure. */
   readonly failure: unknown;
 }
@@ -16,16 +16,16 @@ export async function fanOut<Request, Response>(
   what: string,
   method: Method<Request, Response>,
   request: Init<Request>,
-): Promise<Answers<Response>> {
-  const answers: [string, Response][] = [];
+): Promise<FanOutResult<Response>> {
+  const responses: [string, Response][] = [];
   let failure: unknown;
-  for (const endpoint of await chosenEndpoints(session)) {
+  for (const endpoint of await selectEndpoints(session)) {
     try {
-      answers.push([endpoint, await session.call(method, request, { endpoint })]);
+      responses.push([endpoint, await session.call(method, request, { endpoint })]);
     } catch (cause) {
       failure = cause;
-      session.output.err(`Failed to get the ${what} of endpoint ${endpoint} (${errorText(cause)})\n`);
+      session.output.err(`Failed to get the ${what} of endpoint ${endpoint} (${goErrorText(cause)})\n`);
     }
   }
-  return { answers, failure };
+  return { responses, failure };
 }

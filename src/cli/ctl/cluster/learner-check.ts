@@ -1,10 +1,10 @@
 /** Keeps `member add` within every member's `--max-learners`, and passes that limit on to the new member. */
 import { visibleText } from '../../../base/visible-text.js';
 import {
-  learnerLimitFault,
+  checkLearnerLimit,
+  checkReplicaLimit,
   limitForNewMember,
   type MemberLimit,
-  replicaLimitFault,
   withUnknownLimit,
 } from '../../../cluster/replica-limit.js';
 import { clusterService, type Member, type MemberAddResponse } from '../../../gen/api.js';
@@ -25,18 +25,18 @@ const limitsOf = (session: Session, members: readonly Member[]): Promise<Limits>
   );
 
 /** Throws unless there is room for another learner or replica. Returns the limits, if it had to ask for them. */
-export async function requireRoom(session: Session, isReplica: boolean): Promise<Limits | undefined> {
+export async function requireLearnerSlot(session: Session, isReplica: boolean): Promise<Limits | undefined> {
   const { members } = await session.call(clusterService.memberList, { linearizable: true });
   if (!isReplica && !hasLearner(members)) return undefined;
   if (members.some(({ ID }) => ID === 0n))
     throw new Failure('a proxy does not list the members: set --endpoints to the members themselves', exitCode.error);
   const limits = await limitsOf(session, members);
-  const fault = isReplica ? replicaLimitFault(limits) : learnerLimitFault(limits);
-  if (fault === undefined) return limits;
-  const byHand = fault.includes('could not be asked')
+  const error = isReplica ? checkReplicaLimit(limits) : checkLearnerLimit(limits);
+  if (error === undefined) return limits;
+  const advice = error.includes('could not be asked')
     ? '. Members of etcd and of version 0.4.0 do not report it: check their flags, and then use --learner instead of --replica'
     : '';
-  throw new Failure(`${visibleText(fault)}; nothing was changed${byHand}`, exitCode.error);
+  throw new Failure(`${visibleText(error)}; nothing was changed${advice}`, exitCode.error);
 }
 
 /** Returns the line that sets the new member's limit, if it needs one, and warns of limits that are unknown. */

@@ -1,28 +1,28 @@
 /** Asks a member for its `--max-learners`. The dashboard's console has its own version of this module. */
 import { idToHex } from '../../../base/ids.js';
 import { fieldOf, parseJson } from '../../../base/json.js';
-import { samplesIn, vitalsOf } from '../../../diagnosis/vitals.js';
+import { parseSamples, vitalsOf } from '../../../diagnosis/vitals.js';
 import type { Member } from '../../../gen/api.js';
 import { fetchPage } from '../metrics.js';
 import type { Session } from '../session.js';
 
 /** The metrics take about ten round trips on a new TLS connection, and a member may be far away. */
-const metricsMs = 6000;
-const reportMs = 3000;
+const metricsTimeoutMs = 6000;
+const reportTimeoutMs = 3000;
 
 /** Either port may be closed to this program. An answer counts only with the member's ID, because a URL may lead elsewhere. */
 export function learnersMaxOf(session: Session, { ID, clientURLs, peerURLs }: Member): Promise<number | undefined> {
-  const ofMember = (id: unknown, limit: unknown): number => {
+  const verifiedLimit = (id: unknown, limit: unknown): number => {
     if (id !== idToHex(ID) || typeof limit !== 'number') throw new Error('it does not say');
     return limit;
   };
   const fromMetrics = clientURLs.map(async (url) => {
-    const samplesOf = samplesIn(await fetchPage(session, url, '/metrics', metricsMs));
-    return ofMember(samplesOf('etcd_server_id')[0]?.[0].server_id, vitalsOf(samplesOf).learnersMax);
+    const samplesOf = parseSamples(await fetchPage(session, url, '/metrics', metricsTimeoutMs));
+    return verifiedLimit(samplesOf('etcd_server_id')[0]?.[0].server_id, vitalsOf(samplesOf).learnersMax);
   });
   const fromReport = async (url: string) => {
-    const report = parseJson(await fetchPage(session, url, '/quorate/repair', reportMs));
-    return ofMember(fieldOf(report, 'memberId'), fieldOf(report, 'learnersMax'));
+    const report = parseJson(await fetchPage(session, url, '/quorate/repair', reportTimeoutMs));
+    return verifiedLimit(fieldOf(report, 'memberId'), fieldOf(report, 'learnersMax'));
   };
   return Promise.any(fromMetrics)
     .catch(() => Promise.any(peerURLs.map(fromReport)))

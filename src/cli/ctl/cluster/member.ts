@@ -13,7 +13,7 @@ import {
   type ResponseHeader,
 } from '../../../gen/api.js';
 import type { Command, CommandFlag } from '../../command-tree.js';
-import { on, text } from '../../flags.js';
+import { bool, text } from '../../flags.js';
 import { consistencyFlag, isSerializable } from '../consistency.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { field, headerFields, idField, textField } from '../fields.js';
@@ -22,14 +22,14 @@ import { memberId } from '../ids.js';
 import { messageJson } from '../message-json.js';
 import { messageFormats, type Printable } from '../printable.js';
 import { inSession, type Session } from '../session.js';
-import { limitSetting, requireRoom } from './learner-check.js';
+import { limitSetting, requireLearnerSlot } from './learner-check.js';
 
 /** Formats an ID padded to 16 characters, as etcdctl does. */
-const shownId = (id = 0n): string => idToHex(id).padStart(16);
+const paddedId = (id = 0n): string => idToHex(id).padStart(16);
 
 const peerUrls = (of: string): CommandFlag => text('peer-urls', `comma separated peer URLs for the ${of} member.`);
 
-function givenUrls(session: Session): string[] {
+function peerUrlsOf(session: Session): string[] {
   const urls = session.text('peer-urls');
   if (urls === '') throw badArguments('member peer urls not provided');
   const list = urls.split(',');
@@ -51,30 +51,30 @@ const addCommand: Command = {
   short: 'Adds a member into the cluster',
   flags: [
     peerUrls('new'),
-    on('learner', 'indicates if the new member is raft learner'),
-    on('replica', 'adds a learner that will run as a read replica, after checking --max-learners on every member'),
+    bool('learner', 'indicates if the new member is raft learner'),
+    bool('replica', 'adds a learner that will run as a read replica, after checking --max-learners on every member'),
   ],
   run: inSession(async (session) => {
     const name = newName(session);
-    const urls = givenUrls(session);
+    const urls = peerUrlsOf(session);
     const isReplica = session.isOn('replica');
     const isLearner = isReplica || session.isOn('learner');
-    const limits = isLearner ? await requireRoom(session, isReplica) : undefined;
+    const limits = isLearner ? await requireLearnerSlot(session, isReplica) : undefined;
     const response = await session.call(clusterService.memberAdd, { peerURLs: urls, isLearner });
     const { header, member, members } = response;
     const limit = await limitSetting(session, response, limits);
-    const ofReplica = isReplica ? 'QUORATE_REPLICA="true"\n' : '';
+    const replicaSetting = isReplica ? 'QUORATE_REPLICA="true"\n' : '';
     const as = member?.isLearner ? 'as learner ' : '';
     const named = members.map((each) => (each.ID === member?.ID ? { ...each, name } : each));
     const cluster = named.flatMap((each) => each.peerURLs.map((url) => `${each.name}=${url}`)).join(',');
     session.show({
-      simple: () => `Member ${shownId(member?.ID)} added ${as}to cluster ${shownId(header?.clusterId)}
+      simple: () => `Member ${paddedId(member?.ID)} added ${as}to cluster ${paddedId(header?.clusterId)}
 
 ETCD_NAME=${quote(name)}
 ETCD_INITIAL_CLUSTER=${quote(cluster)}
 ETCD_INITIAL_ADVERTISE_PEER_URLS=${quote(urls.join(','))}
 ETCD_INITIAL_CLUSTER_STATE="existing"
-${limit}${ofReplica}`,
+${limit}${replicaSetting}`,
       ...memberFormats(clusterService.memberAdd.response, response, session.isHex),
     });
   }),
@@ -87,10 +87,10 @@ const changeCommand = (command: Omit<Command, 'run'>, method: Change, done: stri
   ...command,
   run: inSession(async (session) => {
     const ID = memberId(session.onlyArgument('member ID is not provided'));
-    const request = method === 'memberUpdate' ? { ID, peerURLs: givenUrls(session) } : { ID };
+    const request = method === 'memberUpdate' ? { ID, peerURLs: peerUrlsOf(session) } : { ID };
     const response = await session.call(clusterService[method], request);
     session.show({
-      simple: () => `Member ${shownId(ID)} ${done} cluster ${shownId(response.header?.clusterId)}\n`,
+      simple: () => `Member ${paddedId(ID)} ${done} cluster ${paddedId(response.header?.clusterId)}\n`,
       ...memberFormats(clusterService[method].response, response, session.isHex),
     });
   }),
@@ -166,14 +166,14 @@ export const memberCommand: Command = {
   ],
 };
 
-interface AboutMembers {
+interface MembershipResponse {
   readonly header?: ResponseHeader | undefined;
   readonly member?: Member | undefined;
   readonly members: readonly Member[];
 }
 
 /** Formats membership responses as JSON or protobuf. With `--hex`, IDs in JSON are hexadecimal, as in etcdctl. */
-function memberFormats<T extends AboutMembers>(
+function memberFormats<T extends MembershipResponse>(
   table: Table<T>,
   response: T,
   isHex: boolean,
@@ -182,7 +182,7 @@ function memberFormats<T extends AboutMembers>(
   return isHex ? { ...formats, json: () => hexJson(response) } : formats;
 }
 
-function hexJson({ header, member, members }: AboutMembers): JsonOut {
+function hexJson({ header, member, members }: MembershipResponse): JsonOut {
   return {
     header: header && {
       ...messageJson(headerTable, header),

@@ -5,45 +5,45 @@ import { finalizeAction, shortVersion } from '../../../cluster/version.js';
 import { type DowngradeRequestDowngradeAction, maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { text, texts } from '../../flags.js';
-import { addressingOf } from '../context/addressing.js';
+import { connectionFlagsOf } from '../context/addressing.js';
 import { fetchMemberInfo, findMembers } from '../diagnostics/member-info.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
 
 const timeoutMs = 2000;
-const newest = shortVersion(apiVersion);
+const targetVersion = shortVersion(apiVersion);
 
 /** Returns one line for each member that blocks raising the cluster version. */
-async function obstacles(session: Session): Promise<string[]> {
+async function findBlockers(session: Session): Promise<string[]> {
   const members = await fetchMemberInfo(session, await findMembers(session, timeoutMs), timeoutMs);
   return members.flatMap(({ name, status }) => {
     if (status === undefined) return [`${name} is not responding`];
     if (status.downgradeInfo?.enabled)
-      return [`${name} is being downgraded: run ${addressingOf(session)('quoratectl downgrade cancel')}`];
-    return shortVersion(status.version) === newest ? [] : [`${name} still runs etcd ${status.version}`];
+      return [`${name} is being downgraded: run ${connectionFlagsOf(session)('quoratectl downgrade cancel')}`];
+    return shortVersion(status.version) === targetVersion ? [] : [`${name} still runs etcd ${status.version}`];
   });
 }
 
 const finalizeCommand: Command = {
   use: 'finalize',
-  short: `Raises the cluster version to ${newest}, after which members cannot return to an older etcd`,
-  long: `Raises the cluster version to ${newest}.
+  short: `Raises the cluster version to ${targetVersion}, after which members cannot return to an older etcd`,
+  long: `Raises the cluster version to ${targetVersion}.
 
 Until then, a cluster migrated from an older etcd keeps its version, so that its members can be rolled back.
 All members must be up, and none may run an older etcd.`,
-  isOwn: true,
+  isExtension: true,
   flags: [],
   run: inSession(async (session) => {
     if (session.args.length > 0) throw badArguments('migrate finalize takes no arguments');
-    const refuse = (reasons: readonly string[]) =>
+    const failure = (reasons: readonly string[]) =>
       new Failure(`the migration cannot be finalized: ${visibleText(reasons.join('; '))}`, exitCode.error);
-    const reasons = await obstacles(session);
-    if (reasons.length > 0) throw refuse(reasons);
+    const reasons = await findBlockers(session);
+    if (reasons.length > 0) throw failure(reasons);
     const action = finalizeAction as DowngradeRequestDowngradeAction;
     const { version } = await session.call(maintenanceService.downgrade, { action, version: '' });
-    if (version !== newest)
-      throw refuse([`the cluster stays at ${version}, because some members cannot reach each other`]);
+    if (version !== targetVersion)
+      throw failure([`the cluster stays at ${version}, because some members cannot reach each other`]);
     session.print(`Migration finalized: the cluster version is ${version}\n`);
   }),
 };
@@ -57,7 +57,7 @@ It queries the running cluster, or reads a stopped member's files if --data-dir 
 a member's configuration: the flags after --, the file of --config-file, and the ETCD_ variables.
 
 It exits with 0 if the cluster is ready, 1 if something blocks the migration, and 2 if the check was incomplete.`,
-  isOwn: true,
+  isExtension: true,
   flags: [
     text('data-dir', 'Read a stopped etcd member from this directory instead of querying the cluster'),
     text('wal-dir', "The member's WAL directory (default: from its configuration, or inside --data-dir)"),
@@ -81,7 +81,7 @@ It changes nothing, and reads the objects of the namespace from standard input:
 
 If a script or a configuration file sets up etcd, give the first pod's settings as flags after --.
 The flags --old-values, --move-to and --return-to serve later steps. See docs/how-to/takeover.md.`,
-  isOwn: true,
+  isExtension: true,
   flags: [
     text('image', "Quorate's image, with or without a tag, for the values"),
     text('etcd-version', "The version of etcd that the pods run, such as 3.5 (default: from their image's tag)"),
@@ -104,7 +104,7 @@ export const migrateCommand: Command = {
   use: 'migrate <subcommand>',
   short: 'Commands for migrating from etcd',
   group: groups.maintenance,
-  isOwn: true,
+  isExtension: true,
   flags: [],
   commands: [checkCommand, finalizeCommand, statefulSetCommand],
 };

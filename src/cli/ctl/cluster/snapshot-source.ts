@@ -16,17 +16,17 @@ export async function snapshotSource(session: Session, endpoints: readonly strin
       calls.call(maintenanceService.status, {}, { endpoint, timeoutMs }).catch(() => undefined),
     ),
   );
-  const answers = endpoints.flatMap((endpoint, i) => (statuses[i] === undefined ? [] : [{ endpoint, ...statuses[i] }]));
-  if (new Set(answers.map(({ header }) => header?.clusterId)).size !== 1) return undefined;
-  const silent = endpoints.filter((_, i) => statuses[i] === undefined);
-  for (const { endpoint, isLearner, leader, errors } of answers) {
+  const replies = endpoints.flatMap((endpoint, i) => (statuses[i] === undefined ? [] : [{ endpoint, ...statuses[i] }]));
+  if (new Set(replies.map(({ header }) => header?.clusterId)).size !== 1) return undefined;
+  const down = endpoints.filter((_, i) => statuses[i] === undefined);
+  for (const { endpoint, isLearner, leader, errors } of replies) {
     if (isLearner || leader === 0n || errors.some((error) => error.includes('CORRUPT'))) continue;
     // A linearizable request proves that the member has caught up with the leader.
     const listed = await session
       .call(clusterService.memberList, { linearizable: true }, { endpoint })
       .catch(() => undefined);
     const known = listed?.members.flatMap(({ clientURLs }) => clientURLs.map(addressOf));
-    if (known !== undefined) return silent.every((each) => known.includes(addressOf(each))) ? endpoint : undefined;
+    if (known !== undefined) return down.every((each) => known.includes(addressOf(each))) ? endpoint : undefined;
   }
   return undefined;
 }

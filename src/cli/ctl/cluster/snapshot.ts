@@ -1,15 +1,15 @@
 /** `quoratectl snapshot save`: a copy of all data, which `quorateutl snapshot restore` turns into new members. */
 import { type FileHandle, open, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { faultText } from '../../../base/fault.js';
+import { errorText } from '../../../base/fault.js';
 import { visibleText } from '../../../base/visible-text.js';
-import { requireRoom, writeFailure } from '../../../disk/offline/tool-failure.js';
+import { requireSpace, writeFailure } from '../../../disk/offline/tool-failure.js';
 import { rename, syncFolder } from '../../../disk/platform.js';
 import { maintenanceService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
-import { on, text } from '../../flags.js';
+import { bool, text } from '../../flags.js';
 import { endpointsOf } from '../connect.js';
-import { errorText, exitCode, Failure } from '../failure.js';
+import { exitCode, Failure, goErrorText } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
 import { ReceivedSnapshot } from './received-snapshot.js';
@@ -38,7 +38,7 @@ const saveCommand: Command = {
         exitCode.interrupted,
       );
     const version = await save(session, path, endpoint).catch((cause: unknown) => {
-      throw new Failure(writeFailure(path, cause)?.message ?? errorText(cause), exitCode.interrupted);
+      throw new Failure(writeFailure(path, cause)?.message ?? goErrorText(cause), exitCode.interrupted);
     });
     session.print(`Snapshot saved at ${path}\n${version === '' ? '' : `Server version ${version}\n`}`);
   }),
@@ -51,19 +51,19 @@ const saveCommand: Command = {
 async function save(session: Session, path: string, endpoint: string | undefined): Promise<string> {
   if ((await stat(path).catch(() => undefined))?.isDirectory())
     throw new Error(`${path} is a directory: specify a file path`);
-  const part = `${path}.part`;
-  const file = await open(part, 'w', 0o600).catch((cause: unknown) => {
-    throw new Error(`could not open ${part} (${faultText(cause)})`);
+  const tempPath = `${path}.part`;
+  const file = await open(tempPath, 'w', 0o600).catch((cause: unknown) => {
+    throw new Error(`could not open ${tempPath} (${errorText(cause)})`);
   });
   try {
     const version = await receive(session, file, dirname(path), endpoint);
     await file.close();
-    await rename(part, path);
+    await rename(tempPath, path);
     await syncFolder(dirname(path));
     return version;
   } catch (cause) {
     await file.close().catch(() => {});
-    await rm(part, { force: true });
+    await rm(tempPath, { force: true });
     throw cause;
   }
 }
@@ -81,7 +81,7 @@ async function receive(
   const options = { timeoutMs, ...(endpoint && { endpoint }) };
   for await (const response of session.responses(maintenanceService.snapshot, {}, options)) {
     // A member may share the disk, and a download that cannot succeed would fill it.
-    if (version === undefined) requireRoom(folder, response.blob.length + Number(response.remainingBytes));
+    if (version === undefined) requireSpace(folder, response.blob.length + Number(response.remainingBytes));
     version ||= response.version;
     await snapshot.add(response.blob);
   }
@@ -93,8 +93,8 @@ async function receive(
 const movedCommand = (name: string): Command => ({
   use: `${name} <filename>`,
   short: 'Moved to quorateutl, because it works on files',
-  flags: [...formerFlags.map((flag) => text(flag, '')), on('skip-hash-check', '')],
-  isOwn: true,
+  flags: [...formerFlags.map((flag) => text(flag, '')), bool('skip-hash-check', '')],
+  isExtension: true,
   isHidden: true,
   async run(_args, _flags, output) {
     output.err(`Error: snapshot ${name} works on files, not on a cluster: use quorateutl snapshot ${name}\n`);

@@ -5,11 +5,11 @@ import { abortable } from '../../../client/abortable.js';
 import type { Caller } from '../../../client/caller.js';
 import { spanOf } from '../../../client/kv/keys.js';
 import { Election } from '../../../client/lock/election.js';
-import { etcdctlRules } from '../../../client/lock/wait-queue.js';
+import { etcdctlOptions } from '../../../client/lock/wait-queue.js';
 import { retry } from '../../../client/retry.js';
 import { EventEventType, kvService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
-import { on } from '../../flags.js';
+import { bool } from '../../flags.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
 import { groups } from '../groups.js';
 import { formatRange } from '../kv/get.js';
@@ -24,7 +24,7 @@ export const electCommand: Command = {
   use: 'elect <election-name> [proposal]',
   short: 'Observes and participates in leader election',
   group: groups.concurrency,
-  flags: [{ ...on('listen', 'observation mode'), short: 'l' }],
+  flags: [{ ...bool('listen', 'observation mode'), short: 'l' }],
   run: inSession(async (session) => {
     const [name, proposal] = session.args;
     if (name === undefined || session.args.length > 2)
@@ -81,12 +81,12 @@ async function* leadersOf(caller: Caller, name: string, signal: AbortSignal) {
 /** Campaigns, then holds leadership until interrupted. */
 async function campaign(session: Session, name: string, proposal: string): Promise<void> {
   const signal = interruptSignal();
-  const leadership = await new Election(await session.etcd(), name, etcdctlRules).campaign(proposal, {
+  const leadership = await new Election(await session.etcd(), name, etcdctlOptions).campaign(proposal, {
     ttlSeconds,
     signal,
   });
   await showKey(session, leadership.key);
   await waitForAbort(signal, leadership.signal);
   if (!signal.aborted) throw new Failure('elect: session expired', exitCode.error);
-  await retry((signal) => leadership.resign({ signal }), { timeoutMs: etcdctlRules.leaveMs });
+  await retry((signal) => leadership.resign({ signal }), { timeoutMs: etcdctlOptions.leaveMs });
 }

@@ -8,7 +8,7 @@ import { argumentBytes } from '../argument-bytes.js';
 import { badArguments, withNote } from '../failure.js';
 import type { Session } from '../session.js';
 
-const callsAtOnce = 64;
+const concurrency = 64;
 
 export function prefixOf({ args }: Session, command: string): Bytes {
   if (args.length > 1) throw badArguments(`${command} takes at most one prefix`);
@@ -39,17 +39,17 @@ export async function* candidatePairs(
       const keys: Bytes[] = [];
       const folders = new Map<string, boolean>();
       for (const key of attached) {
-        const verdict = isCandidate(key, ID, attached.length);
-        const folder = verdict === 'maybe' ? text(key.subarray(0, key.lastIndexOf(0x2f))) : undefined;
+        const decision = isCandidate(key, ID, attached.length);
+        const folder = decision === 'maybe' ? text(key.subarray(0, key.lastIndexOf(0x2f))) : undefined;
         // A key that has just been deleted says nothing about its neighbors.
         if (folder !== undefined && !folders.has(folder)) folders.set(folder, (await read(key)).every(isMatch));
-        if (folder === undefined ? verdict : folders.get(folder)) keys.push(key);
+        if (folder === undefined ? decision : folders.get(folder)) keys.push(key);
       }
       return keys;
     });
     const keys = found.flat();
-    for (let at = 0; at < keys.length; at += callsAtOnce)
-      yield* (await Promise.all(keys.slice(at, at + callsAtOnce).map(read))).flat();
+    for (let at = 0; at < keys.length; at += concurrency)
+      yield* (await Promise.all(keys.slice(at, at + concurrency).map(read))).flat();
   } catch (cause) {
     const isDenied = cause instanceof EtcdError && cause.is('permissionDenied');
     throw isDenied ? withNote(cause, 'Give a prefix that you may read.') : cause;
@@ -58,7 +58,7 @@ export async function* candidatePairs(
 
 export async function inBatches<T, Result>(items: readonly T[], call: (item: T) => Promise<Result>): Promise<Result[]> {
   const results: Result[] = [];
-  for (let at = 0; at < items.length; at += callsAtOnce)
-    results.push(...(await Promise.all(items.slice(at, at + callsAtOnce).map(call))));
+  for (let at = 0; at < items.length; at += concurrency)
+    results.push(...(await Promise.all(items.slice(at, at + concurrency).map(call))));
   return results;
 }

@@ -1,15 +1,15 @@
 /** `quoratectl lock` */
 
-import { anyOf } from '../../../base/any-of.js';
+import { anySignal } from '../../../base/any-of.js';
 import { utf8 } from '../../../base/bytes.js';
 import { Lock } from '../../../client/lock/lock.js';
-import { type Acquired, etcdctlRules, WaitQueue } from '../../../client/lock/wait-queue.js';
+import { type Acquired, etcdctlOptions, WaitQueue } from '../../../client/lock/wait-queue.js';
 import { retry } from '../../../client/retry.js';
 import { kvService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
 import { int } from '../../flags.js';
 import { runChild } from '../child.js';
-import { badArguments, errorText, exitCode, Failure } from '../failure.js';
+import { badArguments, exitCode, Failure, goErrorText } from '../failure.js';
 import { groups } from '../groups.js';
 import { formatRange } from '../kv/get.js';
 import { inSession, type Session } from '../session.js';
@@ -29,20 +29,20 @@ export const lockCommand: Command = {
     const signal = interruptSignal();
     const etcd = await session.etcd();
     const options = { ttlSeconds: Math.max(0, session.number('ttl')) || sessionTtlSeconds, signal };
-    const acquired = await new WaitQueue(etcd, name, etcdctlRules).wait('', options);
-    if (program.length > 0) return runHolding(session, acquired, program, signal);
+    const acquired = await new WaitQueue(etcd, name, etcdctlOptions).wait('', options);
+    if (program.length > 0) return runWithLock(session, acquired, program, signal);
     const lock = new Lock(acquired);
     const response = await session.call(kvService.range, { key: utf8(lock.key) });
     if (response.kvs.length === 0) throw new Failure('lock lost on init', exitCode.error);
     session.show(formatRange(response, session));
     await waitForAbort(signal, lock.signal);
     if (!signal.aborted) throw new Failure('session expired', exitCode.error);
-    await retry((signal) => lock.release({ signal }), { timeoutMs: etcdctlRules.leaveMs });
+    await retry((signal) => lock.release({ signal }), { timeoutMs: etcdctlOptions.leaveMs });
   }),
 };
 
 /** A `Lock` would revoke a lease that it takes for lost, but the command cannot be told, and a new leader extends the lease. */
-async function runHolding(
+async function runWithLock(
   session: Session,
   acquired: Acquired,
   program: readonly string[],
@@ -60,12 +60,12 @@ async function runHolding(
     session.output.becomeLog?.();
     const failure = await runChild(program, variables);
     if (!lease.isAlive)
-      session.warn('the lock may have passed on while the command ran', { error: errorText(lease.signal.reason) });
+      session.warn('the lock may have passed on while the command ran', { error: goErrorText(lease.signal.reason) });
     if (failure !== undefined) throw new Failure(failure.text, failure.exitCode);
   } finally {
     // The exit code is the command's, because its work is done whatever becomes of the lock.
-    await retry((signal) => acquired.leave({ signal }), { timeoutMs: etcdctlRules.leaveMs }).catch((cause: unknown) =>
-      session.warn('the lock stays until its lease ends', { error: errorText(cause) }),
+    await retry((signal) => acquired.leave({ signal }), { timeoutMs: etcdctlOptions.leaveMs }).catch((cause: unknown) =>
+      session.warn('the lock stays until its lease ends', { error: goErrorText(cause) }),
     );
   }
 }
@@ -78,7 +78,7 @@ async function revisionOf(session: Session, { entry, wasFirst }: Acquired, inter
   const check = etcd.txn().if(entry.exists).then(etcd.at(entry.key).get());
   const { succeeded, revision } = await retry(
     (signal) => check.commit({ signal }),
-    anyOf(entry.lease.signal, interrupted),
+    anySignal(entry.lease.signal, interrupted),
   );
   if (!succeeded) throw new Failure('session expired', exitCode.error);
   return revision;

@@ -1,11 +1,11 @@
 /** `quoratectl locks`: who holds each lock, and who waits. */
 import { type Bytes, compareBytes, concatBytes, noBytes, text, utf8 } from '../../../base/bytes.js';
-import { permitIn, permitValue, rivalsOfWriter } from '../../../base/lock-keys.js';
+import { blockersOfWriter, parsePermit, permitValue } from '../../../base/lock-keys.js';
 import { rangeEndOfPrefix } from '../../../base/range-ends.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { EtcdError } from '../../../client/errors.js';
-import { type Holder, holdersIn } from '../../../diagnosis/holders.js';
-import { keyChars, lockKeyIn, lockKeyOf, type Standing, standingsOf } from '../../../diagnosis/locks.js';
+import { holdersIn, type LeaseHolder } from '../../../diagnosis/holders.js';
+import { keyChars, type LockState, lockKeyIn, lockKeyOf, lockStatesOf } from '../../../diagnosis/locks.js';
 import {
   type KeyValue,
   kvService,
@@ -16,15 +16,15 @@ import {
 import type { Command } from '../../command-tree.js';
 import { briefValue } from '../data/kubernetes.js';
 import { jsonField } from '../data/pair-line.js';
-import { errorText } from '../failure.js';
+import { goErrorText } from '../failure.js';
 import { hex16 } from '../fields.js';
 import { groups } from '../groups.js';
 import { printListing } from '../listing.js';
 import { inSession, type Session } from '../session.js';
-import { ViewApi } from '../view-api.js';
+import { QuorateApi } from '../view-api.js';
 import { candidatePairs, inBatches, prefixOf } from './leased-pairs.js';
 
-type Contender = Standing<KeyValue> & { readonly name: string };
+type Contender = LockState<KeyValue> & { readonly name: string };
 
 export const locksCommand: Command = {
   use: 'locks [prefix]',
@@ -33,7 +33,7 @@ export const locksCommand: Command = {
 
 The user and the address are those of the client that last renewed the lease. Only Quorate members know them, and tell only root.`,
   group: groups.concurrency,
-  isOwn: true,
+  isExtension: true,
   flags: [],
   run: inSession(async (session) => {
     const found = await contendersOf(session);
@@ -55,7 +55,7 @@ The user and the address are those of the client that last renewed the lease. On
       };
     });
     printListing(session, {
-      heads: ['LOCK', 'STATE', 'VALUE', 'USER', 'ADDRESS', 'LEASE', 'TTL'],
+      headers: ['LOCK', 'STATE', 'VALUE', 'USER', 'ADDRESS', 'LEASE', 'TTL'],
       rows: listed.map(({ row }) => row),
       firstNumber: 6,
       json: { locks: listed.map(({ json }) => json) },
@@ -67,7 +67,7 @@ The user and the address are those of the client that last renewed the lease. On
 
 function notesOn({ name, kind, state, behind, pair }: Contender): string[] {
   if (behind === undefined)
-    return state === 'unknown' && kind === 'permit' && !permitIn(text(pair.value))?.size
+    return state === 'unknown' && kind === 'permit' && !parsePermit(text(pair.value))?.size
       ? [`${name}: the size of this semaphore is unknown, because its clients run 0.4.0 or older.`]
       : [];
   const key = visibleText(behind);
@@ -98,10 +98,14 @@ async function contendersOf(session: Session): Promise<readonly Contender[]> {
 }
 
 /** Any data may lie under a lock's name, so only this many further names are read, and this many values. */
-const [otherKeysMax, otherRivalsMax] = [4096, 16];
+const [otherKeysMax, otherValuesMax] = [4096, 16];
 
 /** A contender can wait for keys that were not `found`, so it is called a holder only if every older key was seen. */
-async function readStandings(session: Session, name: Bytes, found: readonly KeyValue[]): Promise<Standing<KeyValue>[]> {
+async function readStandings(
+  session: Session,
+  name: Bytes,
+  found: readonly KeyValue[],
+): Promise<LockState<KeyValue>[]> {
   const key = concatBytes([name, utf8('/')]);
   try {
     const { kvs, more } = await session.call(kvService.range, {
@@ -111,39 +115,39 @@ async function readStandings(session: Session, name: Bytes, found: readonly KeyV
     const known = new Set(found.map((pair) => keyChars(pair.key)));
     const others = kvs.filter((pair) => !known.has(keyChars(pair.key)));
     // The lease and the value of a possible rival matter, and etcd 3.7 leaves both out of a list of keys.
-    const mayBeRival = rivalsOfWriter(keyChars(name));
+    const mayBeRival = blockersOfWriter(keyChars(name));
     const rivals = others.filter((pair) => mayBeRival(keyChars(pair.key)));
-    const readWhole = async (pair: KeyValue) => (await session.call(kvService.range, { key: pair.key })).kvs;
-    const whole = (await inBatches(rivals.slice(0, otherRivalsMax), readWhole)).flat();
-    const unseen = rivals[otherRivalsMax] ?? (more ? kvs.at(-1) : undefined);
-    const byKey = new Map([...others, ...whole, ...found].map((pair) => [keyChars(pair.key), pair]));
-    const isUnsure = ({ state, pair }: Standing<KeyValue>) =>
-      state === 'holds' && pair.createRevision > (unseen?.createRevision ?? Infinity);
-    return standingsOf(name, [...byKey.values()])
+    const readValue = async (pair: KeyValue) => (await session.call(kvService.range, { key: pair.key })).kvs;
+    const withValues = (await inBatches(rivals.slice(0, otherValuesMax), readValue)).flat();
+    const firstUnread = rivals[otherValuesMax] ?? (more ? kvs.at(-1) : undefined);
+    const byKey = new Map([...others, ...withValues, ...found].map((pair) => [keyChars(pair.key), pair]));
+    const isUnsure = ({ state, pair }: LockState<KeyValue>) =>
+      state === 'holds' && pair.createRevision > (firstUnread?.createRevision ?? Infinity);
+    return lockStatesOf(name, [...byKey.values()])
       .filter(({ pair }) => known.has(keyChars(pair.key)))
       .map((each) => (isUnsure(each) ? { ...each, state: 'unknown' } : each));
   } catch (cause) {
     if (!(cause instanceof EtcdError && cause.is('permissionDenied'))) throw cause;
     session.output.err(`Warning: you may not read all of ${visibleText(key)}, so its holders are unknown.\n`);
-    return standingsOf(name, found).map((each) => (each.state === 'holds' ? { ...each, state: 'unknown' } : each));
+    return lockStatesOf(name, found).map((each) => (each.state === 'holds' ? { ...each, state: 'unknown' } : each));
   }
 }
 
 /** Keeps a request below the limit on URLs. */
 const idsPerRequest = 200;
 
-async function holdersOf(session: Session, leases: readonly string[]): Promise<ReadonlyMap<string, Holder>> {
-  const api = new ViewApi(session, 'users and addresses');
+async function holdersOf(session: Session, leases: readonly string[]): Promise<ReadonlyMap<string, LeaseHolder>> {
+  const api = new QuorateApi(session, 'users and addresses');
   const members = [];
   try {
     for (let at = 0; at < leases.length; at += idsPerRequest) {
-      const answer = await api.ask('GET', `/quorate/lease-clients?ids=${leases.slice(at, at + idsPerRequest).join()}`);
-      members.push(...Object(answer).members);
+      const reply = await api.fetch('GET', `/quorate/lease-clients?ids=${leases.slice(at, at + idsPerRequest).join()}`);
+      members.push(...Object(reply).members);
     }
   } catch (cause) {
-    const why = errorText(cause);
+    const reason = goErrorText(cause);
     session.output.err(
-      `Warning: ${why.includes('permission denied') ? 'only root can see users and addresses' : why}\n`,
+      `Warning: ${reason.includes('permission denied') ? 'only root can see users and addresses' : reason}\n`,
     );
   }
   return holdersIn(members);

@@ -18,7 +18,7 @@ export const servicesCommand: Command = {
   short: 'Lists registered services and their instances',
   long: `Lists the instances that quorate/recipes or etcd's Go client have registered. An instance without a lease is found only with a prefix.`,
   group: groups.concurrency,
-  isOwn: true,
+  isExtension: true,
   flags: [],
   run: inSession(async (session) => {
     const instances = [];
@@ -29,7 +29,7 @@ export const servicesCommand: Command = {
     }
     instances.sort((a, b) => byText(a.service, b.service) || byText(a.address, b.address));
     printListing(session, {
-      heads: ['SERVICE', 'ADDRESS', 'LEASE', 'METADATA'],
+      headers: ['SERVICE', 'ADDRESS', 'LEASE', 'METADATA'],
       rows: instances.map(({ service, address, lease = '-', metadata }) => [
         service,
         address,

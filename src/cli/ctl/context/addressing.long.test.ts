@@ -15,7 +15,7 @@ import { runCommand } from '../../command-tree.js';
 import { outcomeOf } from '../../fixtures/outcome.js';
 import { globalFlags } from '../global-flags.js';
 import { inSession } from '../session.js';
-import { addressingOf } from './addressing.js';
+import { connectionFlagsOf } from './addressing.js';
 import { writeContexts } from './context-file.js';
 
 const home = mkdtempSync(join(tmpdir(), 'quorate-contexts-'));
@@ -39,16 +39,16 @@ writeContexts({ current: 'prod', contexts: new Map(Object.entries(contexts)) });
 type Variables = Record<string, string>;
 
 const shell = (line: string, variables: Variables = {}) =>
-  new Promise<{ failed: boolean; said: string }>((resolve) => {
+  new Promise<{ failed: boolean; output: string }>((resolve) => {
     const env = { PATH: `${home}:${process.env.PATH}`, XDG_CONFIG_HOME: home, ...variables };
     execFile('bash', ['-c', `${line} --command-timeout=2m`], { env }, (error, out, err) =>
-      resolve({ failed: error !== null, said: out + err }),
+      resolve({ failed: error !== null, output: out + err }),
     );
   });
 
 /** Returns what a command with these flags and variables would suggest, or its error. */
 async function suggested(command: string, flags: readonly string[], variables: Variables = {}): Promise<string> {
-  const run = inSession(async (session) => session.print(addressingOf(session)(command)));
+  const run = inSession(async (session) => session.print(connectionFlagsOf(session)(command)));
   const root = {
     use: 'quoratectl',
     short: '',
@@ -62,7 +62,7 @@ async function suggested(command: string, flags: readonly string[], variables: V
 }
 
 test('a variable cannot redirect a context that was named', async () => {
-  const refused: readonly [string[], Variables][] = [
+  const rejected: readonly [string[], Variables][] = [
     [['--context=staging'], { ETCDCTL_ENDPOINTS: prod.clientUrl }],
     [['--context=staging'], { QUORATECTL_ENDPOINTS: `${staging.clientUrl},${prod.clientUrl}` }],
     [['--context=staging'], { ETCDCTL_DISCOVERY_SRV: 'example.invalid' }],
@@ -71,7 +71,7 @@ test('a variable cannot redirect a context that was named', async () => {
     [['--context=secure'], { ETCDCTL_ENDPOINTS: 'http://a:2379' }],
     [[], { QUORATECTL_CONTEXT: 'staging', ETCDCTL_ENDPOINTS: prod.clientUrl }],
   ];
-  for (const [flags, variables] of refused)
+  for (const [flags, variables] of rejected)
     match(await suggested('quoratectl x', flags, variables), /^Error: \w+ names endpoints outside the context/);
 });
 
@@ -93,13 +93,13 @@ test('a command with its own endpoints and credentials takes nothing from the cu
 test('a change says that the context is not used, whatever credentials it has', async () => {
   const warning = (cause: string) => new RegExp(`^Warning: the context is not used, because ${cause} names`, 'm');
   for (const own of [{}, { ETCDCTL_USER: 'me:secret' }, { ETCDCTL_INSECURE_SKIP_TLS_VERIFY: 'true' }]) {
-    const { said } = await shell('quoratectl del none', { ETCDCTL_ENDPOINTS: staging.clientUrl, ...own });
-    match(said, warning('ETCDCTL_ENDPOINTS'));
+    const { output } = await shell('quoratectl del none', { ETCDCTL_ENDPOINTS: staging.clientUrl, ...own });
+    match(output, warning('ETCDCTL_ENDPOINTS'));
   }
   // The files of this context do not exist, so the command would fail if it used them.
-  const { failed, said } = await shell(`quoratectl --context=secure --endpoints=${staging.clientUrl} del none`);
-  ok(!failed, said);
-  match(said, warning('--endpoints'));
+  const { failed, output } = await shell(`quoratectl --context=secure --endpoints=${staging.clientUrl} del none`);
+  ok(!failed, output);
+  match(output, warning('--endpoints'));
 });
 
 test('advice has what is needed to log in, but no secret', async () => {
@@ -130,8 +130,8 @@ test('pasted advice reaches the cluster that it is about', async (t) => {
     for (const own of ['', ` --endpoints=${staging.clientUrl}`])
       for (const pastedWith of Object.keys(variables).length > 0 ? [variables, {}] : [{}]) {
         const line = await suggested(`quoratectl put ${++count} v${own}`, flags, variables);
-        const { failed, said } = await shell(line, pastedWith);
-        ok(!failed, `${line}: ${said}`);
+        const { failed, output } = await shell(line, pastedWith);
+        ok(!failed, `${line}: ${output}`);
         ok(await ofStaging.get(`${count}`), line);
       }
   for (const [flags, variables] of ways) {
@@ -146,9 +146,9 @@ test('doctor, top and migrate check name the cluster in every command', async (t
   t.after(() => etcd.close());
   await etcd.cluster.add(['http://127.0.0.1:1'], { isLearner: true });
   for (const command of ['doctor', 'top', 'migrate check']) {
-    const { said } = await shell(`quoratectl --context=staging ${command}`);
-    match(said, /quoratectl --context=staging /, command);
-    doesNotMatch(said, /quoratectl (?!--context=staging |migrate check --data-dir)/, command);
+    const { output } = await shell(`quoratectl --context=staging ${command}`);
+    match(output, /quoratectl --context=staging /, command);
+    doesNotMatch(output, /quoratectl (?!--context=staging |migrate check --data-dir)/, command);
   }
 });
 
@@ -157,8 +157,8 @@ test('a domain takes no name from a context, and a variable with a domain overru
   equal(await suggested('quoratectl x', ['--context=named', domain]), `quoratectl ${domain} --discovery-srv-name='' x`);
   for (const command of ['get a', 'endpoint status', 'defrag']) {
     const line = `quoratectl --endpoints=${staging.clientUrl} ${command}`;
-    const { failed, said } = await shell(line, { ETCDCTL_DISCOVERY_SRV: 'example.invalid' });
-    ok(!failed, said);
+    const { failed, output } = await shell(line, { ETCDCTL_DISCOVERY_SRV: 'example.invalid' });
+    ok(!failed, output);
   }
 });
 
@@ -178,11 +178,11 @@ test('an advertised URL that leads to another cluster is neither examined nor de
   while ((await shell(`quoratectl --endpoints=${url} put a b`)).failed) ok(server.exitCode === null);
   const alarm = { action: 'ACTIVATE', alarm: 'NOSPACE', memberID: '1' };
   await fetch(`${url}/v3/maintenance/alarm`, { method: 'POST', body: JSON.stringify(alarm) });
-  doesNotMatch((await shell(`quoratectl --endpoints=${url} doctor`)).said, /All is well|another cluster/);
-  match((await shell(`quoratectl --endpoints=${url} endpoint health --cluster`)).said, /another cluster answers/);
+  doesNotMatch((await shell(`quoratectl --endpoints=${url} doctor`)).output, /All is well|another cluster/);
+  match((await shell(`quoratectl --endpoints=${url} endpoint health --cluster`)).output, /another cluster answers/);
 
   // A single member is reached at the user's endpoint. With more, the advertised URLs are all that there is.
-  const defrag = async () => (await shell(`quoratectl --endpoints=${url} defrag --cluster`)).said;
+  const defrag = async () => (await shell(`quoratectl --endpoints=${url} defrag --cluster`)).output;
   deepEqual((await defrag()).match(/(?<=member\[)[^\]]+/g), [url]);
   const hidden = connect(url);
   t.after(() => hidden.close());
@@ -196,18 +196,18 @@ test('an advertised URL that leads to another cluster is neither examined nor de
   const added = await ofProd.cluster.add(['http://127.0.0.1:2'], { isLearner: true });
   const shown = await shell(`quoratectl --endpoints=${url} top`);
   await ofProd.cluster.remove(added.id);
-  match(shown.said, /hidden/);
+  match(shown.output, /hidden/);
 
   for (const command of ['doctor', 'top', 'migrate check']) {
-    const { failed, said } = await shell(`quoratectl --endpoints=${prod.clientUrl},${url} ${command}`);
-    ok(failed && said.includes('the endpoints lead to different clusters'), said);
-    doesNotMatch(said, /quoratectl /);
+    const { failed, output } = await shell(`quoratectl --endpoints=${prod.clientUrl},${url} ${command}`);
+    ok(failed && output.includes('the endpoints lead to different clusters'), output);
+    doesNotMatch(output, /quoratectl /);
   }
 });
 
 test('a mistyped endpoint, which may have a password, writes no bundle', async () => {
   const path = join(home, 'bundle.tar.gz');
-  const { said } = await shell(`quoratectl --endpoints=root:secret@127.0.0.1:1 doctor --bundle=${path}`);
-  doesNotMatch(said, /secret/);
+  const { output } = await shell(`quoratectl --endpoints=root:secret@127.0.0.1:1 doctor --bundle=${path}`);
+  doesNotMatch(output, /secret/);
   equal(existsSync(path), false);
 });

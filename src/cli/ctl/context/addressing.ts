@@ -13,25 +13,25 @@ import { contextFlags } from './context-file.js';
 import { isListedIn } from './selection.js';
 
 /** Completes a command line that begins with `quoratectl`, and returns any other as it is. */
-export type Addressing = (command: string) => string;
+export type AddConnectionFlags = (command: string) => string;
 
 const program = 'quoratectl';
-const placeFlags = ['endpoints', 'discovery-srv', 'discovery-srv-name'];
-const accessFlags = contextFlags.filter((flag) => !placeFlags.includes(flag) && flag !== 'password-file');
+const endpointFlags = ['endpoints', 'discovery-srv', 'discovery-srv-name'];
+const accessFlags = contextFlags.filter((flag) => !endpointFlags.includes(flag) && flag !== 'password-file');
 
-export function addressingOf(session: Session): Addressing {
+export function connectionFlagsOf(session: Session): AddConnectionFlags {
   session.configure();
   // If the user's endpoints lead to several clusters, only the user can say which one is meant.
   const placeholder = session.endpointsByCluster.size > 1 ? 'URL' : undefined;
   return (command) => {
     if (!command.startsWith(`${program} `)) return command;
-    const own = flagsIn(command);
-    const endpoints = own.get('endpoints') ?? placeholder;
+    const existing = flagsIn(command);
+    const endpoints = existing.get('endpoints') ?? placeholder;
     const connection = { ...connectionOf(session, endpoints), ...(endpoints !== undefined && { endpoints }) };
-    const flags = Object.entries(connection).filter(([flag]) => !own.has(flag));
+    const flags = Object.entries(connection).filter(([flag]) => !existing.has(flag));
     // A flag is refused beside a variable with another value. Discovery would win over the endpoints.
-    const overruled = [...own.keys(), ...(endpoints === undefined ? [] : ['endpoints', 'discovery-srv'])];
-    const unset = [...new Set(overruled)]
+    const overridden = [...existing.keys(), ...(endpoints === undefined ? [] : ['endpoints', 'discovery-srv'])];
+    const unset = [...new Set(overridden)]
       .flatMap((flag) => variablesOf(process.env, flag))
       .map((variable) => `-u ${variable} `);
     const start = `${unset.length > 0 ? 'env ' : ''}${unset.join('')}${program}`;
@@ -39,25 +39,25 @@ export function addressingOf(session: Session): Addressing {
   };
 }
 
-/** `member` has the endpoints of a command that is meant for certain members. */
-function connectionOf(session: Session, member: string | undefined): Record<string, string> {
+/** `endpoints` has the endpoints of a command that is meant for certain members. */
+function connectionOf(session: Session, endpoints: string | undefined): Record<string, string> {
   const context = session.text('context');
-  const usesContext = context !== '' && (member === undefined || isListedIn(context, member));
-  const isTyped = (flag: string) => session.line.given.has(flag);
+  const usesContext = context !== '' && (endpoints === undefined || isListedIn(context, endpoints));
+  const isOnCli = (flag: string) => session.line.given.has(flag);
   // Credentials in variables stay there, because they may include a password.
-  const isOfContext = (flag: string) => session.isGiven(flag) && variablesOf(process.env, flag).length === 0;
-  const access = accessFlags.filter((flag) => isTyped(flag) || (!usesContext && isOfContext(flag)));
-  const place = usesContext
-    ? ['context', ...placeFlags.filter(isTyped)]
-    : member !== undefined
+  const isFromContext = (flag: string) => session.isGiven(flag) && variablesOf(process.env, flag).length === 0;
+  const access = accessFlags.filter((flag) => isOnCli(flag) || (!usesContext && isFromContext(flag)));
+  const target = usesContext
+    ? ['context', ...endpointFlags.filter(isOnCli)]
+    : endpoints !== undefined
       ? []
       : !usesDiscovery(session)
         ? ['endpoints']
         : // An empty name is printed too, so that a variable with another one is refused.
-          placeFlags.filter((flag) => flag !== 'endpoints' || session.isGiven(flag));
-  const shown = (flag: string) =>
+          endpointFlags.filter((flag) => flag !== 'endpoints' || session.isGiven(flag));
+  const redacted = (flag: string) =>
     flag === 'user' ? session.text(flag).replace(/:.*/s, '') : withoutCredentials(session.text(flag));
-  return Object.fromEntries([...place, ...access].map((flag) => [flag, shown(flag)]));
+  return Object.fromEntries([...target, ...access].map((flag) => [flag, redacted(flag)]));
 }
 
 /** The `--name=value` flags of a command that `shellCommand` has built. Quoted arguments are skipped. */
@@ -71,5 +71,5 @@ function flagsIn(command: string): ReadonlyMap<string, string> {
 }
 
 /** Completes the command that a line of advice ends with. Commands that need no cluster are left alone. */
-export const addressedLine = (line: string, address: Addressing): string =>
+export const completeAdvice = (line: string, address: AddConnectionFlags): string =>
   line.replace(/(?<=^|: |run )quoratectl (?!migrate (?:statefulset|check --data-dir))[a-z].*/s, address);

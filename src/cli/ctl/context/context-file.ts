@@ -2,9 +2,9 @@
 import { mkdirSync, readFileSync, realpathSync, rmSync, writeFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join } from 'node:path';
-import { faultText } from '../../../base/fault.js';
-import { nearest } from '../../../base/nearest.js';
-import { savedText } from '../../../base/saved-text.js';
+import { errorText } from '../../../base/fault.js';
+import { closestName } from '../../../base/nearest.js';
+import { decodeTextFile } from '../../../base/saved-text.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { renameNow } from '../../../disk/platform.js';
 import { badArguments, exitCode, Failure } from '../failure.js';
@@ -40,26 +40,26 @@ function homeFolder(): string {
   }
 }
 
-export const placeOf = (context: Context): string => context['discovery-srv'] || (context.endpoints ?? '');
+export const targetOf = (context: Context): string => context['discovery-srv'] || (context.endpoints ?? '');
 
 export function readContexts(): Contexts {
   const path = contextsPath();
   try {
-    const text = savedText(readFileSync(path));
+    const text = decodeTextFile(readFileSync(path));
     if (!text.ok) throw new Error(text.why);
     return contextsIn(JSON.parse(text.value.trim() || '{}'));
   } catch (cause) {
     const { code, path: denied } = cause as NodeJS.ErrnoException;
     // After `sudo -u`, HOME may be another user's folder.
-    if (code === 'ENOENT' || code === 'ENOTDIR' || (code === 'EACCES' && !canSee(denied ?? path)))
+    if (code === 'ENOENT' || code === 'ENOTDIR' || (code === 'EACCES' && !isResolvable(denied ?? path)))
       return { current: '', contexts: new Map() };
     // A JSON error quotes the file, into which someone may have typed a password.
-    const why = cause instanceof SyntaxError ? 'it is not valid JSON' : faultText(cause);
-    throw new Failure(visibleText(`cannot read the contexts in ${path}: ${why}`), exitCode.error);
+    const reason = cause instanceof SyntaxError ? 'it is not valid JSON' : errorText(cause);
+    throw new Failure(visibleText(`cannot read the contexts in ${path}: ${reason}`), exitCode.error);
   }
 }
 
-function canSee(path: string): boolean {
+function isResolvable(path: string): boolean {
   try {
     return realpathSync(path) !== '';
   } catch {
@@ -87,28 +87,28 @@ function contextIn(name: string, value: unknown): Context {
   });
   const context = Object.fromEntries(entries);
   // Otherwise its credentials would go to the default endpoint.
-  if (placeOf(context) === '') throw new Error(`${name} has no "endpoints"`);
+  if (targetOf(context) === '') throw new Error(`${name} has no "endpoints"`);
   return context;
 }
 
 export function contextNamed({ contexts }: Contexts, name: string): Context {
   const context = contexts.get(name);
   if (context !== undefined) return context;
-  const meant = nearest(name, contexts.keys());
-  const advice = meant === undefined ? 'See quoratectl context list.' : `Did you mean ${meant}?`;
+  const suggestion = closestName(name, contexts.keys());
+  const advice = suggestion === undefined ? 'See quoratectl context list.' : `Did you mean ${suggestion}?`;
   throw badArguments(visibleText(`there is no context named "${name}". ${advice}`));
 }
 
 /** Replaces the file in one step. A symbolic link to it stays. */
 export function writeContexts({ current, contexts }: Contexts): void {
-  const path = canSee(contextsPath()) ? realpathSync(contextsPath()) : contextsPath();
-  const unfinished = `${path}.${process.pid}.part`;
+  const path = isResolvable(contextsPath()) ? realpathSync(contextsPath()) : contextsPath();
+  const tempPath = `${path}.${process.pid}.part`;
   mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
   try {
     const text = `${JSON.stringify({ current, contexts: Object.fromEntries(contexts) }, null, 2)}\n`;
-    writeFileSync(unfinished, text, { mode: 0o600, flush: true });
-    renameNow(unfinished, path);
+    writeFileSync(tempPath, text, { mode: 0o600, flush: true });
+    renameNow(tempPath, path);
   } finally {
-    rmSync(unfinished, { force: true });
+    rmSync(tempPath, { force: true });
   }
 }

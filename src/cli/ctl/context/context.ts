@@ -1,11 +1,11 @@
 /** `quoratectl context`: saves how to reach a cluster under a name, and switches between clusters. */
 import { readFileSync } from 'node:fs';
 import { resolve } from 'node:path';
-import { faultText } from '../../../base/fault.js';
+import { errorText } from '../../../base/fault.js';
 import { shellCommand } from '../../../base/shell-word.js';
 import { visibleText } from '../../../base/visible-text.js';
 import type { Command } from '../../command-tree.js';
-import { on, text } from '../../flags.js';
+import { bool, text } from '../../flags.js';
 import { openChannel } from '../connect.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
@@ -17,8 +17,8 @@ import {
   contextFlags,
   contextNamed,
   fileFlags,
-  placeOf,
   readContexts,
+  targetOf,
   writeContexts,
 } from './context-file.js';
 
@@ -31,7 +31,7 @@ Only flags are saved, not environment variables. Without --password-file, each c
     '  quoratectl context add prod --endpoints https://10.0.0.1:2379 --cacert ca.crt --user root --password-file root.password',
   flags: [
     text('password-file', 'file with the password of --user'),
-    on('overwrite', 'replace a context of the same name'),
+    bool('overwrite', 'replace a context of the same name'),
   ],
   run: inSession(async (session) => {
     const name = session.onlyArgument('context add takes one name');
@@ -58,7 +58,7 @@ async function contextOf(session: Session): Promise<Context> {
   if (session.isGiven('cert') !== session.isGiven('key')) throw badArguments('--cert and --key must be given together');
   const given = contextFlags.filter((flag) => session.isGiven(flag));
   const context = Object.fromEntries(given.map((flag) => [flag, settingOf(session, flag)]));
-  if (placeOf(context) === '') throw badArguments('context add requires --endpoints or --discovery-srv');
+  if (targetOf(context) === '') throw badArguments('context add requires --endpoints or --discovery-srv');
   // This checks the endpoints and certificates. A channel connects only on its first call.
   if (!session.isGiven('discovery-srv')) (await openChannel(session, {})).close();
   return context;
@@ -72,7 +72,7 @@ function settingOf(session: Session, flag: string): string {
     if (flag === 'password-file') readPasswordFile(session, value);
     else readFileSync(value);
   } catch (cause) {
-    throw badArguments(`--${flag}: ${faultText(cause)}`);
+    throw badArguments(`--${flag}: ${errorText(cause)}`);
   }
   return resolve(value);
 }
@@ -80,16 +80,16 @@ function settingOf(session: Session, flag: string): string {
 const useCommand: Command = {
   use: 'use <name>',
   short: 'Makes a context the current one',
-  flags: [on('none', 'use no context, and so the default endpoint')],
+  flags: [bool('none', 'use no context, and so the default endpoint')],
   run: inSession(async (session) => {
     if (session.args.length !== (session.isOn('none') ? 0 : 1))
       throw badArguments('context use takes one name, or --none');
     const [name] = session.args;
     const all = readContexts();
-    const place = name === undefined ? undefined : placeOf(contextNamed(all, name));
+    const target = name === undefined ? undefined : targetOf(contextNamed(all, name));
     writeContexts({ ...all, current: name ?? '' });
     session.print(
-      `${visibleText(place === undefined ? 'No context is in use.' : `Using context ${name} (${place}).`)}\n`,
+      `${visibleText(target === undefined ? 'No context is in use.' : `Using context ${name} (${target}).`)}\n`,
     );
     warnOfVariables(session);
   }),
@@ -110,8 +110,8 @@ const listCommand: Command = {
     const { current, contexts } = readContexts();
     const sorted = [...contexts].sort(([a], [b]) => (a < b ? -1 : 1));
     printListing(session, {
-      heads: ['CURRENT', 'NAME', 'USER', 'ENDPOINTS'],
-      rows: sorted.map(([name, context]) => [name === current ? '*' : '', name, context.user ?? '', placeOf(context)]),
+      headers: ['CURRENT', 'NAME', 'USER', 'ENDPOINTS'],
+      rows: sorted.map(([name, context]) => [name === current ? '*' : '', name, context.user ?? '', targetOf(context)]),
       json: { current, contexts: Object.fromEntries(sorted) },
     });
     if (contexts.size === 0) session.output.err('There are no contexts. See quoratectl context add --help.\n');
@@ -140,7 +140,7 @@ export const contextCommand: Command = {
   use: 'context <subcommand>',
   short: 'Saves how to reach clusters, and switches between them',
   group: groups.utility,
-  isOwn: true,
+  isExtension: true,
   flags: [],
   commands: [addCommand, useCommand, listCommand, removeCommand],
 };

@@ -11,7 +11,7 @@ import { nameOf } from '../../command-help.js';
 import { variablesOf } from '../environment.js';
 import { exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
-import { type Context, contextNamed, contextsPath, fileFlags, placeOf, readContexts } from './context-file.js';
+import { type Context, contextNamed, contextsPath, fileFlags, readContexts, targetOf } from './context-file.js';
 
 /** A setting of the context is dropped if one of these is given, because they belong together. */
 const overriddenBy: Readonly<Record<string, readonly string[]>> = {
@@ -22,7 +22,7 @@ const overriddenBy: Readonly<Record<string, readonly string[]>> = {
   'password-file': ['user', 'password', 'auth-jwt-token'],
 };
 
-const ownAccessFlags = [
+const credentialFlags = [
   'cacert',
   'cert',
   'key',
@@ -40,26 +40,26 @@ const readOnly =
 
 /** Returns the flag values that the context adds to those that were given. Afterwards `context` names the one in use. */
 export function contextSettings(session: Session): ReadonlyMap<string, string> {
-  const chosen = chosenContext(session);
+  const chosen = selectContext(session);
   if (chosen === undefined) return new Map();
   const { name, context } = chosen;
   const isNamed = session.text('context') !== '';
-  const mayChange = !readOnly.test(session.line.path.slice(1).map(nameOf).join(' '));
-  const outside = flagOutside(session, context);
-  if (outside !== undefined) {
-    const variable = session.line.given.has(outside) ? undefined : variablesOf(process.env, outside).at(-1);
-    const why = visibleText(`${variable ?? `--${outside}`} names endpoints outside the context ${name}`);
+  const mayWrite = !readOnly.test(session.line.path.slice(1).map(nameOf).join(' '));
+  const foreignFlag = foreignEndpointFlag(session, context);
+  if (foreignFlag !== undefined) {
+    const variable = session.line.given.has(foreignFlag) ? undefined : variablesOf(process.env, foreignFlag).at(-1);
+    const reason = visibleText(`${variable ?? `--${foreignFlag}`} names endpoints outside the context ${name}`);
     // Without the context, a name alone would leave the command with the default endpoint.
-    if (variable !== undefined && (isNamed || !hasPlace(session)))
-      throw new Failure(`${why}: unset the variable${isNamed ? ', or name no context' : ''}`, exitCode.error);
-    if (isNamed || (variable !== undefined && mayChange))
-      session.output.err(`Warning: the context is not used, because ${why}.\n`);
+    if (variable !== undefined && (isNamed || !hasTarget(session)))
+      throw new Failure(`${reason}: unset the variable${isNamed ? ', or name no context' : ''}`, exitCode.error);
+    if (isNamed || (variable !== undefined && mayWrite))
+      session.output.err(`Warning: the context is not used, because ${reason}.\n`);
     return new Map(isNamed ? [['context', '']] : []);
   }
   // A command that says where to go, and how, must not gain the rights or lose the checks of a context that it never named.
-  if (!isNamed && hasPlace(session) && ownAccessFlags.some((flag) => session.isGiven(flag))) return new Map();
-  const place = session.isGiven('endpoints') ? session.text('endpoints') : placeOf(context);
-  if (mayChange) session.output.err(`${visibleText(`Context: ${name} (${place})`)}\n`);
+  if (!isNamed && hasTarget(session) && credentialFlags.some((flag) => session.isGiven(flag))) return new Map();
+  const target = session.isGiven('endpoints') ? session.text('endpoints') : targetOf(context);
+  if (mayWrite) session.output.err(`${visibleText(`Context: ${name} (${target})`)}\n`);
   const settings = Object.entries(context).filter(
     ([flag]) => ![flag, ...(overriddenBy[flag] ?? [])].some((each) => session.isGiven(each)),
   );
@@ -70,9 +70,9 @@ export function contextSettings(session: Session): ReadonlyMap<string, string> {
   return new Map([...values, ['context', name]]);
 }
 
-const hasPlace = (session: Session): boolean => session.isGiven('endpoints') || session.isGiven('discovery-srv');
+const hasTarget = (session: Session): boolean => session.isGiven('endpoints') || session.isGiven('discovery-srv');
 
-function chosenContext(session: Session): { readonly name: string; readonly context: Context } | undefined {
+function selectContext(session: Session): { readonly name: string; readonly context: Context } | undefined {
   const named = session.text('context');
   if (named !== '') return { name: named, context: contextNamed(readContexts(), named) };
   // Scripts that were written for etcdctl expect its default endpoint.
@@ -82,13 +82,13 @@ function chosenContext(session: Session): { readonly name: string; readonly cont
     return all.current === '' ? undefined : { name: all.current, context: contextNamed(all, all.current) };
   } catch (cause) {
     // A command that says where to go does not depend on the file.
-    if (hasPlace(session)) return undefined;
+    if (hasTarget(session)) return undefined;
     throw cause;
   }
 }
 
 /** Returns the given flag that leads to endpoints which the context does not list. */
-function flagOutside(session: Session, context: Context): string | undefined {
+function foreignEndpointFlag(session: Session, context: Context): string | undefined {
   const [domain, name] = ['discovery-srv', 'discovery-srv-name'] as const;
   const differs = (flag: string) => session.text(flag) !== (context[flag] ?? '');
   // One domain can have the records of several clusters, so a given domain never takes the context's name.

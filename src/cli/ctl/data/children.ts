@@ -41,7 +41,7 @@ export async function* childrenOf(read: ReadRange, folder: Folder): AsyncGenerat
       continue;
     }
     const { kvs, more } = await read({ key: from, rangeEnd: rangeEndOfPrefix(window), limit, keysOnly: true });
-    const children = grouped(kvs, folder);
+    const children = groupChildren(kvs, folder);
     const last = children.at(-1);
     if (more && last?.isFolder)
       last.keys = (await read({ key: last.key, rangeEnd: rangeEndOfPrefix(last.key), countOnly: true })).count;
@@ -50,14 +50,14 @@ export async function* childrenOf(read: ReadRange, folder: Folder): AsyncGenerat
     else {
       from = last.isFolder ? endOfPrefix(last.key) : endOfKey(last.key);
       const before = children.length > 1 ? children[0] : previous;
-      [window, widening] = [before ? sharedStart(before.key, last.key) : prefix, 1];
+      [window, widening] = [before ? commonPrefix(before.key, last.key) : prefix, 1];
       limit = Math.max(limitMin, Math.min(4 * children.length, limitMax));
     }
     previous = last ?? previous;
   }
 }
 
-function grouped(pairs: readonly { readonly key: Bytes }[], { prefix, separator }: Folder): Child[] {
+function groupChildren(pairs: readonly { readonly key: Bytes }[], { prefix, separator }: Folder): Child[] {
   const children: Child[] = [];
   for (const { key } of pairs) {
     // At the top, a leading separator is part of the first name.
@@ -70,7 +70,7 @@ function grouped(pairs: readonly { readonly key: Bytes }[], { prefix, separator 
   return children;
 }
 
-function sharedStart(first: Bytes, second: Bytes): Bytes {
+function commonPrefix(first: Bytes, second: Bytes): Bytes {
   const end = first.findIndex((byte, i) => byte !== second[i]);
   return end < 0 ? first : first.subarray(0, end);
 }

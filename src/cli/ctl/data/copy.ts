@@ -6,7 +6,7 @@ import { visibleText } from '../../../base/visible-text.js';
 import { kvService } from '../../../gen/api.js';
 import { smallBytes } from '../../../quotas/tenant.js';
 import type { Command } from '../../command-tree.js';
-import { on } from '../../flags.js';
+import { bool } from '../../flags.js';
 import { argumentBytes } from '../argument-bytes.js';
 import { interruptSignal } from '../concurrency/interruption.js';
 import { badArguments, exitCode, Failure, withNote } from '../failure.js';
@@ -14,13 +14,13 @@ import { groups } from '../groups.js';
 import { type PlannedWrite, pairsUnder, sizeOf, warnOfQuotas } from '../quota-forecast.js';
 import { inSession, type Session } from '../session.js';
 import {
-  drive,
   type Outcome,
   type Plan,
   planOf,
   type Relocation,
   RelocationRun,
-  relocationFault,
+  runSteps,
+  validateRelocation,
 } from './relocation.js';
 
 const words = {
@@ -35,13 +35,13 @@ const commandOf = (kind: Relocation['kind']): Command => ({
 
 It uses one transaction if it can. Otherwise it goes key by key, and says so.`,
   group: groups.keyValue,
-  isOwn: true,
+  isExtension: true,
   flags: [
-    on('prefix', 'treat both arguments as prefixes'),
-    on('dry-run', 'print what would be overwritten without making changes'),
-    on('overwrite', 'replace keys that exist at the destination'),
-    on('overwrite-older', 'where a key exists in both places, keep the value that was written last'),
-    on('atomic', 'fail instead of using more than one transaction'),
+    bool('prefix', 'treat both arguments as prefixes'),
+    bool('dry-run', 'print what would be overwritten without making changes'),
+    bool('overwrite', 'replace keys that exist at the destination'),
+    bool('overwrite-older', 'where a key exists in both places, keep the value that was written last'),
+    bool('atomic', 'fail instead of using more than one transaction'),
   ],
   run: inSession((session) => relocate(session, jobOf(session, kind))),
 });
@@ -49,7 +49,7 @@ It uses one transaction if it can. Otherwise it goes key by key, and says so.`,
 export const copyCommand = commandOf('copy');
 export const moveCommand = commandOf('move');
 
-const faults = {
+const errorTexts = {
   empty: 'the source and the destination must not be empty',
   same: 'the source and the destination are the same',
   nested:
@@ -62,8 +62,8 @@ function jobOf(session: Session, kind: Relocation['kind']): Relocation {
     throw badArguments(`${words[kind].name} takes a source and a destination`);
   const job = { kind, from, to, isPrefix: session.isOn('prefix'), keepsNewer: session.isOn('overwrite-older') };
   if (job.keepsNewer && session.isOn('overwrite')) throw badArguments('choose --overwrite or --overwrite-older');
-  const fault = relocationFault(job);
-  if (fault !== undefined) throw badArguments(faults[fault]);
+  const error = validateRelocation(job);
+  if (error !== undefined) throw badArguments(errorTexts[error]);
   if (job.isPrefix && endsWithSlash(from) !== endsWithSlash(to))
     session.output.err(
       'Warning: only one of the prefixes ends with a slash. The prefix is replaced exactly as given.\n',
@@ -76,7 +76,7 @@ const failure = (text: string) => new Failure(text, exitCode.error);
 
 async function relocate(session: Session, job: Relocation): Promise<void> {
   const { verb, past } = words[job.kind];
-  const plan = await drive(planOf(job), (txn) => session.bulkCaller().call(kvService.txn, txn));
+  const plan = await runSteps(planOf(job), (txn) => session.bulkCaller().call(kvService.txn, txn));
   if (plan.keys === 0)
     throw failure(
       job.isPrefix
@@ -96,13 +96,13 @@ async function relocate(session: Session, job: Relocation): Promise<void> {
     );
   const run = new RelocationRun(job, plan);
   const signal = interruptSignal();
-  const outcome = await drive(run.steps(session.isOn('atomic')), async (txn) => {
+  const outcome = await runSteps(run.steps(session.isOn('atomic')), async (txn) => {
     signal.throwIfAborted();
     return session.bulkCaller(signal).call(kvService.txn, txn);
   }).catch((cause: unknown) => {
     throw withNote(cause, `It stopped after at least ${countText(run.done, 'key')}. It is safe to run it again.`);
   });
-  if (outcome.kind === 'refused') throw failure(`${refusals[outcome.why]}. Nothing was changed.`);
+  if (outcome.kind === 'rejected') throw failure(`${rejectionTexts[outcome.reason]}. Nothing was changed.`);
   const how =
     outcome.kind === 'atomic'
       ? `in one transaction, at revision ${outcome.revision}`
@@ -117,19 +117,19 @@ async function* writesOf(session: Session, job: Relocation, plan: Plan): AsyncGe
     ? pairsUnder(cluster, job.from)
     : (await cluster.call(kvService.range, { key: job.from })).kvs;
   // A single transaction deletes a prefix as a range, which a quota does not count in its favor.
-  const makesRoom = job.kind === 'move' && !(job.isPrefix && plan.fitsOneTxn);
+  const freesQuota = job.kind === 'move' && !(job.isPrefix && plan.fitsOneTxn);
   const requiresSource = job.kind === 'move' || !plan.fitsOneTxn;
   let txnBytes = 0;
   for await (const { key, value } of sources) {
-    if (makesRoom) yield { key, put: undefined };
+    if (freesQuota) yield { key, put: undefined };
     const write = { key: concatBytes([job.to, key.subarray(job.from.length)]), put: { value } };
     txnBytes = (plan.fitsOneTxn ? txnBytes : 0) + sizeOf(write.key, write.put);
-    const hasMargin = makesRoom || (requiresSource && txnBytes <= smallBytes);
-    yield { ...write, source: hasMargin ? { key, isDeleted: makesRoom } : undefined };
+    const hasMargin = freesQuota || (requiresSource && txnBytes <= smallBytes);
+    yield { ...write, source: hasMargin ? { key, isDeleted: freesQuota } : undefined };
   }
 }
 
-const refusals = {
+const rejectionTexts = {
   changed: 'another client has just written to the destination',
   busy: 'other clients keep changing these keys',
   tooLarge: 'this does not fit one transaction',
@@ -154,7 +154,7 @@ const keyLines = (lines: readonly string[]): string =>
 
 function leftoverText({ left, skipped }: Extract<Outcome, { kind: 'inSteps' }>, { kind, from }: Relocation): string {
   const reasons = { changed: 'another client has written to its destination', tooLarge: 'too large for a transaction' };
-  const lines = keyLines(skipped.map(({ key, why }) => `${visibleText(key)}: ${reasons[why]}`));
+  const lines = keyLines(skipped.map(({ key, reason }) => `${visibleText(key)}: ${reasons[reason]}`));
   const head = kind === 'move' ? `left under ${visibleText(from)}` : 'not copied';
   const busy =
     left > skipped.length

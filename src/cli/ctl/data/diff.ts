@@ -23,7 +23,7 @@ export const diffCommand: Command = {
 
 Like diff, it exits with 1 if there are changes.`,
   group: groups.keyValue,
-  isOwn: true,
+  isExtension: true,
   flags: [text('prefix', 'compare only keys with this prefix'), showSecretsFlag],
   run: inSession(async (session) => {
     const [from, to] = session.args;
@@ -32,11 +32,11 @@ Like diff, it exits with 1 if there are changes.`,
     const before = pairsAt(session, { ...range, revision: revisionOf(from) });
     const after = pairsAt(session, { ...range, revision: to === undefined ? 0 : revisionOf(to) });
     let changes = 0;
-    for await (const [old, young] of changesOf(before, after)) {
+    for await (const [old, newer] of changesOf(before, after)) {
       changes++;
       if (old !== undefined) session.print(colored('red', `- ${lineOf(old)}`));
-      if (young !== undefined) session.print(colored('green', `+ ${lineOf(young)}`));
-      session.print(fieldLines(old, young, session.isOn('show-secrets')));
+      if (newer !== undefined) session.print(colored('green', `+ ${lineOf(newer)}`));
+      session.print(fieldLines(old, newer, session.isOn('show-secrets')));
     }
     if (changes > 0) throw new Failure('', exitCode.error);
   }),
@@ -55,12 +55,12 @@ type Change = readonly [before: KeyValue | undefined, after: KeyValue | undefine
 /** Yields the keys that differ. Both inputs are sorted by key, so they are merged as streams. */
 async function* changesOf(before: Pairs, after: Pairs): AsyncGenerator<Change> {
   let old = (await before.next()).value;
-  let young = (await after.next()).value;
-  while (old !== undefined || young !== undefined) {
-    const order = old === undefined ? 1 : young === undefined ? -1 : compareBytes(old.key, young.key);
-    if (order !== 0) yield order < 0 ? [old, undefined] : [undefined, young];
-    else if (old && young && !equalBytes(old.value, young.value)) yield [old, young];
+  let newer = (await after.next()).value;
+  while (old !== undefined || newer !== undefined) {
+    const order = old === undefined ? 1 : newer === undefined ? -1 : compareBytes(old.key, newer.key);
+    if (order !== 0) yield order < 0 ? [old, undefined] : [undefined, newer];
+    else if (old && newer && !equalBytes(old.value, newer.value)) yield [old, newer];
     if (order <= 0) old = (await before.next()).value;
-    if (order >= 0) young = (await after.next()).value;
+    if (order >= 0) newer = (await after.next()).value;
   }
 }

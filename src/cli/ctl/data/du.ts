@@ -11,12 +11,12 @@ import { argumentBytes } from '../argument-bytes.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
-import { ViewApi } from '../view-api.js';
+import { QuorateApi } from '../view-api.js';
 
 /** Long enough for large databases: a member scans a few million revisions per second. */
 const timeoutMsDefault = 120_000;
-const heads = ['PREFIX', 'KEYS', 'LIVE', 'OLD REVISIONS', 'HISTORY', 'SHARE'];
-const quotaHeads = ['QUOTA OF', 'LIMIT', 'USED', 'MAX', 'SHARE', 'RULE'];
+const headers = ['PREFIX', 'KEYS', 'LIVE', 'OLD REVISIONS', 'HISTORY', 'SHARE'];
+const quotaHeaders = ['QUOTA OF', 'LIMIT', 'USED', 'MAX', 'SHARE', 'RULE'];
 
 export const duCommand: Command = {
   use: 'du [prefix]',
@@ -25,7 +25,7 @@ export const duCommand: Command = {
 
 Deleting keys turns live bytes into history, and a compaction frees the history.`,
   group: groups.maintenance,
-  isOwn: true,
+  isExtension: true,
   flags: [
     uint(
       'depth',
@@ -40,16 +40,16 @@ Deleting keys turns live bytes into history, and a compaction frees the history.
     const { format } = session;
     if (format === 'fields' || format === 'protobuf')
       throw badArguments('du supports the output formats simple, table and json');
-    const under = Buffer.from(argumentBytes(prefix)).toString('hex').replace(/../g, '%$&');
+    const encodedPrefix = Buffer.from(argumentBytes(prefix)).toString('hex').replace(/../g, '%$&');
     const depth = session.isGiven('depth') ? session.text('depth') : '';
-    const path = `/quorate/du?under=${under}&depth=${depth}&limit=${session.text('limit')}`;
+    const path = `/quorate/du?under=${encodedPrefix}&depth=${depth}&limit=${session.text('limit')}`;
     const timeoutMs = session.isGiven('command-timeout') ? session.durationMs('command-timeout') : timeoutMsDefault;
-    const sizes: DiskUsage = Object(await new ViewApi(session, 'sizes').ask('GET', path, timeoutMs));
+    const sizes: DiskUsage = Object(await new QuorateApi(session, 'sizes').fetch('GET', path, timeoutMs));
     if (format === 'json') return session.print(`${visibleJson(JSON.stringify(sizes))}\n`);
     const print = (names: string[], rows: string[][]) =>
       format === 'table' ? table(names, rows) : columns(names, rows, 1);
-    session.print(print(heads, rowsOf(sizes)) + hintFor(sizes, session));
-    if (sizes.quotas?.length) session.print(`\n${print(quotaHeads, sizes.quotas.map(quotaCells))}`);
+    session.print(print(headers, rowsOf(sizes)) + hintFor(sizes, session));
+    if (sizes.quotas?.length) session.print(`\n${print(quotaHeaders, sizes.quotas.map(quotaCells))}`);
   }),
 };
 

@@ -7,7 +7,7 @@ import { EtcdError } from '../../../client/errors.js';
 import { kvService, type TxnRequest } from '../../../gen/api.js';
 import type { Session } from '../session.js';
 import { batchesOf, type ReadPair } from './pair-file.js';
-import { drive, lookUp } from './relocation.js';
+import { lookUp, runSteps } from './relocation.js';
 
 /** `pairs` are the ones to be written, and have no values. */
 export async function warnOfEmptiedValues(session: Session, pairs: AsyncIterable<ReadPair>): Promise<void> {
@@ -25,7 +25,7 @@ export async function warnOfEmptiedValues(session: Session, pairs: AsyncIterable
   };
   try {
     for await (const batch of batchesOf(pairs))
-      for (const pair of await drive(lookUp(batch.map(({ key }) => key)), read)) {
+      for (const pair of await runSteps(lookUp(batch.map(({ key }) => key)), read)) {
         if (pair === undefined || pair.value.length === 0) continue;
         first ??= pair.key;
         count++;

@@ -19,7 +19,7 @@ export const exportCommand: Command = {
 
 $ quoratectl export config/ > config.jsonl`,
   group: groups.keyValue,
-  isOwn: true,
+  isExtension: true,
   flags: [],
   run: inSession(async (session) => {
     const [prefix = ''] = session.args;

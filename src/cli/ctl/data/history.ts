@@ -3,7 +3,7 @@ import { visibleText } from '../../../base/visible-text.js';
 import type { Event } from '../../../gen/api.js';
 import { EventEventType } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
-import { on } from '../../flags.js';
+import { bool } from '../../flags.js';
 import { badFeature } from '../failure.js';
 import { groups } from '../groups.js';
 import { keyRange } from '../kv/key-range.js';
@@ -12,14 +12,14 @@ import { cancellationOf, ResponseWatch } from '../watch/response-watch.js';
 import { briefValue, fieldLines, showSecretsFlag } from './kubernetes.js';
 
 /** How often to repeat the progress request, which a member ignores until it has sent all past events. */
-const askAgainMs = 50;
+const progressIntervalMs = 50;
 
 export const historyCommand: Command = {
   use: 'history <key>',
   short: 'Prints every change to a key since the last compaction',
   group: groups.keyValue,
-  isOwn: true,
-  flags: [on('prefix', 'treat the key as a prefix'), showSecretsFlag],
+  isExtension: true,
+  flags: [bool('prefix', 'treat the key as a prefix'), showSecretsFlag],
   run: inSession(async (session) => {
     const key = session.onlyArgument('history requires exactly one key');
     if (session.format !== 'simple') throw badFeature(`${session.format} not supported as output format`);
@@ -42,7 +42,7 @@ async function* eventsOf(session: Session, key: string, isPrefix: boolean): Asyn
   let startRevision = 1;
   for (;;) {
     const watch = new ResponseWatch(channel, { ...range, startRevision, prevKv: true });
-    const asking = setInterval(() => watch.requestProgress(), askAgainMs);
+    const progressTimer = setInterval(() => watch.requestProgress(), progressIntervalMs);
     try {
       const response = await watch.next();
       if (response !== undefined && response.compactRevision > 0) {
@@ -58,7 +58,7 @@ async function* eventsOf(session: Session, key: string, isPrefix: boolean): Asyn
       }
       return;
     } finally {
-      clearInterval(asking);
+      clearInterval(progressTimer);
       watch.close();
     }
   }

@@ -7,7 +7,7 @@ import { countText } from '../../../base/count-text.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { EtcdError } from '../../../client/errors.js';
 import type { Command } from '../../command-tree.js';
-import { on } from '../../flags.js';
+import { bool } from '../../flags.js';
 import { BatchWriter } from '../batch-writer.js';
 import { interruptSignal } from '../concurrency/interruption.js';
 import { badArguments, invalidInput, withNote } from '../failure.js';
@@ -27,10 +27,10 @@ It also accepts a JSON array of them, and the output of 'etcdctl get -w json'. T
 
 Keys that had a lease are skipped, because without it they would never expire.`,
   group: groups.keyValue,
-  isOwn: true,
+  isExtension: true,
   flags: [
-    on('keep-existing', 'do not overwrite existing keys'),
-    on('with-leased', 'also import keys that had a lease, without the lease'),
+    bool('keep-existing', 'do not overwrite existing keys'),
+    bool('with-leased', 'also import keys that had a lease, without the lease'),
   ],
   run: inSession(async (session) => {
     const [file = '-'] = session.args;
@@ -42,15 +42,15 @@ Keys that had a lease are skipped, because without it they would never expire.`,
     } catch (cause) {
       throw withNote(cause, 'Nothing was imported.');
     }
-    async function* written() {
+    async function* pairsToWrite() {
       for await (const pair of pairsIn(open())) if (!pair.hasLease || session.isOn('with-leased')) yield pair;
     }
-    if (!hasValues && !session.isOn('keep-existing')) await warnOfEmptiedValues(session, written());
+    if (!hasValues && !session.isOn('keep-existing')) await warnOfEmptiedValues(session, pairsToWrite());
     await warnOfQuotas(session, {
       under: noBytes,
       async *writes() {
         const modRevision = session.isOn('keep-existing') ? 0 : undefined;
-        for await (const { key, value } of written()) yield { key, modRevision, put: { value } };
+        for await (const { key, value } of pairsToWrite()) yield { key, modRevision, put: { value } };
       },
     });
     await writeAll(session, pairsIn(open()));
@@ -102,10 +102,10 @@ async function writeAll(session: Session, pairs: AsyncIterable<ReadPair>): Promi
     const [next] = pending;
     if (next === undefined) throw cause;
     const isUncertain = cause instanceof EtcdError && cause.is('outcomeUnknown');
-    const doubt = isUncertain
+    const caveat = isUncertain
       ? ` Starting with that key, up to ${countText(pending.length, 'key')} may also have been written.`
       : '';
-    throw withNote(cause, `The import stopped at key ${visibleText(next.key)}.${doubt} It is safe to run it again.`);
+    throw withNote(cause, `The import stopped at key ${visibleText(next.key)}.${caveat} It is safe to run it again.`);
   } finally {
     const skipped = [counts.kept && `${counts.kept} already existed`, counts.leased && `${counts.leased} had a lease`]
       .filter(Boolean)

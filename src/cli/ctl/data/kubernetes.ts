@@ -2,17 +2,20 @@
 import { type Bytes, text } from '../../../base/bytes.js';
 import { visibleText } from '../../../base/visible-text.js';
 import type { KeyValue } from '../../../gen/api.js';
-import { changedFields, readStored, type Stored, shownFields } from '../../../kubernetes/stored.js';
+import { changedFields, readStored, type StoredValue, shownFields } from '../../../kubernetes/stored.js';
 import { jsonOf } from '../../../kubernetes/tree.js';
 import type { CommandFlag } from '../../command-tree.js';
-import { on } from '../../flags.js';
+import { bool } from '../../flags.js';
 import { badArguments } from '../failure.js';
 import type { PairStyle } from '../kv/pair-text.js';
 import type { Session } from '../session.js';
 import { briefText } from './plain-text.js';
 
-export const showSecretsFlag = on('show-secrets', 'Print the data of Kubernetes Secrets, which is hidden by default');
-export const decodeFlags: readonly CommandFlag[] = [on('decode', 'Print Kubernetes objects as JSON'), showSecretsFlag];
+export const showSecretsFlag = bool('show-secrets', 'Print the data of Kubernetes Secrets, which is hidden by default');
+export const decodeFlags: readonly CommandFlag[] = [
+  bool('decode', 'Print Kubernetes objects as JSON'),
+  showSecretsFlag,
+];
 
 const storedIn = ({ key, value }: KeyValue) => readStored(text(key), value);
 
@@ -41,20 +44,20 @@ export function briefValue(pair: KeyValue): string {
   return stored === undefined ? briefText(pair.value) : visibleText(summaryOf(stored, pair.value));
 }
 
-function summaryOf(stored: Stored, { length }: Bytes): string {
+function summaryOf(stored: StoredValue, { length }: Bytes): string {
   switch (stored.state) {
     case 'object':
       return `${[stored.kind, stored.name].join(' ').trim()} (${stored.apiVersion})`;
     case 'encrypted':
       return `(encrypted by Kubernetes with ${stored.provider}, key ${stored.keyName}, ${length} bytes)`;
     case 'malformed':
-      return `(${length} bytes that cannot be read as a Kubernetes object: ${stored.fault})`;
+      return `(${length} bytes that cannot be read as a Kubernetes object: ${stored.reason})`;
   }
 }
 
 /** Returns an indented line for each changed field, or an empty string unless both values are Kubernetes objects. */
-export function fieldLines(old: KeyValue | undefined, fresh: KeyValue | undefined, secrets: boolean): string {
-  const [before, after] = [old && storedIn(old), fresh && storedIn(fresh)];
+export function fieldLines(old: KeyValue | undefined, newer: KeyValue | undefined, secrets: boolean): string {
+  const [before, after] = [old && storedIn(old), newer && storedIn(newer)];
   if (before?.state !== 'object' || after?.state !== 'object') return '';
   return changedFields(before, after, { secrets, managedFields: false })
     .map(({ path, was = '(none)', is = '(none)' }) => `    ${visibleText(path)}: ${was} -> ${is}\n`)

@@ -19,7 +19,7 @@ export const lsCommand: Command = {
   long: `Lists the keys and folders directly under a prefix, with the number of keys in each folder.
 If the prefix names a folder, its last slash may be omitted.`,
   group: groups.keyValue,
-  isOwn: true,
+  isExtension: true,
   flags: [
     text('separator', 'the character that ends the name of a folder', '/'),
     uint('limit', 'list at most this many children'),
@@ -36,14 +36,14 @@ If the prefix names a folder, its last slash may be omitted.`,
     const limit = session.number('limit') || Infinity;
     const children: Child[] = [];
     for await (const child of childrenOf(read, { prefix, separator })) if (children.push(child) > limit) break;
-    const isCut = children.splice(limit).length > 0;
+    const hasMore = children.splice(limit).length > 0;
     printListing(session, {
-      heads: ['NAME', 'KEYS'],
+      headers: ['NAME', 'KEYS'],
       rows: children.map(({ key, isFolder, keys }) => [visibleText(key), isFolder ? String(keys) : '']),
       firstNumber: 1,
-      json: { children: children.map(({ key, ...child }) => ({ ...jsonField('key', key), ...child })), more: isCut },
+      json: { children: children.map(({ key, ...child }) => ({ ...jsonField('key', key), ...child })), more: hasMore },
     });
-    if (isCut) session.output.err('There are more. Raise --limit to see them.\n');
+    if (hasMore) session.output.err('There are more. Raise --limit to see them.\n');
   }),
 };
 

@@ -45,7 +45,7 @@ export class PairReader {
     for (let at = 0; at < line.length; at++) {
       const char = line.charAt(at);
       if (this.#depth === 0) {
-        if (char !== '{') this.#between(char, line);
+        if (char !== '{') this.#checkSeparator(char, line);
         else [start, this.#recordLine, this.#depth] = [at, this.#line, 1];
       } else if (char === '"') at = endOfString(line, at);
       else if (char === '{') this.#depth++;
@@ -60,7 +60,7 @@ export class PairReader {
     if (this.#arrayLine > 0) throw new InvalidRecord(this.#arrayLine, 'the array is not closed');
   }
 
-  #between(char: string, line: string): void {
+  #checkSeparator(char: string, line: string): void {
     const isInArray = this.#arrayLine > 0;
     if (char === (isInArray ? ']' : '[')) this.#arrayLine = isInArray ? 0 : this.#line;
     else if (char.trim() !== '' && !(isInArray && char === ',')) throw new InvalidRecord(this.#line, line);
@@ -94,18 +94,18 @@ function readPairs(line: string): readonly ReadPair[] | undefined {
 
 function pairOf(fields: Fields): ReadPair {
   // etcdctl encodes keys and values in base64, and omits an empty value.
-  const own = 'mod_revision' in fields ? { key64: fields.key, value64: fields.value ?? '' } : fields;
-  const key = bytesIn(own, 'key');
+  const normalized = 'mod_revision' in fields ? { key64: fields.key, value64: fields.value ?? '' } : fields;
+  const key = bytesIn(normalized, 'key');
   if (key.length === 0) throw new SyntaxError('the key is empty');
-  return { key, value: bytesIn(own, 'value'), hasLease: Number(fields.lease ?? 0) !== 0 };
+  return { key, value: bytesIn(normalized, 'value'), hasLease: Number(fields.lease ?? 0) !== 0 };
 }
 
 function bytesIn(fields: Fields, name: string): Bytes {
   const [text, encoded] = [fields[name], fields[`${name}64`]];
   if (typeof text === 'string') return utf8(text);
   if (typeof encoded !== 'string') throw new SyntaxError(`the ${name} is missing`);
-  const letters = atob(encoded);
-  return new Uint8Array(letters.length).map((_, at) => letters.charCodeAt(at));
+  const binary = atob(encoded);
+  return new Uint8Array(binary.length).map((_, at) => binary.charCodeAt(at));
 }
 
 /** Groups pairs into batches that fit into a transaction. No batch contains the same key twice. */

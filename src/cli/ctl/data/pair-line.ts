@@ -5,7 +5,7 @@
  *     {"key64":"//4=","value":"1","lease":"694d9e63..."}      binary data is base64-encoded in key64 and value64
  */
 import type { Bytes } from '../../../base/bytes.js';
-import { decoded } from '../../../base/go-text.js';
+import { tryDecodeUtf8 } from '../../../base/go-text.js';
 import { type JsonOut, jsonText } from '../../../base/json.js';
 import { visibleJson } from '../../../base/visible-text.js';
 import type { KeyValue } from '../../../gen/api.js';
@@ -19,6 +19,6 @@ export function pairLine({ key, value, lease }: KeyValue): string {
 
 /** A field with text, or `NAME64` with base64 if the bytes are not text. */
 export function jsonField(name: string, bytes: Bytes): { readonly [name: string]: JsonOut } {
-  const text = decoded(bytes);
+  const text = tryDecodeUtf8(bytes);
   return text === undefined ? { [`${name}64`]: base64(bytes) } : { [name]: text };
 }

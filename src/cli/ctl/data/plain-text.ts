@@ -1,13 +1,13 @@
 /** Formats short previews of values. */
 import type { Bytes } from '../../../base/bytes.js';
-import { decoded } from '../../../base/go-text.js';
+import { tryDecodeUtf8 } from '../../../base/go-text.js';
 import { visibleText } from '../../../base/visible-text.js';
 
 const widthMax = 60;
 
 /** Returns a one-line preview of a value: `{"name":"ada","tags":["x",... (2048 bytes)`. */
 export function briefText(bytes: Bytes): string {
-  const text = decoded(bytes);
+  const text = tryDecodeUtf8(bytes);
   // biome-ignore lint/suspicious/noControlCharactersInRegex: a value with these is binary.
   if (text === undefined || /[\u0000-\u0008\u000e-\u001f\u007f]/.test(text)) return `(${bytes.length} bytes)`;
   const line = text.replace(/\s+/g, ' ').trim();

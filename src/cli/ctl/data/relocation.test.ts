@@ -9,11 +9,11 @@ import { CompareCompareResult, type KeyValue, type TxnRequest, type TxnResponse 
 import {
   atomicKeysMax,
   planOf,
-  type Refusal,
   type Relocation,
   RelocationRun,
-  relocationFault,
   type Steps,
+  type TxnError,
+  validateRelocation,
 } from './relocation.js';
 
 type Txn = Init<TxnRequest>;
@@ -37,7 +37,7 @@ class Model {
     );
   }
 
-  send(txn: Txn): TxnResponse | Refusal {
+  send(txn: Txn): TxnResponse | TxnError {
     const all = [txn, ...(txn.success ?? []).flatMap(({ requestTxn }) => requestTxn ?? [])];
     const [outer = 0, ...inner] = all.map(({ compare = [], success = [] }) => Math.max(compare.length, success.length));
     if (outer + Math.max(0, ...inner) > this.opsMax) return 'tooLarge';
@@ -82,7 +82,7 @@ class Model {
   }
 }
 
-function finish<T>(steps: Steps<T>, send: (txn: Txn) => TxnResponse | Refusal): T {
+function finish<T>(steps: Steps<T>, send: (txn: Txn) => TxnResponse | TxnError): T {
   let step = steps.next();
   while (!step.done) step = steps.next(send(step.value));
   return step.value;
@@ -149,13 +149,13 @@ test('no transaction of a run destroys a value that the user has not given up', 
       writes += model.revision - revision;
       return result;
     });
-    if (outcome.kind === 'refused') equal(writes, 0);
+    if (outcome.kind === 'rejected') equal(writes, 0);
     if (outcome.kind === 'atomic') ok(writes <= 1);
-    if (job.kind === 'move' && outcome.kind !== 'refused')
+    if (job.kind === 'move' && outcome.kind !== 'rejected')
       equal(Object.keys(model.under('a/')).length, outcome.kind === 'atomic' ? 0 : outcome.left);
     seen.add(outcome.kind === 'inSteps' ? `inSteps ${Math.sign(outcome.left)}` : outcome.kind);
   });
-  deepEqual([...seen].sort(), ['atomic', 'inSteps 0', 'inSteps 1', 'refused']);
+  deepEqual([...seen].sort(), ['atomic', 'inSteps 0', 'inSteps 1', 'rejected']);
 });
 
 test('without other clients, all keys arrive with their leases, atomically if they fit', () => {
@@ -171,21 +171,21 @@ test('without other clients, all keys arrive with their leases, atomically if th
 
 test('a run that must be atomic changes nothing on a server with a lower limit', () => {
   const model = filled(20, 16);
-  deepEqual(runAlone(model, jobOf('move'), true).outcome, { kind: 'refused', why: 'tooLarge' });
+  deepEqual(runAlone(model, jobOf('move'), true).outcome, { kind: 'rejected', reason: 'tooLarge' });
   deepEqual(model.under('b/'), {});
 });
 
 test('prefixes that contain each other are refused', () => {
-  const faultOf = (from: string, to: string, isPrefix = true) =>
-    relocationFault({ kind: 'move', from: utf8(from), to: utf8(to), isPrefix });
+  const errorOf = (from: string, to: string, isPrefix = true) =>
+    validateRelocation({ kind: 'move', from: utf8(from), to: utf8(to), isPrefix });
   deepEqual(
     [
-      faultOf('a', 'a2'),
-      faultOf('a/b/', 'a/'),
-      faultOf('a', 'a'),
-      faultOf('', 'a'),
-      faultOf('a/', 'a2/'),
-      faultOf('a', 'a2', false),
+      errorOf('a', 'a2'),
+      errorOf('a/b/', 'a/'),
+      errorOf('a', 'a'),
+      errorOf('', 'a'),
+      errorOf('a/', 'a2/'),
+      errorOf('a', 'a2', false),
     ],
     ['nested', 'nested', 'same', 'empty', undefined, undefined],
   );

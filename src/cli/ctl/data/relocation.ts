@@ -33,8 +33,8 @@ export interface Relocation {
 }
 
 /** The errors after which a transaction is known to have changed nothing, and a different one may succeed. */
-export type Refusal = 'tooLarge' | 'leaseEnded';
-export type Steps<T> = Generator<Init<TxnRequest>, T, TxnResponse | Refusal>;
+export type TxnError = 'tooLarge' | 'leaseEnded';
+export type Steps<T> = Generator<Init<TxnRequest>, T, TxnResponse | TxnError>;
 
 export interface Plan {
   readonly keys: number;
@@ -49,13 +49,13 @@ export interface Plan {
 export type Outcome =
   | { readonly kind: 'atomic'; readonly revision: number }
   /** Nothing was changed. With `changed`, another client has written to the destination since the plan was made. */
-  | { readonly kind: 'refused'; readonly why: 'changed' | 'busy' | 'tooLarge' }
+  | { readonly kind: 'rejected'; readonly reason: 'changed' | 'busy' | 'tooLarge' }
   /** `left` counts the source keys that were not copied, or that still exist after a move. */
-  | { readonly kind: 'inSteps'; readonly left: number; readonly skipped: readonly Skipped[] };
+  | { readonly kind: 'inSteps'; readonly left: number; readonly skipped: readonly SkippedKey[] };
 
-export interface Skipped {
+export interface SkippedKey {
   readonly key: Bytes;
-  readonly why: 'changed' | 'tooLarge';
+  readonly reason: 'changed' | 'tooLarge';
 }
 
 /** By default, a server accepts 128 comparisons. A move needs one for each key, and one for each of the two ranges. */
@@ -77,7 +77,7 @@ interface Item {
 }
 
 /** Returns why the request makes no sense, if it does not. */
-export function relocationFault({ from, to, isPrefix }: Relocation): 'empty' | 'same' | 'nested' | undefined {
+export function validateRelocation({ from, to, isPrefix }: Relocation): 'empty' | 'same' | 'nested' | undefined {
   if (from.length === 0 || to.length === 0) return 'empty';
   if (equalBytes(from, to)) return 'same';
   const shared = Math.min(from.length, to.length);
@@ -116,9 +116,9 @@ export class RelocationRun {
   /** The approved mod revision of each destination key. */
   readonly #approved: ReadonlyMap<string, number>;
   readonly #ownRevisions = new Set<number>();
-  #skipped: Skipped[] = [];
+  #skipped: SkippedKey[] = [];
   /** The number of writes in this pass that lost a race. */
-  #lost = 0;
+  #conflicts = 0;
 
   constructor(job: Relocation, plan: Plan) {
     this.#job = job;
@@ -128,49 +128,49 @@ export class RelocationRun {
 
   /** Uses one transaction if it can. Otherwise it goes key by key, unless `mustBeAtomic`. */
   *steps(mustBeAtomic: boolean): Steps<Outcome> {
-    const outcome: Outcome = this.#plan.fitsOneTxn ? yield* this.#atOnce() : { kind: 'refused', why: 'tooLarge' };
-    const canSplit = outcome.kind === 'refused' && outcome.why !== 'changed' && this.#job.isPrefix;
+    const outcome: Outcome = this.#plan.fitsOneTxn ? yield* this.#atomic() : { kind: 'rejected', reason: 'tooLarge' };
+    const canSplit = outcome.kind === 'rejected' && outcome.reason !== 'changed' && this.#job.isPrefix;
     return canSplit && !mustBeAtomic ? yield* this.#inSteps() : outcome;
   }
 
-  *#atOnce(): Steps<Outcome> {
+  *#atomic(): Steps<Outcome> {
     const job = this.#job;
     for (let attempt = 0; attempt < attemptsMax; attempt++) {
       const page = yield* readPage(job, { key: job.from, limit: atomicKeysMax });
-      if (page.next !== undefined) return { kind: 'refused', why: 'tooLarge' };
-      if (!page.items.every((item) => this.#mayWrite(item))) return { kind: 'refused', why: 'changed' };
-      const result = yield wholeTxn(job, page);
-      if (result === 'tooLarge') return { kind: 'refused', why: 'tooLarge' };
+      if (page.next !== undefined) return { kind: 'rejected', reason: 'tooLarge' };
+      if (!page.items.every((item) => this.#mayWrite(item))) return { kind: 'rejected', reason: 'changed' };
+      const result = yield atomicTxn(job, page);
+      if (result === 'tooLarge') return { kind: 'rejected', reason: 'tooLarge' };
       if (result === 'leaseEnded' || !result.succeeded) continue;
       this.done = page.items.length;
       return { kind: 'atomic', revision: revisionOf(result) };
     }
-    return { kind: 'refused', why: 'busy' };
+    return { kind: 'rejected', reason: 'busy' };
   }
 
   /** Later passes pick up the keys that were written during the earlier ones. */
   *#inSteps(): Steps<Outcome> {
     const job = this.#job;
     for (let pass = 1; ; pass++) {
-      [this.#skipped, this.#lost] = [[], 0];
+      [this.#skipped, this.#conflicts] = [[], 0];
       for (let next: Cursor | undefined = firstPage(job); next !== undefined; ) {
         const page: Page = yield* readPage(job, next);
-        yield* this.#write(page.items.filter((item) => this.#isDue(item, pass)));
+        yield* this.#write(page.items.filter((item) => this.#needsWrite(item, pass)));
         next = page.next;
       }
       const skipped = this.#skipped;
-      const left = job.kind === 'move' ? yield* countOf(job, job.from) : skipped.length + this.#lost;
+      const left = job.kind === 'move' ? yield* countOf(job, job.from) : skipped.length + this.#conflicts;
       if (left <= skipped.length || pass === passesMax) return { kind: 'inSteps', left, skipped };
     }
   }
 
   /** Whether the item needs a write. If not, it is counted as done or as skipped. */
-  #isDue(item: Item, pass: number): boolean {
+  #needsWrite(item: Item, pass: number): boolean {
     if (this.#job.kind === 'copy' && isCopied(item)) {
       if (pass === 1) this.done++;
       return false;
     }
-    if (!this.#mayWrite(item)) this.#skipped.push({ key: item.source.key, why: 'changed' });
+    if (!this.#mayWrite(item)) this.#skipped.push({ key: item.source.key, reason: 'changed' });
     return this.#mayWrite(item);
   }
 
@@ -182,14 +182,14 @@ export class RelocationRun {
     if (typeof result !== 'string') {
       const written = items.filter((_, i) => result.responses[i]?.responseTxn?.succeeded === true);
       this.done += written.filter((item) => !this.#isOwn(item)).length;
-      this.#lost += items.length - written.length;
+      this.#conflicts += items.length - written.length;
       // Without a write, the response has the revision of someone else's.
       if (written.length > 0) this.#ownRevisions.add(revisionOf(result));
     } else if (items.length > 1) {
       yield* this.#write(items.slice(0, items.length >> 1));
       yield* this.#write(items.slice(items.length >> 1));
-    } else if (result === 'tooLarge') this.#skipped.push({ key: first.source.key, why: 'tooLarge' });
-    else this.#lost++;
+    } else if (result === 'tooLarge') this.#skipped.push({ key: first.source.key, reason: 'tooLarge' });
+    else this.#conflicts++;
   }
 
   #isOwn({ existing }: Item): boolean {
@@ -243,17 +243,17 @@ function keyTxn({ kind }: Relocation, item: Item): Init<TxnRequest> {
   };
 }
 
-function wholeTxn(job: Relocation, { items, revision }: Page): Init<TxnRequest> {
+function atomicTxn(job: Relocation, { items, revision }: Page): Init<TxnRequest> {
   const sources = rangeOf(job, job.from);
   const present = job.kind === 'move' ? items.map(({ source }) => unchanged(source.key, source)) : [];
-  const ofSource = [noPutAfter(sources, revision), ...present];
+  const sourceCompares = [noPutAfter(sources, revision), ...present];
   // A condition on the whole destination also fails for unrelated keys, so it is used only to save comparisons.
-  const ofDestination =
-    ofSource.length + items.length <= comparesMax
+  const destinationCompares =
+    sourceCompares.length + items.length <= comparesMax
       ? items.map(({ key, existing }) => unchanged(key, existing))
       : [noPutAfter(rangeOf(job, job.to), revision)];
   const deletion = job.kind === 'move' ? [{ requestDeleteRange: sources }] : [];
-  return { compare: [...ofSource, ...ofDestination], success: [...items.flatMap(putsOf), ...deletion] };
+  return { compare: [...sourceCompares, ...destinationCompares], success: [...items.flatMap(putsOf), ...deletion] };
 }
 
 interface Cursor {
@@ -274,9 +274,9 @@ const firstPage = ({ from }: Relocation): Cursor => ({ key: from, limit: 8 });
 function* readPage(job: Relocation, { key, limit }: Cursor): Steps<Page> {
   const result = yield* read([{ requestRange: { ...rangeOf(job, job.from), key, limit } }]);
   const { kvs = [], more = false } = result.responses[0]?.responseRange ?? {};
-  const placed = kvs.map((source) => ({ source, key: concatBytes([job.to, source.key.subarray(job.from.length)]) }));
-  const existing = yield* lookUp(placed.map(({ key }) => key));
-  const found = placed.map((item, i) => ({ ...item, existing: existing[i] }));
+  const mapped = kvs.map((source) => ({ source, key: concatBytes([job.to, source.key.subarray(job.from.length)]) }));
+  const existing = yield* lookUp(mapped.map(({ key }) => key));
+  const found = mapped.map((item, i) => ({ ...item, existing: existing[i] }));
   const items = found.map((item) => ({ ...item, isKept: job.keepsNewer === true && isNewer(item) }));
   const last = more ? kvs.at(-1) : undefined;
   const fitting = Math.floor((items.length * txnBytesMax) / items.reduce((bytes, item) => bytes + bytesOf(item), 1));
@@ -305,13 +305,13 @@ function* read(success: readonly Init<RequestOp>[]): Steps<TxnResponse> {
 }
 
 /** Carries out the steps. `send` rejects with the server's error. */
-export async function drive<T>(steps: Steps<T>, send: (txn: Init<TxnRequest>) => Promise<TxnResponse>): Promise<T> {
+export async function runSteps<T>(steps: Steps<T>, send: (txn: Init<TxnRequest>) => Promise<TxnResponse>): Promise<T> {
   let step = steps.next();
-  while (!step.done) step = steps.next(await send(step.value).catch(refusalOf));
+  while (!step.done) step = steps.next(await send(step.value).catch(txnErrorOf));
   return step.value;
 }
 
-function refusalOf(cause: unknown): Refusal {
+function txnErrorOf(cause: unknown): TxnError {
   const text = cause instanceof Error ? cause.message : '';
   if (/too many operations|request is too large|larger than max/.test(text)) return 'tooLarge';
   if (text.includes('requested lease not found')) return 'leaseEnded';

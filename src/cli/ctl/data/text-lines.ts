@@ -1,15 +1,15 @@
-/** Streams the lines of a UTF-8 or UTF-16 file. This is the counterpart of `savedText` for files of any size. */
+/** Streams the lines of a UTF-8 or UTF-16 file. This is the counterpart of `decodeTextFile` for files of any size. */
 import { createInterface } from 'node:readline';
 import { Readable } from 'node:stream';
-import { decoded } from '../../../base/go-text.js';
+import { tryDecodeUtf8 } from '../../../base/go-text.js';
 import { encodingOf } from '../../../base/saved-text.js';
 
 /** Yields undefined for a line with invalid bytes, which Node's own decoding would replace silently. */
 export async function* textLines(input: Readable): AsyncIterable<string | undefined> {
   const bytes = Readable.from(inUtf8(input), { objectMode: false, encoding: 'latin1' });
   try {
-    for await (const letters of createInterface({ input: bytes, crlfDelay: Number.POSITIVE_INFINITY }))
-      yield decoded(Buffer.from(letters, 'latin1'));
+    for await (const rawLine of createInterface({ input: bytes, crlfDelay: Number.POSITIVE_INFINITY }))
+      yield tryDecodeUtf8(Buffer.from(rawLine, 'latin1'));
   } finally {
     bytes.destroy();
     // Input that is still open would keep the process alive.

@@ -1,10 +1,10 @@
 /** Diagnoses why none of the endpoints responded. */
-import { faultText } from '../../../base/fault.js';
+import { errorText } from '../../../base/fault.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { certificateFindings } from '../../../diagnosis/certificates.js';
 import { failsHandshake } from '../../../diagnosis/membership.js';
 import { endpointsOf } from '../connect.js';
-import { addressingOf } from '../context/addressing.js';
+import { connectionFlagsOf } from '../context/addressing.js';
 import { fetchMetrics, fetchRepairProgress } from '../metrics.js';
 import type { Session } from '../session.js';
 import { clientCertificateExpirations, presentedExpirations } from './expirations.js';
@@ -23,37 +23,37 @@ export async function explainConnectFailure(session: Session, timeoutMs: number)
   const [repair] = repairs.flat();
   if (repair !== undefined) return repair;
   // Without a leader, etcd cannot log us in. Its metrics need no login, so they still show that it is running.
-  const asked = await Promise.all(
+  const probes = await Promise.all(
     endpoints.map((endpoint) =>
       fetchMetrics(session, endpoint, timeoutMs).then(
-        (metric) => ({ endpoint, fault: '', metric }),
-        (cause) => ({ endpoint, fault: faultText(cause), metric: undefined }),
+        (metric) => ({ endpoint, error: '', metric }),
+        (cause) => ({ endpoint, error: errorText(cause), metric: undefined }),
       ),
     ),
   );
-  const full = asked.find(({ metric }) => metric?.('quorate_clients_sent_away') === 1);
+  const full = probes.find(({ metric }) => metric?.('quorate_clients_sent_away') === 1);
   if (full !== undefined)
     return `the member at ${full.endpoint} is waiting for disk space, and takes no clients until it has room. Free space on its disk, or use --endpoints to query another member`;
-  const leaderless = asked.flatMap(({ endpoint, metric }) =>
+  const leaderless = probes.flatMap(({ endpoint, metric }) =>
     metric?.('etcd_server_has_leader') === 0 ? endpoint : [],
   );
   if (leaderless.length > 0)
     return `a member is running at ${leaderless.join(',')}, but has no leader, and cannot report more without a quorum. Start the members that are missing. If their disks are lost, see docs/how-to/recovery.md`;
   const expired = await expiredCertificates(session, endpoints, timeoutMs);
   if (expired.length > 0) return ['the TLS handshake failed at every endpoint.', ...expired].join('\n');
-  const refusing = asked.find(failsHandshake);
-  if (refusing !== undefined) {
-    const port = /:2380\/?$/.test(refusing.endpoint)
+  const tlsFailure = probes.find(failsHandshake);
+  if (tlsFailure !== undefined) {
+    const port = /:2380\/?$/.test(tlsFailure.endpoint)
       ? '. Port 2380 is usually for other members, and 2379 for clients'
       : '';
-    return `a server is running at ${refusing.endpoint}, but the TLS handshake fails: ${refusing.fault}. Check its certificate, and your --cacert, --cert and --key${port}`;
+    return `a server is running at ${tlsFailure.endpoint}, but the TLS handshake fails: ${tlsFailure.error}. Check its certificate, and your --cacert, --cert and --key${port}`;
   }
-  const serving = asked.find(({ fault }) => fault === '');
+  const serving = probes.find(({ error: fault }) => fault === '');
   if (serving !== undefined)
     return `a server at ${serving.endpoint} answers HTTP, but not gRPC. If that port is only for metrics or HTTP, use one of the --listen-client-urls. If the member is busy, raise --command-timeout`;
-  const nobody = `no response from ${session.text('endpoints')}: start a member there, or choose another with --endpoints`;
-  const isHeld = asked.some(({ fault }) => /timeout|deadline|aborted|reset|hang up|EOF|EPIPE/.test(fault));
-  return isHeld ? `${nobody}. A restarted member does not respond until it has found a leader` : nobody;
+  const noResponse = `no response from ${session.text('endpoints')}: start a member there, or choose another with --endpoints`;
+  const isStalled = probes.some(({ error: fault }) => /timeout|deadline|aborted|reset|hang up|EOF|EPIPE/.test(fault));
+  return isStalled ? `${noResponse}. A restarted member does not respond until it has found a leader` : noResponse;
 }
 
 async function repairText(session: Session, endpoint: string, timeoutMs: number): Promise<readonly string[]> {
@@ -78,6 +78,6 @@ async function expiredCertificates(session: Session, endpoints: readonly string[
     ownCertificates: await clientCertificateExpirations(session),
   })
     .filter(({ level }) => level === 'broken')
-    .map((found) => formatFinding(found, addressingOf(session)))
+    .map((found) => formatFinding(found, connectionFlagsOf(session)))
     .flatMap(({ text, remedy }) => [text, ...remedy.map((line) => `    ${line}`)]);
 }

@@ -7,7 +7,7 @@ export interface CounterSample {
   readonly syncs: number;
   readonly syncSeconds: number;
   /** The number of pending proposals. */
-  readonly waiting: number;
+  readonly pending: number;
   /** Syncs that may have been slow. The histogram's buckets are too coarse to be sure. */
   readonly slowSyncs?: number;
   readonly leaderChanges?: number;
@@ -19,12 +19,12 @@ const sync = 'etcd_disk_wal_fsync_duration_seconds';
 export function counterSampleOf(samplesOf: SamplesOf): CounterSample {
   const count = (metric: string) => totalOf(samplesOf(metric)) ?? 0;
   const syncs = count(`${sync}_count`);
-  const quick = samplesOf(`${sync}_bucket`).filter(([{ le }]) => Number(le) * 1000 <= thresholds.syncMs);
+  const fastBuckets = samplesOf(`${sync}_bucket`).filter(([{ le }]) => Number(le) * 1000 <= thresholds.syncMs);
   return {
     syncs,
     syncSeconds: count(`${sync}_sum`),
-    waiting: count('etcd_server_proposals_pending'),
-    slowSyncs: syncs - Math.max(0, ...quick.map(([, below]) => below)),
+    pending: count('etcd_server_proposals_pending'),
+    slowSyncs: syncs - Math.max(0, ...fastBuckets.map(([, below]) => below)),
     leaderChanges: count('etcd_server_leader_changes_seen_total'),
     failedWrites: count('etcd_server_proposals_failed_total'),
   };
@@ -37,4 +37,4 @@ export function syncMsOf(now: CounterSample | undefined, before: CounterSample |
 }
 
 export const stuckWritesOf = (now: CounterSample | undefined, before: CounterSample | undefined): number =>
-  now !== undefined && now.syncs === before?.syncs && before.waiting > 0 ? now.waiting : 0;
+  now !== undefined && now.syncs === before?.syncs && before.pending > 0 ? now.pending : 0;

@@ -8,7 +8,7 @@ import { setTimeout } from 'node:timers/promises';
 import { EtcdError } from '../../../client/errors.js';
 import { clustersOf, groupedBy } from '../../../diagnosis/groups.js';
 import { maintenanceService, type StatusResponse } from '../../../gen/api.js';
-import { errorText } from '../failure.js';
+import { goErrorText } from '../failure.js';
 import type { MemberCalls } from '../member-calls.js';
 import type { Session } from '../session.js';
 import type { MemberInfo } from './member-info.js';
@@ -17,15 +17,15 @@ export interface Comparison {
   /** The members, grouped by identical data, largest group first. */
   readonly groups: readonly (readonly MemberInfo[])[];
   /** The members that could not be compared, with the reason. */
-  readonly unknown: readonly { readonly member: MemberInfo; readonly fault: string }[];
+  readonly unknown: readonly { readonly member: MemberInfo; readonly error: string }[];
 }
 
 /** The result of hashing a member's data at the compared revision. */
-type Data =
+type HashResult =
   | { readonly state: 'hashed'; readonly hash: number; readonly compactRevision: number }
-  | { readonly state: 'neverHadIt' }
+  | { readonly state: 'lacksRevision' }
   | { readonly state: 'compacted' }
-  | { readonly state: 'unknown'; readonly fault: string };
+  | { readonly state: 'unknown'; readonly error: string };
 
 const timeoutMsMin = 5_000;
 const pauseMs = 50;
@@ -37,12 +37,12 @@ export async function compareData(session: Session, members: readonly MemberInfo
   const up = own.filter(({ status }) => status !== undefined);
   if (up.length < 2) return { groups: [up], unknown: [] };
   const timeoutMs = Math.max(timeoutMsMin, session.durationMs('command-timeout'));
-  let seen: readonly Data[] = [];
-  for (let i = 0; i < attempts && !isComparable(seen); i++) seen = await lookAtAll(session, up, timeoutMs);
-  const compacted = Math.max(...compactionsOf(seen));
-  const groups = groupedBy(up, (_, i) => dataName(seen[i] as Data, compacted));
-  const unknown = seen.flatMap((data, i) =>
-    data.state === 'unknown' ? { member: up[i] as MemberInfo, fault: data.fault } : [],
+  let results: readonly HashResult[] = [];
+  for (let i = 0; i < attempts && !isComparable(results); i++) results = await hashAll(session, up, timeoutMs);
+  const compacted = Math.max(...compactionsOf(results));
+  const groups = groupedBy(up, (_, i) => groupKey(results[i] as HashResult, compacted));
+  const unknown = results.flatMap((data, i) =>
+    data.state === 'unknown' ? { member: up[i] as MemberInfo, error: data.error } : [],
   );
   return { groups, unknown };
 }
@@ -58,37 +58,37 @@ export function compareRevisions(before: readonly MemberInfo[], now: readonly Me
     .filter(({ clusterId }) => clusterId === up[0]?.clusterId)
     .toSorted((a, b) => revision(b) - revision(a));
   const committed = newest?.status?.raftIndex ?? 0;
-  const isShort = (member: MemberInfo) => {
+  const hasDiverged = (member: MemberInfo) => {
     const earlier = before.find(({ id }) => id === member.id)?.status;
     return newest !== undefined && (earlier?.raftAppliedIndex ?? 0) >= committed && revision(member) < revision(newest);
   };
-  return { groups: groupedBy(up, isShort), unknown: [] };
+  return { groups: groupedBy(up, hasDiverged), unknown: [] };
 }
 
 /** Returns a key for grouping members with equal data, or undefined if this member's data is not comparable. */
-function dataName(data: Data, compactRevision: number): string | undefined {
+function groupKey(data: HashResult, compactRevision: number): string | undefined {
   if (data.state === 'hashed') return data.compactRevision === compactRevision ? String(data.hash) : undefined;
-  return data.state === 'neverHadIt' ? data.state : undefined;
+  return data.state === 'lacksRevision' ? data.state : undefined;
 }
 
 /** Returns the members' compaction revisions, with -1 for a member that has never compacted. */
-const compactionsOf = (seen: readonly Data[]): readonly number[] =>
-  seen.flatMap((data) => (data.state === 'hashed' ? data.compactRevision : []));
+const compactionsOf = (results: readonly HashResult[]): readonly number[] =>
+  results.flatMap((data) => (data.state === 'hashed' ? data.compactRevision : []));
 
-const isComparable = (seen: readonly Data[]): boolean =>
-  new Set(compactionsOf(seen)).size === 1 && seen.every(({ state }) => state !== 'compacted');
+const isComparable = (results: readonly HashResult[]): boolean =>
+  new Set(compactionsOf(results)).size === 1 && results.every(({ state }) => state !== 'compacted');
 
-async function lookAtAll(session: Session, up: readonly MemberInfo[], timeoutMs: number): Promise<readonly Data[]> {
+async function hashAll(session: Session, up: readonly MemberInfo[], timeoutMs: number): Promise<readonly HashResult[]> {
   const calls = await session.memberCalls();
   const options = up.map(({ endpoint }) => ({ endpoint, timeoutMs }));
-  const seen = await Promise.allSettled(options.map((each) => calls.call(maintenanceService.status, {}, each)));
+  const results = await Promise.allSettled(options.map((each) => calls.call(maintenanceService.status, {}, each)));
   let target = { revision: 0, committed: 0 };
-  for (const each of seen) {
+  for (const each of results) {
     if (each.status === 'rejected' || revisionOf(each.value) < target.revision) continue;
     target = { revision: revisionOf(each.value), committed: each.value.raftIndex };
   }
-  const failed = (cause: unknown): Data => ({ state: 'unknown', fault: errorText(cause) });
-  return Promise.all(options.map((each) => dataOf(calls, each, target).catch(failed)));
+  const failed = (cause: unknown): HashResult => ({ state: 'unknown', error: goErrorText(cause) });
+  return Promise.all(options.map((each) => hashAt(calls, each, target).catch(failed)));
 }
 
 const revisionOf = ({ header }: StatusResponse): number => header?.revision ?? 0;
@@ -104,14 +104,14 @@ interface Target {
   readonly committed: number;
 }
 
-async function dataOf(calls: MemberCalls, via: CallTarget, { revision, committed }: Target): Promise<Data> {
-  const untilMs = performance.now() + via.timeoutMs;
+async function hashAt(calls: MemberCalls, via: CallTarget, { revision, committed }: Target): Promise<HashResult> {
+  const deadlineMs = performance.now() + via.timeoutMs;
   while ((await calls.call(maintenanceService.status, {}, via)).raftAppliedIndex < committed) {
-    if (performance.now() > untilMs) return { state: 'unknown', fault: 'the member did not catch up in time' };
+    if (performance.now() > deadlineMs) return { state: 'unknown', error: 'the member did not catch up in time' };
     await setTimeout(pauseMs);
   }
   // Fetch the status again: etcd reads the revision before the applied index, so the previous revision may be stale.
-  if (revisionOf(await calls.call(maintenanceService.status, {}, via)) < revision) return { state: 'neverHadIt' };
+  if (revisionOf(await calls.call(maintenanceService.status, {}, via)) < revision) return { state: 'lacksRevision' };
   try {
     return { state: 'hashed', ...(await calls.call(maintenanceService.hashKV, { revision }, via)) };
   } catch (cause) {

@@ -1,7 +1,7 @@
 // Proves: doctor finds each problem in a cluster, reports it once, and is silent about a healthy one.
 import { deepEqual, equal, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { gone, member } from '../fixtures/members.js';
+import { downMember, member } from '../fixtures/members.js';
 import { diagnose } from './diagnosis.js';
 import type { MemberInfo } from './member-info.js';
 
@@ -30,19 +30,19 @@ test('a learner is added again as a learner, and nobody waits for it', () => {
 });
 
 test('a member without a client URL', () => {
-  match(texts(member(1), member(2), { ...gone(3), endpoint: '' }).join(), /No response from m3: /);
+  match(texts(member(1), member(2), { ...downMember(3), endpoint: '' }).join(), /No response from m3: /);
 });
 
 test('a member that is gone', () => {
-  deepEqual(texts(member(1), member(2), gone(3)), [
+  deepEqual(texts(member(1), member(2), downMember(3)), [
     'risky: 2 of 3 voting members are responding: one more failure will block writes.',
     'broken: No response from m3 at http://10.0.0.3:2379: connection refused.',
   ]);
   equal(
-    findingsIn(member(1), member(2), gone(3))[1]?.remedy[1],
+    findingsIn(member(1), member(2), downMember(3))[1]?.remedy[1],
     'Only if its disk is lost: quoratectl member remove 3',
   );
-  const [lost, ...others] = findingsIn(member(1, { leader: 0n }), gone(2), gone(3));
+  const [lost, ...others] = findingsIn(member(1, { leader: 0n }), downMember(2), downMember(3));
   equal(lost?.text, 'No quorum. Writes are blocked. Voters responding: 1 of 3. A quorum needs 2.');
   equal(
     others.flatMap(({ remedy }) => remedy).some((line) => line.includes('member remove')),
@@ -51,12 +51,14 @@ test('a member that is gone', () => {
 });
 
 test('without a leader, the remedy is a command that needs none', () => {
-  const finding = findingsIn(member(1, { leader: 0n }), gone(2), gone(3)).find(({ text }) => /^No leader/.test(text));
+  const finding = findingsIn(member(1, { leader: 0n }), downMember(2), downMember(3)).find(({ text }) =>
+    /^No leader/.test(text),
+  );
   match(finding?.remedy.join() ?? '', /quoratectl member list --consistency=s$/);
 });
 
 test('a member that runs and does not serve may have the last copy of a change', () => {
-  const [, finding] = findingsIn(member(1), member(2), { ...gone(3), clusterId: 9n });
+  const [, finding] = findingsIn(member(1), member(2), { ...downMember(3), clusterId: 9n });
   equal(finding?.text, 'm3 is running, but is not serving clients at http://10.0.0.3:2379.');
   match(finding?.remedy.join() ?? '', /check its log\..*Keep its data/);
   equal(finding?.remedy.join().includes('remove'), false);
@@ -78,7 +80,7 @@ test('what will become a problem', () => {
 
 test('a member with an expired certificate runs, and nobody is told to start it', () => {
   const fault = 'tls: failed to verify certificate: x509: certificate has expired or is not yet valid';
-  const expired = (number: number) => ({ ...gone(number), fault, vitals: { certificates: { client: 1000 } } });
+  const expired = (number: number) => ({ ...downMember(number), fault, vitals: { certificates: { client: 1000 } } });
   const findings = diagnose({ members: [member(1), expired(2), expired(3)], now: 1000 + 3 * 86_400 });
   deepEqual(
     findings.map(({ text }) => text.replace(fault, 'FAULT')),
@@ -96,7 +98,7 @@ test('the quota of an etcd that does not report it in its status comes from its 
 });
 
 test('members that do not belong together', () => {
-  const stranger = { ...gone(3), clusterId: 8n };
+  const stranger = { ...downMember(3), clusterId: 8n };
   match(texts(member(1), member(2), stranger)[1] ?? '', /m3 is running, but belongs to another cluster/);
   const members = [member(1), member(2), member(3)];
   const [one, two, three] = members as [MemberInfo, MemberInfo, MemberInfo];
@@ -118,14 +120,14 @@ test('nobody is told to delete data while half of the members could be right', (
   const findings = findingsIn(alone, member(2), member(3));
   match(findings[1]?.text ?? '', /^m1 is running, but belongs to another cluster/);
   equal(findings.length, 2);
-  const split = findingsIn(alone, member(2), gone(3));
+  const split = findingsIn(alone, member(2), downMember(3));
   match(split[0]?.text ?? '', /^The members belong to different clusters: m1 \| m2\./);
   match(split[1]?.text ?? '', /^No response from m3/);
   deepEqual(
     split.flatMap(({ remedy }) => remedy).filter((line) => line.includes('data directory')),
     [],
   );
-  const members = [member(1), member(2), member(3), gone(4), gone(5)];
+  const members = [member(1), member(2), member(3), downMember(4), downMember(5)];
   const [one, two, three] = members as [MemberInfo, MemberInfo, MemberInfo];
   const parted = diagnose({ members, data: { groups: [[one, two], [three]], unknown: [] } });
   equal(parted.filter(({ text }) => text.startsWith('The members have different data')).length, 1);
@@ -152,7 +154,7 @@ test('alarms come with the way out', () => {
 
 test('data that nobody may compare is named once', () => {
   const members = [member(1), member(2), member(3)];
-  const unknown = members.map((each) => ({ member: each, fault: 'etcdserver: permission denied' }));
+  const unknown = members.map((each) => ({ member: each, error: 'etcdserver: permission denied' }));
   deepEqual(diagnose({ members, data: { groups: [], unknown } }), [
     {
       level: 'risky',

@@ -2,14 +2,14 @@
 
 import { idToHex } from '../../../base/ids.js';
 import { withoutCredentials } from '../../../base/redact.js';
-import { joinedVersionMin } from '../../../base/version.js';
+import { joinableVersionMin } from '../../../base/version.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { keptVersion } from '../../../cluster/version.js';
 import { diagnose as applyRules } from '../../../diagnosis/diagnose.js';
 import type { ClusterState, MemberState } from '../../../diagnosis/state.js';
 import { isReplica } from '../../../diagnosis/vitals.js';
 import { AlarmType } from '../../../gen/api.js';
-import type { Addressing } from '../context/addressing.js';
+import type { AddConnectionFlags } from '../context/addressing.js';
 import { stuckWritesOf, syncMsOf } from './counter-sample.js';
 import type { Comparison } from './data-comparison.js';
 import { type Finding, formatFinding } from './finding-text.js';
@@ -34,15 +34,15 @@ export interface ClusterObservations {
 }
 
 /** Returns the findings, sanitized for the terminal because names, URLs and versions come from the members. */
-export function diagnose(examined: ClusterObservations, address?: Addressing): readonly Finding[] {
-  const shown = (line: string) => visibleText(withoutCredentials(line));
-  return applyRules(stateOf(examined))
+export function diagnose(observations: ClusterObservations, address?: AddConnectionFlags): readonly Finding[] {
+  const sanitize = (line: string) => visibleText(withoutCredentials(line));
+  return applyRules(stateOf(observations))
     .map((found) => formatFinding(found, address))
-    .map(({ level, text, remedy }) => ({ level, text: shown(text), remedy: remedy.map(shown) }));
+    .map(({ level, text, remedy }) => ({ level, text: sanitize(text), remedy: remedy.map(sanitize) }));
 }
 
-export function stateOf(examined: ClusterObservations): ClusterState {
-  const { members, data, earlier = [], ownCertificates = {}, now = Date.now() / 1000 } = examined;
+export function stateOf(observations: ClusterObservations): ClusterState {
+  const { members, data, earlier = [], ownCertificates = {}, now = Date.now() / 1000 } = observations;
   const idOf = ({ id }: MemberInfo) => idToHex(id);
   const own = withoutForeign(members);
   const downgrade = own.find(({ status }) => status?.downgradeInfo?.enabled)?.status?.downgradeInfo;
@@ -62,12 +62,12 @@ export function stateOf(examined: ClusterObservations): ClusterState {
     })),
     data: data && {
       groups: data.groups.map((group) => group.map(idOf)),
-      unknown: data.unknown.map(({ member, fault }) => ({ member: idOf(member), fault })),
+      unknown: data.unknown.map(({ member, error: fault }) => ({ member: idOf(member), fault })),
     },
     // A replica counts a change whenever its link returns.
     leaderChanges: Math.max(0, ...growthOf('leaderChanges').filter((_, i) => !isReplica(members[i] ?? null))),
     failedWrites: growthOf('failedWrites').reduce((sum, count) => sum + count, 0),
-    hasAuth: examined.hasAuth,
+    hasAuth: observations.hasAuth,
     downgradeTo: downgrade?.targetVersion,
     keptVersion: keptVersionOf(own),
     ownCertificates,
@@ -80,20 +80,20 @@ export const memberIn = (observation: Observation | undefined, id: bigint) =>
 function memberState(member: MemberInfo, members: readonly MemberInfo[], earlier: readonly Observation[]): MemberState {
   const { id, name, isLearner, isStarted, endpoint, peerUrls, fault, clusterId, status, tookMs, counters, vitals } =
     member;
-  const known = { name, isLearner, isStarted, endpoint, peerUrls, fault, vitals, repair: member.repair };
-  const about = { ...known, clientUrls: member.clientUrls, id: idToHex(id), clusterId: clusterId?.toString() };
-  if (status === undefined) return { ...about, answers: false, isLoginSlow: member.isLoginSlow === true };
+  const known = { name, isLearner, isStarted, endpoint, peerUrls, error: fault, vitals, repair: member.repair };
+  const base = { ...known, clientUrls: member.clientUrls, id: idToHex(id), clusterId: clusterId?.toString() };
+  if (status === undefined) return { ...base, responds: false, isLoginSlow: member.isLoginSlow === true };
   const before = memberIn(earlier.at(-1), id)?.counters;
   return {
-    ...about,
-    answers: true,
+    ...base,
+    responds: true,
     version: status.version,
     hasLeader: status.leader !== 0n,
     revision: status.header?.revision,
     database: { sizeBytes: status.dbSize, inUseBytes: status.dbSizeInUse, quotaBytes: quotaOf(member) },
     recentSizes: [...earlier.map((observation) => memberIn(observation, id)?.status?.dbSize ?? null), status.dbSize],
     behindEntries: entriesBehind(member, members),
-    answerMs: tookMs,
+    responseMs: tookMs,
     syncMs: syncMsOf(counters, before),
     stuckWrites: stuckWritesOf(counters, before),
   };
@@ -113,7 +113,7 @@ function keptVersionOf(members: readonly MemberInfo[]): string | undefined {
   const statuses = members.flatMap(({ status }) => status ?? []);
   const [kept, ...others] = statuses.map(({ version, storageVersion, downgradeInfo }) =>
     keptVersion(version, undefined) === undefined
-      ? keptVersion(storageVersion || joinedVersionMin, downgradeInfo)
+      ? keptVersion(storageVersion || joinableVersionMin, downgradeInfo)
       : undefined,
   );
   // A new cluster has no version until all members have answered.

@@ -13,12 +13,12 @@ import type { Command } from '../../command-tree.js';
 import { text } from '../../flags.js';
 import { BackupApi, problemLines } from '../backup/backup-reports.js';
 import { colored } from '../color.js';
-import { addressingOf } from '../context/addressing.js';
-import { badArguments, errorText, exitCode, Failure, isExpected } from '../failure.js';
+import { connectionFlagsOf } from '../context/addressing.js';
+import { badArguments, exitCode, Failure, goErrorText, isExpected } from '../failure.js';
 import { groups } from '../groups.js';
 import { fetchPage } from '../metrics.js';
 import { inSession, type Session } from '../session.js';
-import { ViewApi } from '../view-api.js';
+import { QuorateApi } from '../view-api.js';
 import { hasAuthOnOlderEtcd } from './auth-status.js';
 import { compareData } from './data-comparison.js';
 import { type ClusterObservations, diagnose, entriesBehind, stateOf } from './diagnosis.js';
@@ -33,7 +33,7 @@ import { heavyClientLines, quotaLines, readUsage, watcherLines } from './usage-t
 const timeoutMsMin = 2_000;
 /** How long `/readyz` may wait before it fails: the default request timeout, for the leader and then for a read. */
 const readyzMs = 14_000;
-const betweenLooksMs = 1_000;
+const resampleMs = 1_000;
 
 export const doctorCommand: Command = {
   use: 'doctor',
@@ -42,21 +42,21 @@ export const doctorCommand: Command = {
 
 It exits with 1 if something is broken.`,
   group: groups.maintenance,
-  isOwn: true,
+  isExtension: true,
   flags: [text('bundle', 'also write a .tar.gz for a bug report, without keys, values or secrets')],
   run: inSession(async (session) => {
     if (session.args.length > 0) throw badArguments('doctor takes no arguments');
     if (session.isGiven('bundle')) requireNewFile(session.text('bundle'));
     session.configure();
-    const examined = await examine(session).catch(async (cause: unknown) => {
+    const observed = await examine(session).catch(async (cause: unknown) => {
       // An outage is when a report is needed most.
-      const isMistyped = cause instanceof Failure && cause.exitCode === exitCode.badArguments;
-      if (session.isGiven('bundle') && isExpected(cause) && !isMistyped)
-        await saveBundle(session, undefined, [{ level: 'broken', text: errorText(cause), remedy: [] }]);
+      const isUsageError = cause instanceof Failure && cause.exitCode === exitCode.badArguments;
+      if (session.isGiven('bundle') && isExpected(cause) && !isUsageError)
+        await saveBundle(session, undefined, [{ level: 'broken', text: goErrorText(cause), remedy: [] }]);
       throw cause;
     });
-    const { members } = examined;
-    const findings = await findingsOf(session, examined);
+    const { members } = observed;
+    const findings = await findingsOf(session, observed);
     for (const { level, text, remedy } of findings) {
       session.print([colored(level === 'broken' ? 'red' : 'yellow', text), '\n']);
       session.print(remedy.map((line) => `    ${line}\n`));
@@ -64,11 +64,11 @@ It exits with 1 if something is broken.`,
     if (findings.length === 0) session.print(colored('green', `All is well with ${nameOf(members.length)}.\n`));
     session.print(replicaLine(members));
     session.print(releaseLine(members));
-    const backups = backupAgesOf(stateOf(examined));
+    const backups = backupAgesOf(stateOf(observed));
     if (backups !== undefined) session.print(`${backupLine(backups)}\n`);
-    session.print(await backupProblems(session, examined));
-    session.print(await fullTenants(session, examined));
-    session.print(await busyClients(session, examined));
+    session.print(await backupProblems(session, observed));
+    session.print(await fullTenants(session, observed));
+    session.print(await busyClients(session, observed));
     if (session.isGiven('bundle')) await saveBundle(session, members, findings);
     if (findings.some(({ level }) => level === 'broken')) throw new Failure('', exitCode.error);
   }),
@@ -117,37 +117,37 @@ async function saveBundle(session: Session, members: readonly MemberInfo[] | und
 async function busyClients(session: Session, { members }: ClusterObservations): Promise<string[]> {
   const endpoints = withoutForeign(members).flatMap(({ status, endpoint }) => (status?.leader ? endpoint : []));
   if (endpoints.length === 0) return [];
-  const usage = await readUsage(new ViewApi(session, 'usage', endpoints), timeoutMsOf(session));
+  const usage = await readUsage(new QuorateApi(session, 'usage', endpoints), timeoutMsOf(session));
   const watchers = members.some(({ vitals }) => isFullOfWatches(vitals)) ? watcherLines(usage) : [];
-  return [...watchers, ...heavyClientLines(usage, addressingOf(session)('quoratectl top'))];
+  return [...watchers, ...heavyClientLines(usage, connectionFlagsOf(session)('quoratectl top'))];
 }
 
 async function fullTenants(session: Session, { members }: ClusterObservations): Promise<string[]> {
   const endpoints = withoutForeign(members).flatMap(({ status, vitals, endpoint }) =>
     status?.leader && vitals?.quotasUnusable !== undefined ? endpoint : [],
   );
-  return endpoints.length === 0 ? [] : quotaLines(new ViewApi(session, 'quotas', endpoints), timeoutMsOf(session));
+  return endpoints.length === 0 ? [] : quotaLines(new QuorateApi(session, 'quotas', endpoints), timeoutMsOf(session));
 }
 
 /** Fetches the backup error messages, which are not in the metrics and which only root may read. */
 async function backupProblems(session: Session, { members }: ClusterObservations): Promise<string[]> {
-  const troubled = members.filter(({ vitals }) => vitals?.backupFailing === 1 || vitals?.backupSettingsDiffer === 1);
-  if (troubled.length === 0) return [];
+  const failing = members.filter(({ vitals }) => vitals?.backupFailing === 1 || vitals?.backupSettingsDiffer === 1);
+  if (failing.length === 0) return [];
   return new BackupApi(
     session,
-    troubled.map(({ endpoint }) => endpoint),
+    failing.map(({ endpoint }) => endpoint),
   )
     .reports()
     .then(problemLines, () => []);
 }
 
-async function findingsOf(session: Session, examined: ClusterObservations): Promise<readonly Finding[]> {
-  const findings = diagnose(examined, addressingOf(session));
+async function findingsOf(session: Session, observed: ClusterObservations): Promise<readonly Finding[]> {
+  const findings = diagnose(observed, connectionFlagsOf(session));
   // Skip the readiness check, because an existing failure already explains why a member is not ready.
   if (findings.some(({ level }) => level === 'broken')) return findings;
   const readyzAt = (endpoint: string) => fetchPage(session, endpoint, '/readyz', readyzMs + timeoutMsOf(session));
-  const answering = examined.members.filter(({ status }) => status !== undefined);
-  return [...(await readinessFindings(answering, readyzAt)), ...findings];
+  const responsive = observed.members.filter(({ status }) => status !== undefined);
+  return [...(await readinessFindings(responsive, readyzAt)), ...findings];
 }
 
 const timeoutMsOf = (session: Session): number => Math.max(timeoutMsMin, session.durationMs('dial-timeout'));
@@ -155,14 +155,14 @@ const timeoutMsOf = (session: Session): number => Math.max(timeoutMsMin, session
 async function examine(session: Session): Promise<ClusterObservations> {
   const timeoutMs = timeoutMsOf(session);
   const collector = new MetricsCollector(session, timeoutMs);
-  const facts = await fetchMemberInfo(session, await findMembers(session, timeoutMs), timeoutMs);
-  const first = { members: await collector.all(facts), atMs: performance.now() };
+  const infos = await fetchMemberInfo(session, await findMembers(session, timeoutMs), timeoutMs);
+  const first = { members: await collector.collect(infos), atMs: performance.now() };
   // Measuring disk latency needs a second sample, so wait for one only if the disk may be slow.
-  const isInDoubt = first.members.some(({ counters }) => (counters?.slowSyncs ?? 0) + (counters?.waiting ?? 0) > 0);
-  const members = isInDoubt ? await setTimeout(betweenLooksMs).then(() => collector.all(facts)) : first.members;
+  const mayBeSlow = first.members.some(({ counters }) => (counters?.slowSyncs ?? 0) + (counters?.pending ?? 0) > 0);
+  const members = mayBeSlow ? await setTimeout(resampleMs).then(() => collector.collect(infos)) : first.members;
   return {
     members,
-    earlier: isInDoubt ? [first] : [],
+    earlier: mayBeSlow ? [first] : [],
     data: await compareData(session, members),
     hasAuth: await hasAuthOnOlderEtcd(session, members),
     ownCertificates: await clientCertificateExpirations(session),

@@ -4,7 +4,7 @@ import { securityOf } from '../connect.js';
 import { endpointUrl } from '../metrics.js';
 import type { Session } from '../session.js';
 
-const loaded = () => import('../../../net/tls/certificate-expiry.js');
+const loadModule = () => import('../../../net/tls/certificate-expiry.js');
 
 /** Returns the expiry times of the certificates served at these URLs, omitting any URL that presents none. */
 export async function presentedExpirations(
@@ -14,7 +14,7 @@ export async function presentedExpirations(
 ): Promise<Expirations> {
   const at = async (url = '') =>
     /^(https|unixs):/.test(url)
-      ? (await loaded()).presentedExpiry(url, securityOf(session).tls ?? {}, timeoutMs)
+      ? (await loadModule()).presentedExpiry(url, securityOf(session).tls ?? {}, timeoutMs)
       : undefined;
   const [client, peer] = await Promise.all([at(urls.client && endpointUrl(session, urls.client)), at(urls.peer)]);
   return { ...(client !== undefined && { client }), ...(peer !== undefined && { peer }) };
@@ -24,6 +24,6 @@ export async function presentedExpirations(
 export async function clientCertificateExpirations(session: Session): Promise<Readonly<Record<string, number>>> {
   const { tls } = securityOf(session);
   if (tls === undefined) return {};
-  const { cert, ca } = (await loaded()).followExpiry(tls).value;
+  const { cert, ca } = (await loadModule()).trackExpiry(tls).value;
   return { ...(cert !== undefined && { '--cert': cert }), ...(ca !== undefined && { '--cacert': ca }) };
 }

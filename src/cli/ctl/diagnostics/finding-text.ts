@@ -1,11 +1,11 @@
 /** Findings as `doctor` and `top` print them: a sentence or two, and the commands that fix the problem. */
 
 import { printBytes } from '../../../base/go-text.js';
-import { durationParts, filled, type Values } from '../../../diagnosis/advice.js';
+import { durationParts, fillTemplate, type Values } from '../../../diagnosis/advice.js';
 import type { BackupAges } from '../../../diagnosis/backups.js';
 import type { Finding as Found, Level } from '../../../diagnosis/finding.js';
 import { wordingOf } from '../../../diagnosis/wording.js';
-import type { Addressing } from '../context/addressing.js';
+import type { AddConnectionFlags } from '../context/addressing.js';
 
 export interface Finding {
   readonly level: Level;
@@ -18,10 +18,10 @@ const duration = (seconds: number): string => durationParts(seconds).join(' ');
 const line = (...parts: (string | undefined)[]): string => parts.filter(Boolean).join(' ');
 
 /** Without `address`, the commands name no cluster, and the caller must complete them before it prints them. */
-export function formatFinding(found: Found, address: Addressing = (command) => command): Finding {
+export function formatFinding(found: Found, address: AddConnectionFlags = (command) => command): Finding {
   const doctor = 'quoratectl doctor';
   const say = (template: string, values: Values) =>
-    filled(template.replace(doctor, '{doctor}'), { ...values, doctor: address(doctor) });
+    fillTemplate(template.replace(doctor, '{doctor}'), { ...values, doctor: address(doctor) });
   const { title, text, steps } = wordingOf(found, { say, size: printBytes, duration });
   const remedy = steps.map(({ text, command }) => line(text, command && address(command)));
   return { level: found.level, text: line(title, text), remedy };

@@ -1,7 +1,7 @@
 // Proves: the screen of `quoratectl top` fits into 80 columns, shows rates since the last look, and says what is wrong.
 import { deepEqual, equal, match, ok } from 'node:assert/strict';
 import { test } from 'node:test';
-import { gone, member } from '../fixtures/members.js';
+import { downMember, member } from '../fixtures/members.js';
 import type { CounterSample as Disk } from './counter-sample.js';
 import { renderFrame, type Sample } from './frame.js';
 import type { MemberInfo } from './member-info.js';
@@ -12,7 +12,7 @@ const sample = (atMs: number, members: readonly MemberInfo[], disks: readonly [b
     const counters = new Map(disks).get(each.id);
     return { ...each, ...(counters && { counters }) };
   }),
-  silentSinceMs: new Map([[3n, 0]]),
+  lastResponseMs: new Map([[3n, 0]]),
 });
 const textOf = (samples: readonly Sample[], width?: number) => renderFrame(samples, width).map(({ text }) => text);
 
@@ -21,9 +21,9 @@ test('a healthy cluster', () => {
   const before = sample(
     0,
     [member(1, { raftAppliedIndex: 4000, header }), member(2, { header })],
-    [[1n, { syncs: 10, syncSeconds: 1, waiting: 0 }]],
+    [[1n, { syncs: 10, syncSeconds: 1, pending: 0 }]],
   );
-  const now = sample(2000, [member(1), member(2), member(3)], [[1n, { syncs: 20, syncSeconds: 1.008, waiting: 0 }]]);
+  const now = sample(2000, [member(1), member(2), member(3)], [[1n, { syncs: 20, syncSeconds: 1.008, pending: 0 }]]);
   deepEqual(textOf([before, now]), [
     '3 of 3 members up   term 3   revision 100   █ 30 changes/s',
     '',
@@ -37,10 +37,10 @@ test('a healthy cluster', () => {
 });
 
 test('a member that is gone, and a slow disk', () => {
-  const disk = (syncs: number, syncSeconds: number, waiting = 0): [bigint, Disk][] => [
-    [2n, { syncs, syncSeconds, waiting }],
+  const disk = (syncs: number, syncSeconds: number, pending = 0): [bigint, Disk][] => [
+    [2n, { syncs, syncSeconds, pending }],
   ];
-  const members = [member(1), member(2), gone(3)];
+  const members = [member(1), member(2), downMember(3)];
   const lines = textOf([sample(0, members, disk(1, 0)), sample(12_000, members, disk(3, 0.5))]);
   equal(lines[5], 'm3            no answer for 12 s: connection refused');
   ok(lines.includes('The disk of m2 is slow. A WAL sync takes 250 ms.'), lines.join('\n'));
@@ -99,7 +99,7 @@ test('members with the same requests and other revisions have other data', () =>
 test('long lines are broken between words, and no name is too long', () => {
   const longest = { ...member(2, { raftAppliedIndex: 1_000_000, raftIndex: 99_999_999 }), name: 'a-very-long-name' };
   for (const width of [80, 40, 20]) {
-    const lines = textOf([sample(0, [member(1), longest, gone(3)])], width);
+    const lines = textOf([sample(0, [member(1), longest, downMember(3)])], width);
     for (const line of lines) ok(line.length <= width, line);
     match(lines.join(' ').replaceAll(/ +/g, ' '), /one more failure will block writes\./);
   }
@@ -108,7 +108,7 @@ test('long lines are broken between words, and no name is too long', () => {
 test('names, URLs and versions stay text, also in suggested commands', () => {
   const odd = { name: 'a\x1b[2J\u202e', peerUrls: ['http://h:1;reboot'], clusterId: 8n };
   const members = [member(1), member(2, { version: '\u009b1' }), { ...member(3), ...odd }];
-  const lines = renderFrame([{ atMs: 0, members, silentSinceMs: new Map() }], 300).map(({ text }) => text);
+  const lines = renderFrame([{ atMs: 0, members, lastResponseMs: new Map() }], 300).map(({ text }) => text);
   equal(/[\p{Cc}\p{Bidi_Control}]/u.test(lines.join('')), false);
   const command = String.raw`member add $'a\x1b[2J\xe2\x80\xae' --peer-urls='http://h:1;reboot'`;
   equal(lines.filter((line) => line.endsWith(command)).length, 1);
@@ -117,7 +117,7 @@ test('names, URLs and versions stay text, also in suggested commands', () => {
 test('a command that is too long for a line is still one command for a shell', () => {
   const flag = `--endpoints=${'https://member.example:2379,'.repeat(4)}`;
   const address = (command: string) => command.replace('quoratectl', `$& ${flag}`);
-  const lines = renderFrame([sample(0, [member(1), member(2), gone(3)])], 80, address).map(({ text }) => text);
+  const lines = renderFrame([sample(0, [member(1), member(2), downMember(3)])], 80, address).map(({ text }) => text);
   ok(lines.every(({ length }) => length <= 80));
   const joined = lines.join('\n').replaceAll('\\\n', '').replace(/ +/g, ' ');
   ok(joined.includes(`quoratectl ${flag} member remove 3`), joined);

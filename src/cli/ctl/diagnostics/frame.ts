@@ -9,14 +9,14 @@
 
 import { printBytes } from '../../../base/go-text.js';
 import { shortNames } from '../../../base/short-names.js';
-import { alignLeft, alignRight, elided, leading, widthOf } from '../../../base/text-width.js';
+import { alignLeft, alignRight, ellipsize, fitPrefix, widthOf } from '../../../base/text-width.js';
 import { workClasses } from '../../../base/thread-time.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { backupAgesOf } from '../../../diagnosis/backups.js';
 import type { ClusterUsage } from '../../../diagnosis/usage.js';
 import { isReplica, quotaUsedBytesOf, threadUseOf } from '../../../diagnosis/vitals.js';
 import { type Color, colored } from '../color.js';
-import type { Addressing } from '../context/addressing.js';
+import type { AddConnectionFlags } from '../context/addressing.js';
 import { syncMsOf } from './counter-sample.js';
 import { compareRevisions } from './data-comparison.js';
 import { diagnose, entriesBehind, memberIn, type Observation, quotaOf, stateOf } from './diagnosis.js';
@@ -26,7 +26,7 @@ import { usageLines } from './usage-text.js';
 
 export interface Sample extends Observation {
   /** When each unresponsive member last responded. */
-  readonly silentSinceMs: ReadonlyMap<bigint, number>;
+  readonly lastResponseMs: ReadonlyMap<bigint, number>;
   /** The usage statistics, or the reason why they are unavailable. */
   readonly usage?: ClusterUsage | string | undefined;
   readonly ownCertificates?: Readonly<Record<string, number>> | undefined;
@@ -39,7 +39,7 @@ export interface Line {
 
 const nameWidth = 13;
 type Columns = readonly { readonly head: string; readonly width: number }[];
-const progress: Columns = [
+const statusColumns: Columns = [
   { head: 'MEMBER', width: -nameWidth },
   { head: 'ROLE', width: -8 },
   { head: 'BEHIND', width: 7 },
@@ -50,7 +50,7 @@ const progress: Columns = [
   { head: 'FULL', width: 5 },
   { head: 'VERSION', width: 7 },
 ];
-const resources: Columns = [
+const resourceColumns: Columns = [
   { head: 'MEMBER', width: -nameWidth },
   { head: 'CPU', width: 6 },
   { head: 'MEMORY', width: 9 },
@@ -70,10 +70,10 @@ const headOf = (columns: Columns): Line => ({
   color: 'bold',
 });
 
-const row = (cells: readonly string[], columns = progress): string =>
+const row = (cells: readonly string[], columns = statusColumns): string =>
   columns
     .map(({ width }, i) => {
-      const cell = elided(visibleText(cells[i] ?? ''), Math.abs(width));
+      const cell = ellipsize(visibleText(cells[i] ?? ''), Math.abs(width));
       return width < 0 ? alignLeft(cell, -width) : alignRight(cell, width);
     })
     .join(' ')
@@ -83,14 +83,14 @@ const row = (cells: readonly string[], columns = progress): string =>
 const widthMin = 20;
 
 /** Renders the last sample. Earlier samples are used to compute rates. */
-export function renderFrame(samples: readonly Sample[], width = 80, address?: Addressing): readonly Line[] {
+export function renderFrame(samples: readonly Sample[], width = 80, address?: AddConnectionFlags): readonly Line[] {
   const now = samples.at(-1) as Sample;
   const before = samples.at(-2);
   const { members } = now;
   const data = compareRevisions(before?.members ?? [], members);
-  const examined = { members, data, earlier: samples.slice(0, -1), ownCertificates: now.ownCertificates ?? {} };
-  const findings = diagnose(examined, address);
-  const backups = backupAgesOf(stateOf(examined));
+  const observed = { members, data, earlier: samples.slice(0, -1), ownCertificates: now.ownCertificates ?? {} };
+  const findings = diagnose(observed, address);
+  const backups = backupAgesOf(stateOf(observed));
   const names = shortNames(
     members.map(({ name }) => visibleText(name)),
     nameWidth,
@@ -99,7 +99,7 @@ export function renderFrame(samples: readonly Sample[], width = 80, address?: Ad
   const lines: readonly Line[] = [
     { text: summary(samples) },
     { text: '' },
-    headOf(progress),
+    headOf(statusColumns),
     ...shown.members.map((member) => memberLine(member, now, before)),
     { text: '' },
     ...(findings.length === 0 ? [{ text: 'All is well.', color: 'green' } as const] : findings.flatMap(findingLines)),
@@ -111,7 +111,7 @@ export function renderFrame(samples: readonly Sample[], width = 80, address?: Ad
     ...fullNames(members, names),
   ];
   return lines.flatMap((line) =>
-    wrapped(visibleText(line.text), Math.max(width, widthMin)).map((text) => ({ ...line, text })),
+    wrapLine(visibleText(line.text), Math.max(width, widthMin)).map((text) => ({ ...line, text })),
   );
 }
 
@@ -120,8 +120,8 @@ function summary(samples: readonly Sample[]): string {
   const voters = members.filter(({ isLearner }) => !isLearner);
   const up = voters.filter(({ status, isLoginSlow }) => status !== undefined || isLoginSlow).length;
   const rates = samples.slice(1).map((sample, i) => changesPerSecond(sample, samples[i] as Sample));
-  const head = `${up} of ${voters.length} ${voters.length < members.length ? 'voters' : 'members'} up   term ${termOf(samples.at(-1) as Sample)}   revision ${newest(members)}`;
-  return `${head}   ${bars(rates.slice(-barsMax))} ${Math.round(rates.at(-1) ?? 0)} changes/s`;
+  const head = `${up} of ${voters.length} ${voters.length < members.length ? 'voters' : 'members'} up   term ${termOf(samples.at(-1) as Sample)}   revision ${maxRevision(members)}`;
+  return `${head}   ${sparkline(rates.slice(-barsMax))} ${Math.round(rates.at(-1) ?? 0)} changes/s`;
 }
 
 const termOf = ({ members }: Sample): number => Math.max(0, ...members.map(({ status }) => status?.raftTerm ?? 0));
@@ -129,28 +129,28 @@ const termOf = ({ members }: Sample): number => Math.max(0, ...members.map(({ st
 const barsMax = 16;
 const heights = '▁▂▃▄▅▆▇█';
 
-function bars(values: readonly number[]): string {
-  const most = Math.max(1, ...values);
-  return values.map((value) => heights[Math.ceil((value / most) * (heights.length - 1))]).join('');
+function sparkline(values: readonly number[]): string {
+  const max = Math.max(1, ...values);
+  return values.map((value) => heights[Math.ceil((value / max) * (heights.length - 1))]).join('');
 }
 
 const revisionOf = ({ status }: MemberInfo) => status?.header?.revision ?? 0;
-const newest = (members: readonly MemberInfo[]): number => Math.max(0, ...members.map(revisionOf));
+const maxRevision = (members: readonly MemberInfo[]): number => Math.max(0, ...members.map(revisionOf));
 
 /** The write rate between two samples. It is clamped at 0, because a sample without responses has revision 0. */
 const changesPerSecond = (now: Sample, before: Sample): number =>
-  newest(before.members) === 0
+  maxRevision(before.members) === 0
     ? 0
-    : Math.max(0, ((newest(now.members) - newest(before.members)) * 1000) / (now.atMs - before.atMs));
+    : Math.max(0, ((maxRevision(now.members) - maxRevision(before.members)) * 1000) / (now.atMs - before.atMs));
 
 function memberLine(member: MemberInfo, now: Sample, before: Sample | undefined): Line {
   const { id, name, status, tookMs, fault } = member;
   if (status === undefined) {
     if (member.repair !== undefined) return { text: row([name, 'repairs']), color: 'yellow' };
     if (member.isLoginSlow) return { text: `${alignLeft(name, nameWidth)} ${fault}`, color: 'yellow' };
-    const silentMs = now.atMs - (now.silentSinceMs.get(id) ?? now.atMs);
+    const downMs = now.atMs - (now.lastResponseMs.get(id) ?? now.atMs);
     return {
-      text: `${alignLeft(name, nameWidth)} no answer for ${Math.round(silentMs / 1000)} s${fault === '' ? '' : `: ${fault}`}`,
+      text: `${alignLeft(name, nameWidth)} no answer for ${Math.round(downMs / 1000)} s${fault === '' ? '' : `: ${fault}`}`,
       color: 'red',
     };
   }
@@ -199,9 +199,11 @@ function resourceLines(now: Sample, before: Sample | undefined): Line[] {
     const cores = ((vitals.cpuSeconds - earlier) * 1000) / (now.atMs - (before?.atMs ?? 0));
     const cpu = cores >= 0 ? `${Math.round(cores * 100)}%` : '–';
     const freeDisk = vitals.diskSizeBytes ? printBytes(vitals.diskAvailableBytes ?? 0) : '–';
-    return { text: row([name, cpu, size(vitals.residentBytes), size(vitals.memoryLimitBytes), freeDisk], resources) };
+    return {
+      text: row([name, cpu, size(vitals.residentBytes), size(vitals.memoryLimitBytes), freeDisk], resourceColumns),
+    };
   });
-  return rows.length === 0 ? [] : [{ text: '' }, headOf(resources), ...rows];
+  return rows.length === 0 ? [] : [{ text: '' }, headOf(resourceColumns), ...rows];
 }
 
 /** Formats the use of each member's thread, in all and by class of work. Empty if no member reports it. */
@@ -223,17 +225,17 @@ const findingLines = ({ level, text, remedy }: Finding): Line[] => [
 ];
 
 /** Word-wraps a line, keeping its indentation. A command continues after a backslash, so that it is pasted whole. */
-function wrapped(text: string, width: number, isCommand = false): readonly string[] {
+function wrapLine(text: string, width: number, isCommand = false): readonly string[] {
   if (widthOf(text) <= width) return [text];
   const start = isCommand ? 0 : text.search(/env -u |quoratectl (?:--|.* --endpoints=)/);
-  const fitting = leading([...text.slice(0, 2 * width)], start < 0 ? width : width - 2).join('').length;
+  const fitting = fitPrefix([...text.slice(0, 2 * width)], start < 0 ? width : width - 2).join('').length;
   const indent = /^ */.exec(text)?.[0] ?? '';
   const space = text.lastIndexOf(' ', fitting);
   const at = space > indent.length ? space : fitting;
   const [head, rest] = [text.slice(0, at), text.slice(at).trimStart()];
-  if (start < 0 || at <= start) return [head, ...wrapped(indent + rest, width)];
-  if (at === space) return [`${head} \\`, ...wrapped(indent + rest, width, true)];
-  return [`${head}\\`, ...wrapped(rest, width, true)];
+  if (start < 0 || at <= start) return [head, ...wrapLine(indent + rest, width)];
+  if (at === space) return [`${head} \\`, ...wrapLine(indent + rest, width, true)];
+  return [`${head}\\`, ...wrapLine(rest, width, true)];
 }
 
 /** Applies each line's terminal color. */

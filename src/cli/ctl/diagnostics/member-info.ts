@@ -1,7 +1,7 @@
 /** Collects the status and response time of each member. */
 
 import { performance } from 'node:perf_hooks';
-import { faultText } from '../../../base/fault.js';
+import { errorText } from '../../../base/fault.js';
 import { idToHex } from '../../../base/ids.js';
 import { silentLogger } from '../../../base/logger.js';
 import type { Method } from '../../../base/message-table.js';
@@ -21,12 +21,12 @@ import {
   type MemberListResponse,
   type StatusResponse,
 } from '../../../gen/api.js';
-import { clusterAt } from '../../../net/running-cluster.js';
+import { fetchCluster } from '../../../net/running-cluster.js';
 import { SecureDialing } from '../../../net/tls/secure-dialing.js';
 import { listBehindProxy } from '../../../proxy/grpc/member-list.js';
 import { hostOf } from '../cluster/endpoints.js';
 import { endpointsOf, securityOf } from '../connect.js';
-import { errorText, exitCode, Failure, isUnanswered } from '../failure.js';
+import { exitCode, Failure, goErrorText, isNoResponse } from '../failure.js';
 import { statusMethod } from '../member-status.js';
 import type { Session } from '../session.js';
 import { SlowLogin } from '../slow-login.js';
@@ -83,7 +83,7 @@ async function listAt(
   const longTimeouts = { ...options, loginMs: loginMsOf(session) };
   const calls = await (method === clusterService.memberList ? session.memberCalls() : session.channel());
   const { header, members } = await calls.call(method, request, longTimeouts);
-  if (header !== undefined && !isOfProxy(members)) onCluster?.(header.clusterId);
+  if (header !== undefined && !isFromProxy(members)) onCluster?.(header.clusterId);
   return members.toSorted((a, b) => (a.name < b.name ? -1 : 1));
 }
 
@@ -93,7 +93,7 @@ export async function findMembers(session: Session, timeoutMs: number): Promise<
   const first = await listAt(session, { timeoutMs: session.durationMs('command-timeout') }).catch(
     async (cause: unknown) => {
       requireUser(cause);
-      throw isUnanswered(cause) ? new Failure(await explainConnectFailure(session, timeoutMs), exitCode.error) : cause;
+      throw isNoResponse(cause) ? new Failure(await explainConnectFailure(session, timeoutMs), exitCode.error) : cause;
     },
   );
   const endpoints = await endpointsOf(session);
@@ -123,10 +123,11 @@ async function longestList(
   first: readonly Member[],
   { record, isOurs = () => true }: ListOptions,
 ): Promise<readonly Member[]> {
-  const ask = (endpoint: string) => listAt(session, { endpoint, timeoutMs, onCluster: (id) => record?.(endpoint, id) });
-  const lists = await Promise.all(endpoints.map((endpoint) => ask(endpoint).catch((): readonly Member[] => [])));
+  const list = (endpoint: string) =>
+    listAt(session, { endpoint, timeoutMs, onCluster: (id) => record?.(endpoint, id) });
+  const lists = await Promise.all(endpoints.map((endpoint) => list(endpoint).catch((): readonly Member[] => [])));
   const [longest] = [first, ...lists.filter(isOurs)]
-    .filter((list) => !isOfProxy(list))
+    .filter((list) => !isFromProxy(list))
     .toSorted((a, b) => b.length - a.length);
   if (longest !== undefined) return longest;
   throw await proxyFailure(session, timeoutMs);
@@ -135,16 +136,16 @@ async function longestList(
 async function proxyFailure(session: Session, timeoutMs: number): Promise<Failure> {
   const members = await listAt(session, { timeoutMs }, listBehindProxy).catch(() => []);
   const urls = members.flatMap(({ clientURLs }) => clientURLs.slice(0, 1));
-  const instead =
+  const advice =
     urls.length === 0
       ? 'Set --endpoints to the members themselves, for example to the endpoints that the proxy uses'
       : `Query the members directly: --endpoints=${shellWord(urls.join(','))}`;
-  const text = `${session.text('endpoints')} is a proxy, which does not report the status of members. ${instead}`;
+  const text = `${session.text('endpoints')} is a proxy, which does not report the status of members. ${advice}`;
   return new Failure(text, exitCode.error);
 }
 
 /** Whether a member list came from a proxy. Proxies list themselves as members with ID 0. */
-const isOfProxy = (members: readonly Member[]): boolean => members.every(({ ID }) => ID === 0n);
+const isFromProxy = (members: readonly Member[]): boolean => members.every(({ ID }) => ID === 0n);
 
 /** Fetches each member's status within `timeoutMs`, and probes the peer port of those that do not respond. */
 export async function fetchMemberInfo(
@@ -155,14 +156,14 @@ export async function fetchMemberInfo(
 ): Promise<readonly MemberInfo[]> {
   const all = await Promise.all(
     members.map(async (member) =>
-      withCluster(session, await findMember(session, member, members.length === 1, timeoutMs), timeoutMs),
+      withClusterId(session, await findMember(session, member, members.length === 1, timeoutMs), timeoutMs),
     ),
   );
-  if (!isRepeated) refuseUnrelatedClusters(session, all);
+  if (!isRepeated) requireOneCluster(session, all);
   // Members that all advertise one load balancer answer for each other. A cluster at one of the user's endpoints is a
   // part of a split, which the diagnosis reports.
   const isForeign = (each: MemberInfo) =>
-    isStranger(each) &&
+    isOtherMember(each) &&
     !members.some(({ ID }) => ID === each.status?.header?.memberId) &&
     !session.endpointsByCluster.has(each.clusterId ?? 0n);
   // A few foreign members are reported as such. If they were the majority, they would pass for this cluster.
@@ -172,7 +173,7 @@ export async function fetchMemberInfo(
 }
 
 /** A split among the listed members is diagnosed. Between unrelated clusters, nothing says which one the user means. */
-function refuseUnrelatedClusters({ endpointsByCluster }: Session, members: readonly MemberInfo[]): void {
+function requireOneCluster({ endpointsByCluster }: Session, members: readonly MemberInfo[]): void {
   const isListed = (id: bigint) => members.some(({ clusterId }) => clusterId === id);
   if (endpointsByCluster.size <= 1 || [...endpointsByCluster.keys()].every(isListed)) return;
   const groups = [...endpointsByCluster].map(([id, endpoints]) => `${endpoints.join()} to ${idToHex(id)}`).sort();
@@ -182,25 +183,25 @@ function refuseUnrelatedClusters({ endpointsByCluster }: Session, members: reado
   );
 }
 
-const isStranger = ({ id, status }: MemberInfo): boolean => status !== undefined && status.header?.memberId !== id;
+const isOtherMember = ({ id, status }: MemberInfo): boolean => status !== undefined && status.header?.memberId !== id;
 
 /**
  * From this machine, an advertised URL such as localhost may lead to another member, and a given endpoint to this one.
  * Single members with the default name and peer URL all have the same IDs, so for them the given endpoint decides.
  */
 async function findMember(session: Session, member: Member, isAlone: boolean, timeoutMs: number): Promise<MemberInfo> {
-  const advertised = await askMember(session, member, timeoutMs);
-  if (advertised.status === undefined || !(isAlone || isStranger(advertised))) return advertised;
+  const advertised = await queryMember(session, member, timeoutMs);
+  if (advertised.status === undefined || !(isAlone || isOtherMember(advertised))) return advertised;
   const endpoints = await endpointsOf(session);
-  if (!isStranger(advertised) && endpoints.every((url) => hostOf(url) === hostOf(advertised.endpoint)))
+  if (!isOtherMember(advertised) && endpoints.every((url) => hostOf(url) === hostOf(advertised.endpoint)))
     return advertised;
-  const asked = await Promise.all(
-    endpoints.map((url) => askMember(session, { ...member, clientURLs: [url] }, timeoutMs)),
+  const candidates = await Promise.all(
+    endpoints.map((url) => queryMember(session, { ...member, clientURLs: [url] }, timeoutMs)),
   );
-  return asked.find((each) => each.status !== undefined && !isStranger(each)) ?? advertised;
+  return candidates.find((each) => each.status !== undefined && !isOtherMember(each)) ?? advertised;
 }
 
-async function askMember(session: Session, member: Member, timeoutMs: number): Promise<MemberInfo> {
+async function queryMember(session: Session, member: Member, timeoutMs: number): Promise<MemberInfo> {
   const { ID, name, isLearner, clientURLs, peerURLs } = member;
   const [endpoint = ''] = clientURLs;
   const known = {
@@ -212,30 +213,30 @@ async function askMember(session: Session, member: Member, timeoutMs: number): P
     clientUrls: clientURLs,
     peerUrls: peerURLs,
   };
-  const silent = { ...known, status: undefined, clusterId: undefined };
-  if (endpoint === '') return { ...silent, tookMs: 0, fault: 'it has not started yet' };
+  const down = { ...known, status: undefined, clusterId: undefined };
+  if (endpoint === '') return { ...down, tookMs: 0, fault: 'it has not started yet' };
   const calls = await session.memberCalls();
-  let beganMs = performance.now();
-  const tookMs = () => performance.now() - beganMs;
-  const ask = () => {
-    beganMs = performance.now();
+  let startedMs = performance.now();
+  const tookMs = () => performance.now() - startedMs;
+  const query = () => {
+    startedMs = performance.now();
     return calls.call(statusMethod, { exactQuota: true }, { endpoint, timeoutMs, loginMs: loginMsOf(session) });
   };
   try {
-    const first = await ask();
+    const first = await query();
     // Measure again if the first call was slow, because it may have included connecting or password hashing.
-    const status = tookMs() > thresholds.answerMs ? await ask().catch(() => first) : first;
+    const status = tookMs() > thresholds.responseMs ? await query().catch(() => first) : first;
     return { ...known, status, tookMs: tookMs(), fault: '', clusterId: status.header?.clusterId };
   } catch (cause) {
     requireUser(cause);
     const isLoginSlow = cause instanceof SlowLogin;
-    return { ...silent, tookMs: tookMs(), isLoginSlow, fault: isLoginSlow ? 'slow login' : faultOf(cause, endpoint) };
+    return { ...down, tookMs: tookMs(), isLoginSlow, fault: isLoginSlow ? 'slow login' : reasonOf(cause, endpoint) };
   }
 }
 
 /** Extracts the cause from a connection error, without the endpoint. Returns an empty string for a timeout. */
-function faultOf(cause: unknown, endpoint: string): string {
-  const [, reason = isUnanswered(cause) ? 'no answer' : errorText(cause)] = faultText(cause).split(`${endpoint}: `);
+function reasonOf(cause: unknown, endpoint: string): string {
+  const [, reason = isNoResponse(cause) ? 'no answer' : goErrorText(cause)] = errorText(cause).split(`${endpoint}: `);
   // Drop the client's hint about a wrong scheme, because the member itself advertised this URL.
   return reason.startsWith('no answer')
     ? ''
@@ -243,12 +244,12 @@ function faultOf(cause: unknown, endpoint: string): string {
 }
 
 /** Adds the cluster ID of an unresponsive member by querying its peer port, which works without a leader. */
-async function withCluster(session: Session, facts: MemberInfo, timeoutMs: number): Promise<MemberInfo> {
-  const [url] = facts.peerUrls;
-  if (facts.status !== undefined || url === undefined) return facts;
+async function withClusterId(session: Session, info: MemberInfo, timeoutMs: number): Promise<MemberInfo> {
+  const [url] = info.peerUrls;
+  if (info.status !== undefined || url === undefined) return info;
   const dialing = new SecureDialing(securityOf(session).tls ?? {}, silentLogger);
-  const asked = await clusterAt(url, { timeoutMs, dialing }).catch(() => undefined);
-  return { ...facts, clusterId: asked?.ok ? asked.value.id : undefined };
+  const cluster = await fetchCluster(url, { timeoutMs, dialing }).catch(() => undefined);
+  return { ...info, clusterId: cluster?.ok ? cluster.value.id : undefined };
 }
 
 /** Leaves out the members at whose address another cluster answers, because what they report is about that one. */
@@ -258,7 +259,7 @@ export function withoutForeign(members: readonly MemberInfo[]): readonly MemberI
 }
 
 /** The endpoints at which members of this cluster have answered. */
-export const answeringEndpoints = (members: readonly MemberInfo[]): readonly string[] =>
+export const responsiveEndpoints = (members: readonly MemberInfo[]): readonly string[] =>
   withoutForeign(members).flatMap(({ status, endpoint }) => (status === undefined ? [] : endpoint));
 
 /** Extracts the active alarms from the members' statuses. Unlike the alarm RPC, this works without a leader. */

@@ -1,7 +1,7 @@
 /** Adds what the gRPC API does not report to each member's status: metrics, repair progress and certificate expiry. */
 import { performance } from 'node:perf_hooks';
 import { thresholds } from '../../../diagnosis/thresholds.js';
-import { type Expirations, samplesIn, vitalsOf } from '../../../diagnosis/vitals.js';
+import { type Expirations, parseSamples, vitalsOf } from '../../../diagnosis/vitals.js';
 import { fetchPage, fetchRepairProgress } from '../metrics.js';
 import type { Session } from '../session.js';
 import { counterSampleOf } from './counter-sample.js';
@@ -10,14 +10,14 @@ import type { MemberInfo } from './member-info.js';
 
 /** Rate-limits the handshakes of `top`, because a member may log each one that it rejects. */
 const handshakeEveryMs = 15_000;
-const silentMs = 500;
+const shortTimeoutMs = 500;
 /** On a new TLS connection, the metrics take about this many round trips, because TCP starts slowly. */
 const roundTrips = 10;
 
 export class MetricsCollector {
   readonly #session: Session;
   readonly #timeoutMs: number;
-  readonly #presented = new Map<bigint, { readonly atMs: number; readonly found: Promise<Expirations> }>();
+  readonly #expiryCache = new Map<bigint, { readonly atMs: number; readonly found: Promise<Expirations> }>();
 
   constructor(session: Session, timeoutMs: number) {
     this.#session = session;
@@ -25,31 +25,31 @@ export class MetricsCollector {
   }
 
   /** Collects the metrics of all members. A member that serves none on its client port is returned without them. */
-  all(members: readonly MemberInfo[]): Promise<readonly MemberInfo[]> {
-    return Promise.all(members.map((member) => this.#one(member)));
+  collect(members: readonly MemberInfo[]): Promise<readonly MemberInfo[]> {
+    return Promise.all(members.map((member) => this.#collectOne(member)));
   }
 
-  async #one(member: MemberInfo): Promise<MemberInfo> {
+  async #collectOne(member: MemberInfo): Promise<MemberInfo> {
     const { status, endpoint, fault } = member;
-    const usualMs = this.#timeoutMs + Math.round(roundTrips * Math.min(member.tookMs, thresholds.answerMs));
-    const repairNow = (timeoutMs = usualMs) => fetchRepairProgress(this.#session, endpoint, timeoutMs);
-    const metricsNow = (timeoutMs = usualMs) =>
+    const defaultMs = this.#timeoutMs + Math.round(roundTrips * Math.min(member.tookMs, thresholds.responseMs));
+    const getRepair = (timeoutMs = defaultMs) => fetchRepairProgress(this.#session, endpoint, timeoutMs);
+    const getMetrics = (timeoutMs = defaultMs) =>
       fetchPage(this.#session, endpoint, '/metrics', timeoutMs).catch(() => undefined);
     if (status === undefined) {
       // A member that repairs itself serves only HTTP, and so does one of version 0.4.0 that waits for space. The timeout
       // is short if the status request has timed out already.
-      const timeoutMs = fault === '' ? silentMs : undefined;
-      const [repair, page] = await Promise.all([repairNow(timeoutMs), metricsNow(timeoutMs)]);
-      const vitals = vitalsOf(samplesIn(page ?? ''));
+      const timeoutMs = fault === '' ? shortTimeoutMs : undefined;
+      const [repair, page] = await Promise.all([getRepair(timeoutMs), getMetrics(timeoutMs)]);
+      const vitals = vitalsOf(parseSamples(page ?? ''));
       if (vitals.waitsForSpace === 1) return { ...member, vitals, ...releaseIn(page) };
       if (repair !== undefined || fault === '') return { ...member, repair };
     }
-    const page = status && (await metricsNow());
-    const samplesOf = samplesIn(page ?? '');
+    const page = status && (await getMetrics());
+    const samplesOf = parseSamples(page ?? '');
     const vitals = vitalsOf(samplesOf);
-    const isTold = Object.keys(vitals.certificates ?? {}).length > 0;
-    const certificates = isTold ? (vitals.certificates ?? {}) : await this.#handshakes(member);
-    const repair = vitals.repairing === 1 ? await repairNow() : undefined;
+    const hasExpiryMetrics = Object.keys(vitals.certificates ?? {}).length > 0;
+    const certificates = hasExpiryMetrics ? (vitals.certificates ?? {}) : await this.#probeExpiry(member);
+    const repair = vitals.repairing === 1 ? await getRepair() : undefined;
     return {
       ...member,
       repair,
@@ -63,19 +63,19 @@ export class MetricsCollector {
    * Reads expiry times from TLS handshakes, because etcd has no such metric and an expired certificate blocks
    * `/metrics`.
    */
-  #handshakes({ id, endpoint, peerUrls: [peerUrl] }: MemberInfo): Promise<Expirations> {
-    const [atMs, known] = [performance.now(), this.#presented.get(id)];
+  #probeExpiry({ id, endpoint, peerUrls: [peerUrl] }: MemberInfo): Promise<Expirations> {
+    const [atMs, known] = [performance.now(), this.#expiryCache.get(id)];
     if (known !== undefined && atMs - known.atMs < handshakeEveryMs) return known.found;
     const found = presentedExpirations(this.#session, { client: endpoint, peer: peerUrl }, this.#timeoutMs);
-    this.#presented.set(id, { atMs, found });
+    this.#expiryCache.set(id, { atMs, found });
     return found;
   }
 }
 
 export function releaseIn(page = ''): Pick<MemberInfo, 'release'> {
-  const label = (metric: string, name: string) => samplesIn(page)(metric)[0]?.[0][name];
-  const [own, ofEtcd] = [label('quorate_build_info', 'version'), label('etcd_server_version', 'server_version')];
+  const label = (metric: string, name: string) => parseSamples(page)(metric)[0]?.[0][name];
+  const [own, etcd] = [label('quorate_build_info', 'version'), label('etcd_server_version', 'server_version')];
   if (own !== undefined) return { release: `Quorate ${own}` };
   if (/^quorate_/m.test(page)) return { release: 'Quorate 0.4.0 or older' };
-  return ofEtcd === undefined ? {} : { release: `etcd ${ofEtcd}` };
+  return etcd === undefined ? {} : { release: `etcd ${etcd}` };
 }

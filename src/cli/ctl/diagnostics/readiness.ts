@@ -5,11 +5,11 @@ import { isReplica } from '../../../diagnosis/vitals.js';
 import type { Finding } from './finding-text.js';
 import type { MemberInfo } from './member-info.js';
 
-type Asked = Pick<MemberInfo, 'name' | 'endpoint' | 'isLearner' | 'repair' | 'vitals'>;
+type ProbedMember = Pick<MemberInfo, 'name' | 'endpoint' | 'isLearner' | 'repair' | 'vitals'>;
 
 /** Reports the members that are not ready. Members without `/readyz`, such as etcd 3.4, are skipped. */
 export async function readinessFindings(
-  members: readonly Asked[],
+  members: readonly ProbedMember[],
   readyzAt: (endpoint: string) => Promise<string>,
 ): Promise<Finding[]> {
   const reasonAt = async (endpoint: string) =>

@@ -6,16 +6,16 @@
 import { writeFileSync } from 'node:fs';
 import { gzipSync } from 'node:zlib';
 import { idToHex } from '../../../base/ids.js';
-import { hidden, redactValue, withoutCredentials, withoutPassword } from '../../../base/redact.js';
+import { redacted, redactValue, withoutCredentials, withoutPassword } from '../../../base/redact.js';
 import { productVersion } from '../../../base/version.js';
 import { visibleJson, visibleLines } from '../../../base/visible-text.js';
 import type { MemberReports, Setting, SlowRequest } from '../../../http/ui-api/views.js';
 import { endpointsOf } from '../connect.js';
-import { errorText } from '../failure.js';
+import { goErrorText } from '../failure.js';
 import { requestAt } from '../metrics.js';
 import type { Session } from '../session.js';
-import { ViewApi } from '../view-api.js';
-import { answeringEndpoints, type MemberInfo } from './member-info.js';
+import { QuorateApi } from '../view-api.js';
+import { type MemberInfo, responsiveEndpoints } from './member-info.js';
 import { tarOf } from './tar.js';
 
 const harmlessDetails = ['req_size', 'revision', 'response_count', 'response_revision', 'number_of_response'];
@@ -24,7 +24,7 @@ const privateSetting = /token|prefix|kms|^discovery$/;
 
 const safeSetting = ({ flag, value, origin }: Setting) => ({
   flag,
-  value: origin === 'default' ? value : privateSetting.test(flag) ? hidden : redactValue(flag, value),
+  value: origin === 'default' ? value : privateSetting.test(flag) ? redacted : redactValue(flag, value),
   origin,
 });
 
@@ -88,22 +88,22 @@ export class SupportBundle {
 
   async #addMetrics(name: string, endpoint: string, folder: string): Promise<void> {
     const request = { method: 'GET', path: '/metrics', timeoutMs: this.#timeoutMs };
-    const reply = await requestAt(this.#session, endpoint, request).catch(errorText);
+    const reply = await requestAt(this.#session, endpoint, request).catch(goErrorText);
     if (typeof reply !== 'string' && reply.status === 200) this.#files.set(`${folder}/metrics.txt`, reply.body);
     else this.missing.push(`metrics of ${name}: ${typeof reply === 'string' ? reply : `status ${reply.status}`}`);
   }
 
   async #addReports<T>(members: readonly MemberInfo[], route: string, name: string, safe: (item: T) => object) {
-    const api = new ViewApi(this.#session, name, answeringEndpoints(members));
+    const api = new QuorateApi(this.#session, name, responsiveEndpoints(members));
     try {
-      const reports: MemberReports<T> = Object(await api.ask('GET', `/quorate/${route}`, this.#timeoutMs));
+      const reports: MemberReports<T> = Object(await api.fetch('GET', `/quorate/${route}`, this.#timeoutMs));
       for (const member of members) {
-        const told = reports.members.find(({ id }) => id === idToHex(member.id))?.told;
-        if (told) this.#files.set(`${folderOf(member)}/${name}.json`, jsonOf(told.map(safe)));
+        const items = reports.members.find(({ id }) => id === idToHex(member.id))?.told;
+        if (items) this.#files.set(`${folderOf(member)}/${name}.json`, jsonOf(items.map(safe)));
         else this.missing.push(`${name} of ${member.name}: it runs etcd, or did not respond`);
       }
     } catch (cause) {
-      this.missing.push(`${name}: ${errorText(cause)}`);
+      this.missing.push(`${name}: ${goErrorText(cause)}`);
     }
   }
 }

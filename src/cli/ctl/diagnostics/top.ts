@@ -6,21 +6,21 @@ import type { Member } from '../../../gen/api.js';
 import { raise } from '../../../host/process/signals.js';
 import type { Command } from '../../command-tree.js';
 import { interruptSignal } from '../concurrency/interruption.js';
-import { addressingOf } from '../context/addressing.js';
+import { connectionFlagsOf } from '../context/addressing.js';
 import { badArguments } from '../failure.js';
 import { groups } from '../groups.js';
 import { inSession, type Session } from '../session.js';
-import { ViewApi } from '../view-api.js';
+import { QuorateApi } from '../view-api.js';
 import { clientCertificateExpirations } from './expirations.js';
 import { colorize, renderFrame, type Sample } from './frame.js';
-import { answeringEndpoints, fetchMemberInfo, findMembers, type MemberInfo, refreshMembers } from './member-info.js';
+import { fetchMemberInfo, findMembers, type MemberInfo, refreshMembers, responsiveEndpoints } from './member-info.js';
 import { MetricsCollector } from './metrics-collector.js';
 import { readUsage } from './usage-text.js';
 
 const intervalMs = 1_000;
-const momentsMax = 60;
-const enter = '\x1b[?1049h\x1b[?25l';
-const leave = '\x1b[?25h\x1b[?1049l';
+const samplesMax = 60;
+const enterAltScreen = '\x1b[?1049h\x1b[?25l';
+const leaveAltScreen = '\x1b[?25h\x1b[?1049l';
 const home = '\x1b[H';
 const clearRest = '\x1b[K';
 const clearBelow = '\x1b[J';
@@ -32,29 +32,31 @@ export const topCommand: Command = {
 
 Press 'q' or Ctrl-C to quit. Without a terminal, it prints the state once.`,
   group: groups.maintenance,
-  isOwn: true,
+  isExtension: true,
   flags: [],
   run: inSession(async (session) => {
     if (session.args.length > 0) throw badArguments('top takes no arguments');
-    const view = new View(session, await findMembers(session, intervalMs));
-    await view.poll();
-    if (process.stdout.isTTY) return live(session, view);
+    const poller = new Poller(session, await findMembers(session, intervalMs));
+    await poller.poll();
+    if (process.stdout.isTTY) return runLive(session, poller);
     await pause(interruptSignal());
-    await view.poll();
-    session.print(colorize(renderFrame(view.samples, undefined, addressingOf(session))).map((line) => `${line}\n`));
+    await poller.poll();
+    session.print(
+      colorize(renderFrame(poller.samples, undefined, connectionFlagsOf(session))).map((line) => `${line}\n`),
+    );
   }),
 };
 
 /** Polls the members, without blocking on unresponsive ones. */
-class View {
+class Poller {
   readonly #session: Session;
   #members: readonly Member[];
   readonly #collector: MetricsCollector;
   #ownCertificates: Sample['ownCertificates'];
-  #api: ViewApi | undefined;
+  #api: QuorateApi | undefined;
   #usage: Sample['usage'];
   #usageDueMs = 0;
-  readonly #heardMs = new Map<bigint, number>();
+  readonly #lastResponseMs = new Map<bigint, number>();
   /** The samples of the last minute. */
   readonly samples: Sample[] = [];
 
@@ -65,26 +67,26 @@ class View {
   }
 
   async poll(): Promise<void> {
-    const asked = this.#members;
-    void this.#follow();
+    const known = this.#members;
+    void this.#refreshMembers();
     const isRepeated = this.samples.length > 0;
     // The first poll also has to connect.
-    const found = await fetchMemberInfo(this.#session, asked, isRepeated ? intervalMs : 2 * intervalMs, { isRepeated });
+    const found = await fetchMemberInfo(this.#session, known, isRepeated ? intervalMs : 2 * intervalMs, { isRepeated });
     const usage = this.#readUsage(found);
-    const members = await this.#collector.all(found);
+    const members = await this.#collector.collect(found);
     this.#ownCertificates ??= await clientCertificateExpirations(this.#session);
     await Promise.race([usage, setTimeout(intervalMs / 2, undefined, { ref: false })]);
     const atMs = performance.now();
     for (const { id, status } of members)
-      if (status !== undefined || !this.#heardMs.has(id)) this.#heardMs.set(id, atMs);
+      if (status !== undefined || !this.#lastResponseMs.has(id)) this.#lastResponseMs.set(id, atMs);
     this.samples.push({
       atMs,
       members,
       usage: this.#usage,
       ownCertificates: this.#ownCertificates,
-      silentSinceMs: new Map(this.#heardMs),
+      lastResponseMs: new Map(this.#lastResponseMs),
     });
-    if (this.samples.length > momentsMax) this.samples.shift();
+    if (this.samples.length > samplesMax) this.samples.shift();
   }
 
   /** Refreshes the usage statistics. It backs off after an error, because each denied request triggers a costly login. */
@@ -92,19 +94,19 @@ class View {
     if (performance.now() < this.#usageDueMs) return;
     this.#usageDueMs = Infinity;
     if (this.#api === undefined || typeof this.#usage === 'string')
-      this.#api = new ViewApi(this.#session, 'usage statistics', answeringEndpoints(members));
+      this.#api = new QuorateApi(this.#session, 'usage statistics', responsiveEndpoints(members));
     this.#usage = await readUsage(this.#api, 2 * intervalMs);
     this.#usageDueMs = typeof this.#usage === 'string' ? performance.now() + 10 * intervalMs : 0;
   }
 
   /** Refreshes the member list, keeping the old one if that fails. */
-  async #follow(): Promise<void> {
+  async #refreshMembers(): Promise<void> {
     const known = this.#members;
     this.#members = await refreshMembers(this.#session, known, intervalMs).catch(() => known);
   }
 }
 
-async function live(session: Session, view: View): Promise<void> {
+async function runLive(session: Session, poller: Poller): Promise<void> {
   const signal = interruptSignal();
   const { stdin: keys, stdout } = process;
   if (keys.isTTY) {
@@ -117,20 +119,20 @@ async function live(session: Session, view: View): Promise<void> {
       });
   }
   const draw = () => {
-    const frame = renderFrame(view.samples, stdout.columns || undefined, addressingOf(session));
+    const frame = renderFrame(poller.samples, stdout.columns || undefined, connectionFlagsOf(session));
     const lines = colorize(frame).slice(0, (stdout.rows || 24) - 1);
     session.print([home, ...lines.map((line) => `${line}${clearRest}\n`), clearBelow]);
   };
-  session.print(enter);
+  session.print(enterAltScreen);
   stdout.on('resize', draw);
   try {
     while (!signal.aborted) {
       draw();
-      await Promise.all([pause(signal), view.poll()]);
+      await Promise.all([pause(signal), poller.poll()]);
     }
   } finally {
     stdout.off('resize', draw);
-    session.print(leave);
+    session.print(leaveAltScreen);
     if (keys.isTTY) keys.setRawMode(false).destroy();
   }
 }

@@ -1,24 +1,26 @@
 /** The busiest clients and prefixes and the fullest tenants, as `top` and `doctor` print them. */
 import { printBytes } from '../../../base/go-text.js';
-import { alignLeft, elided } from '../../../base/text-width.js';
+import { alignLeft, ellipsize } from '../../../base/text-width.js';
 import { visibleText } from '../../../base/visible-text.js';
 import { clusterQuotasOf, type QuotaReport, quotaText } from '../../../diagnosis/quotas.js';
 import { thresholds } from '../../../diagnosis/thresholds.js';
 import { type ClusterUsage, clusterUsageOf, heavyClients, type Rates } from '../../../diagnosis/usage.js';
 import type { DiskUsage, MemberReports } from '../../../http/ui-api/views.js';
-import { errorText } from '../failure.js';
-import type { ViewApi } from '../view-api.js';
+import { goErrorText } from '../failure.js';
+import type { QuorateApi } from '../view-api.js';
 import type { Line } from './frame.js';
 
 const rowsMax = 5;
 
 /** Fetches the usage statistics, or returns the reason why they are unavailable. */
-export const readUsage = (api: ViewApi, timeoutMs: number): Promise<ClusterUsage | string> =>
+export const readUsage = (api: QuorateApi, timeoutMs: number): Promise<ClusterUsage | string> =>
   api
-    .ask('GET', '/quorate/usage', timeoutMs)
-    .then((answer) => clusterUsageOf(Object(answer).members))
+    .fetch('GET', '/quorate/usage', timeoutMs)
+    .then((reply) => clusterUsageOf(Object(reply).members))
     .catch((cause: unknown) =>
-      /permission denied|user name is empty/.test(errorText(cause)) ? 'this requires the root role' : errorText(cause),
+      /permission denied|user name is empty/.test(goErrorText(cause))
+        ? 'this requires the root role'
+        : goErrorText(cause),
     );
 
 const count = (value: number): string => (value > 0 && value < 10 ? value.toFixed(1) : String(Math.round(value)));
@@ -41,23 +43,23 @@ export function usageLines(usage: ClusterUsage | string): Line[] {
   ];
 }
 
-function tableOf(heads: readonly string[], rows: readonly Rates[], cellsOf: (rates: Rates) => string[]): Line[] {
+function tableOf(headers: readonly string[], rows: readonly Rates[], cellsOf: (rates: Rates) => string[]): Line[] {
   const nameWidth = 32;
   const line = ([name = '', ...cells]: readonly string[]) =>
     [
-      alignLeft(elided(visibleText(name), nameWidth), nameWidth),
-      ...cells.map((cell, i) => cell.padStart(Math.max(6, heads[i + 1]?.length ?? 0))),
+      alignLeft(ellipsize(visibleText(name), nameWidth), nameWidth),
+      ...cells.map((cell, i) => cell.padStart(Math.max(6, headers[i + 1]?.length ?? 0))),
     ].join(' ');
   const lines = rows
     .slice(0, rowsMax)
     .map((rates) => ({ text: line([rates.name || '(no folder)', ...cellsOf(rates)]) }));
-  return lines.length === 0 ? [] : [{ text: '' }, { text: line(heads), color: 'bold' }, ...lines];
+  return lines.length === 0 ? [] : [{ text: '' }, { text: line(headers), color: 'bold' }, ...lines];
 }
 
 export function heavyClientLines(usage: ClusterUsage | string, topCommand: string): string[] {
   return (typeof usage === 'string' ? [] : heavyClients(usage)).slice(0, 3).map((rates) => {
-    const refused = rates.refused > 0 ? `, of which ${count(rates.refused)} are refused,` : '';
-    const load = `sends ${count(rates.requests)} requests a second${refused} and uses ${work(rates)} of a core`;
+    const rejected = rates.refused > 0 ? `, of which ${count(rates.refused)} are refused,` : '';
+    const load = `sends ${count(rates.requests)} requests a second${rejected} and uses ${work(rates)} of a core`;
     return `Busy client: ${visibleText(rates.name)} ${load}. See ${topCommand}\n`;
   });
 }
@@ -71,14 +73,14 @@ export function watcherLines(usage: ClusterUsage | string): string[] {
 }
 
 /** The fullest tenants that the caller may see. Root also learns why a quotas file is unusable. */
-export async function quotaLines(api: ViewApi, timeoutMs: number): Promise<string[]> {
-  const answer = await api.ask('GET', '/quorate/quotas', timeoutMs).catch(() => undefined);
-  const { members = [] }: Partial<MemberReports<QuotaReport>> = Object(answer);
-  const faults = members.flatMap(({ name, told }) =>
+export async function quotaLines(api: QuorateApi, timeoutMs: number): Promise<string[]> {
+  const reply = await api.fetch('GET', '/quorate/quotas', timeoutMs).catch(() => undefined);
+  const { members = [] }: Partial<MemberReports<QuotaReport>> = Object(reply);
+  const errors = members.flatMap(({ name, told }) =>
     told?.[0]?.fault ? `Quotas file of ${name}: ${told[0].fault}` : [],
   );
-  const own = answer === undefined && (await api.ask('GET', '/quorate/du?limit=20', timeoutMs).catch(() => undefined));
+  const own = reply === undefined && (await api.fetch('GET', '/quorate/du?limit=20', timeoutMs).catch(() => undefined));
   const { quotas: rows = clusterQuotasOf(members.flatMap(({ told }) => told ?? [])) }: Partial<DiskUsage> = Object(own);
   const shown = rows.filter(({ used, max }, at) => at < 3 || (at < 20 && used / max >= thresholds.tenantShare));
-  return [...faults, ...shown.map((row) => `Quota: ${quotaText(row)}`)].map((line) => `${visibleText(line)}\n`);
+  return [...errors, ...shown.map((row) => `Quota: ${quotaText(row)}`)].map((line) => `${visibleText(line)}\n`);
 }

@@ -1,10 +1,10 @@
 /** Detects two common endpoint mistakes: the wrong scheme, and a peer URL instead of a client URL. */
 
-import { faultText } from '../../../base/fault.js';
+import { errorText } from '../../../base/fault.js';
 import { silentLogger } from '../../../base/logger.js';
 import { shellWord } from '../../../base/shell-word.js';
 import { visibleText } from '../../../base/visible-text.js';
-import { clusterIn } from '../../../net/running-cluster.js';
+import { parseCluster } from '../../../net/running-cluster.js';
 import { SecureDialing } from '../../../net/tls/secure-dialing.js';
 import { securityOf } from '../connect.js';
 import type { Session } from '../session.js';
@@ -21,20 +21,20 @@ export async function explainWrongEndpoint(
   const [given, other] = await Promise.all([probe(session, url, timeoutMs), probe(session, otherUrl, timeoutMs)]);
   const clientUrls = given.clientUrls ?? other.clientUrls;
   if (clientUrls !== undefined) {
-    const instead =
+    const advice =
       clientUrls.length === 0
         ? 'Set --endpoints to a client URL'
         : `Use --endpoints=${shellWord(clientUrls.join(','))}`;
-    return visibleText(`${url} is a peer URL, not a client URL. ${instead}`);
+    return visibleText(`${url} is a peer URL, not a client URL. ${advice}`);
   }
-  if (given.isSpoken || !other.isSpoken) return undefined;
+  if (given.schemeOk || !other.schemeOk) return undefined;
   if (isSecure) return `the server at ${url} does not use TLS. Use --endpoints=${shellWord(otherUrl)}`;
   return `the server at ${url} expects TLS. Use --endpoints=${shellWord(otherUrl)} with --cacert, and --cert and --key if it asks for them`;
 }
 
 interface ProbeResult {
   /** Whether the server speaks the URL's scheme. */
-  readonly isSpoken: boolean;
+  readonly schemeOk: boolean;
   /** The client URLs of all members. Only a peer port reports them. */
   readonly clientUrls?: readonly string[];
 }
@@ -43,13 +43,13 @@ async function probe(session: Session, url: string, timeoutMs: number): Promise<
   const { get } = await import('../../../net/http-client.js');
   const dialing = new SecureDialing(securityOf(session).tls ?? {}, silentLogger);
   try {
-    const answer = await get(url, '/members', { timeoutMs, dialing });
-    const cluster = clusterIn(answer);
+    const response = await get(url, '/members', { timeoutMs, dialing });
+    const cluster = parseCluster(response);
     if (cluster.ok)
-      return { isSpoken: true, clientUrls: cluster.value.members.flatMap(({ clientUrls }) => clientUrls.slice(0, 1)) };
+      return { schemeOk: true, clientUrls: cluster.value.members.flatMap(({ clientUrls }) => clientUrls.slice(0, 1)) };
     // Go servers return this status for a plaintext request to a TLS port.
-    return { isSpoken: answer.status !== 400 };
+    return { schemeOk: response.status !== 400 };
   } catch (cause) {
-    return { isSpoken: /x509: |remote error: tls: /.test(faultText(cause)) };
+    return { schemeOk: /x509: |remote error: tls: /.test(errorText(cause)) };
   }
 }

@@ -1,7 +1,7 @@
 /** `quoratectl compaction` */
 import { kvService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
-import { on } from '../../flags.js';
+import { bool } from '../../flags.js';
 import { groups } from '../groups.js';
 import { revisionOf } from '../ids.js';
 import { inSession } from '../session.js';
@@ -10,7 +10,7 @@ export const compactionCommand: Command = {
   use: 'compaction [options] <revision>',
   short: 'Compacts the event history in etcd',
   group: groups.keyValue,
-  flags: [on('physical', "'true' to wait for compaction to physically remove all old revisions")],
+  flags: [bool('physical', "'true' to wait for compaction to physically remove all old revisions")],
   run: inSession(async (session) => {
     const revision = revisionOf(session.onlyArgument('compaction command needs 1 argument'));
     await session.call(kvService.compact, { revision, physical: session.isOn('physical') });

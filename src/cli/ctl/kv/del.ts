@@ -4,7 +4,7 @@ import { quote } from '../../../base/go-text.js';
 import type { Init } from '../../../base/message-table.js';
 import { type DeleteRangeRequest, DeleteRangeResponse, kvService } from '../../../gen/api.js';
 import type { Command, CommandFlag, FlagValues, Output } from '../../command-tree.js';
-import { on } from '../../flags.js';
+import { bool } from '../../flags.js';
 import { badArguments } from '../failure.js';
 import { field, headerFields, pairFields } from '../fields.js';
 import { groups } from '../groups.js';
@@ -14,13 +14,13 @@ import { keyRange } from './key-range.js';
 import { type PairStyle, pairText } from './pair-text.js';
 
 /** How long the user has to cancel a range deletion that may be unintended. */
-const doubtMs = 2000;
+const cancelDelayMs = 2000;
 
 const delFlags: readonly CommandFlag[] = [
-  on('prefix', 'delete keys with matching prefix'),
-  on('prev-kv', 'return deleted key-value pairs'),
-  on('from-key', 'delete keys that are greater than or equal to the given key using byte compare'),
-  on('range', 'delete range of keys'),
+  bool('prefix', 'delete keys with matching prefix'),
+  bool('prev-kv', 'return deleted key-value pairs'),
+  bool('from-key', 'delete keys that are greater than or equal to the given key using byte compare'),
+  bool('range', 'delete range of keys'),
 ];
 
 export const delCommand: Command = {
@@ -52,7 +52,7 @@ export async function deleteRequest(
       `Warning: Keys between ${quote(key)} and ${quote(end)} will be deleted. Please interrupt the command within ` +
         'next 2 seconds to cancel. You can provide `--range` flag to avoid the delay.\n',
     );
-    await setTimeout(doubtMs);
+    await setTimeout(cancelDelayMs);
   }
   return { ...range, prevKv: isOn('prev-kv') };
 }

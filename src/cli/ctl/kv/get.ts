@@ -9,7 +9,7 @@ import {
   RangeResponse,
 } from '../../../gen/api.js';
 import type { Command, CommandFlag, FlagValues } from '../../command-tree.js';
-import { int, on, text } from '../../flags.js';
+import { bool, int, text } from '../../flags.js';
 import { consistencyFlag, isSerializable } from '../consistency.js';
 import { decodeFlags, pairStyleOf } from '../data/kubernetes.js';
 import { treeText } from '../data/tree.js';
@@ -41,18 +41,18 @@ const getFlags: readonly CommandFlag[] = [
   { ...text('order', 'Order of results; ASCEND or DESCEND (ASCEND by default)'), choices: choices(orders) },
   { ...text('sort-by', 'Sort target; CREATE, KEY, MODIFY, VALUE, or VERSION'), choices: choices(targets) },
   int('limit', 'Maximum number of results'),
-  on('prefix', 'Get keys with matching prefix'),
-  on('from-key', 'Get keys that are greater than or equal to the given key using byte compare'),
+  bool('prefix', 'Get keys with matching prefix'),
+  bool('from-key', 'Get keys that are greater than or equal to the given key using byte compare'),
   int('rev', 'Specify the kv revision'),
-  on('keys-only', 'Get only the keys'),
-  on('count-only', 'Get only the count'),
-  on('print-value-only', 'Only write values when using the "simple" output format'),
+  bool('keys-only', 'Get only the keys'),
+  bool('count-only', 'Get only the count'),
+  bool('print-value-only', 'Only write values when using the "simple" output format'),
   int('min-create-rev', 'Minimum create revision'),
   int('max-create-rev', 'Maximum create revision'),
   int('min-mod-rev', 'Minimum modification revision'),
   int('max-mod-rev', 'Maximum modification revision'),
-  on('stream', 'Use the RangeStream RPC'),
-  on('tree', 'Print keys as a tree, with a preview of each value'),
+  bool('stream', 'Use the RangeStream RPC'),
+  bool('tree', 'Print keys as a tree, with a preview of each value'),
   ...decodeFlags,
 ];
 
@@ -122,16 +122,16 @@ function checkOrder(name: string, min: number, max: number): void {
 
 /** Reads the range as a stream, which uses less memory on the server. */
 async function streamedRange(session: Session, request: Init<RangeRequest>): Promise<RangeResponse> {
-  let whole: RangeResponse = { kvs: [], more: false, count: 0 };
+  let merged: RangeResponse = { kvs: [], more: false, count: 0 };
   const kvs: KeyValue[] = [];
   const options = { requireLeader: request.serializable !== true };
   for await (const { rangeResponse } of session.responses(kvService.rangeStream, request, options)) {
     if (rangeResponse === undefined) continue;
-    const { header = whole.header, more, count } = rangeResponse;
+    const { header = merged.header, more, count } = rangeResponse;
     for (const pair of rangeResponse.kvs) kvs.push(pair);
-    whole = { header, kvs, more: more || whole.more, count: count || whole.count };
+    merged = { header, kvs, more: more || merged.more, count: count || merged.count };
   }
-  return whole;
+  return merged;
 }
 
 export function formatRange(response: RangeResponse, style: PairStyle): Printable {

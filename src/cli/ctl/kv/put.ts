@@ -4,7 +4,7 @@ import { plainBytes } from '../../../base/bytes.js';
 import type { Init } from '../../../base/message-table.js';
 import { kvService, type PutRequest, PutResponse } from '../../../gen/api.js';
 import type { Command, CommandFlag, FlagValues } from '../../command-tree.js';
-import { on, text } from '../../flags.js';
+import { bool, text } from '../../flags.js';
 import { argumentBytes } from '../argument-bytes.js';
 import { badArguments } from '../failure.js';
 import { headerFields, pairFields } from '../fields.js';
@@ -17,9 +17,9 @@ import { type PairStyle, pairText } from './pair-text.js';
 
 const putFlags: readonly CommandFlag[] = [
   text('lease', 'lease ID (in hexadecimal) to attach to the key', '0'),
-  on('prev-kv', 'return the previous key-value pair before modification'),
-  on('ignore-value', 'updates the key using its current value'),
-  on('ignore-lease', 'updates the key using its current lease'),
+  bool('prev-kv', 'return the previous key-value pair before modification'),
+  bool('ignore-value', 'updates the key using its current value'),
+  bool('ignore-lease', 'updates the key using its current lease'),
 ];
 
 export const putCommand: Command = {

@@ -11,7 +11,7 @@ import {
 } from '../../../gen/api.js';
 import { readFlags } from '../../command-flags.js';
 import { type Command, flagsOf, type Output } from '../../command-tree.js';
-import { on } from '../../flags.js';
+import { bool } from '../../flags.js';
 import { badArguments, invalidInput } from '../failure.js';
 import { field, headerFields } from '../fields.js';
 import { groups } from '../groups.js';
@@ -41,7 +41,7 @@ put key2 "some extra key"
 
 Conditions compare create, mod, ver, val or lease of a key by =, !=, < or >.`,
   group: groups.keyValue,
-  flags: [{ ...on('interactive', 'Input transaction in interactive mode'), short: 'i' }],
+  flags: [{ ...bool('interactive', 'Input transaction in interactive mode'), short: 'i' }],
   run: inSession(async (session) => {
     if (session.args.length > 0) throw badArguments('txn command does not accept argument');
     session.configure();

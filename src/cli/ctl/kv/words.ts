@@ -35,16 +35,16 @@ export function wordsOf(line: string): string[] {
  */
 export function unquote(text: string): string | undefined {
   let isValid = true;
-  const read = text.slice(1, -1).replace(escapeForm, (_whole, hex, octal, short, long, letter) => {
+  const read = text.slice(1, -1).replace(escapeForm, (_match, hex, octal, short, long, letter) => {
     const code = Number.parseInt(hex ?? octal ?? short ?? long, octal === undefined ? 16 : 8);
-    const char = letter !== undefined ? letters[letter] : (hex ?? octal) ? byteMark(code) : characterOf(code);
+    const char = letter !== undefined ? letters[letter] : (hex ?? octal) ? escapedByte(code) : characterOf(code);
     isValid &&= char !== undefined;
     return char ?? '';
   });
   return isValid ? read : undefined;
 }
 
-const byteMark = (byte: number): string | undefined =>
+const escapedByte = (byte: number): string | undefined =>
   byte > 0xff ? undefined : String.fromCharCode(byte < 0x80 ? byte : 0xdc00 + byte);
 
 /** Returns the character for a code point, or undefined for a surrogate or an out-of-range value. */

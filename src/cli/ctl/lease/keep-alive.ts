@@ -7,7 +7,7 @@ import { intervalMsOf, Renewer } from '../../../client/lease/renewer.js';
 import { isTimeout } from '../../../client/responses.js';
 import type { LeaseKeepAliveResponse } from '../../../gen/api.js';
 
-const refusedMs = 200;
+const retryDelayMs = 200;
 
 export class KeepAlive implements Disposable {
   readonly #channel: Channel;
@@ -15,23 +15,23 @@ export class KeepAlive implements Disposable {
   /** `--command-timeout`. 0 means none. */
   readonly #timeoutMs: number;
   readonly #renewer: Renewer;
-  #lost: (error: EtcdError) => void = () => {};
+  #onError: (error: EtcdError) => void = () => {};
   #sentMs = 0;
 
   constructor(channel: Channel, id: bigint, timeoutMs: number) {
     this.#channel = channel;
     this.#id = id;
     this.#timeoutMs = timeoutMs;
-    this.#renewer = new Renewer(channel, (error) => error && this.#lost(error));
+    this.#renewer = new Renewer(channel, (error) => error && this.#onError(error));
   }
 
-  /** Each endpoint gets one timeout. With `isOnly`, the whole command does. */
-  first(isOnly: boolean): Promise<LeaseKeepAliveResponse> {
-    const timeouts = isOnly ? 1 : this.#channel.endpoints.length;
-    const late = new Set<string | undefined>();
-    const givesUp = (error: EtcdError) =>
-      error.is('unreachable') || (isTimeout(error) && late.add(error.endpoint).size === timeouts);
-    return this.#renew(timeouts * this.#timeoutMs || timerMsMax, undefined, givesUp);
+  /** Each endpoint gets one timeout. With `isOnce`, the whole command does. */
+  first(isOnce: boolean): Promise<LeaseKeepAliveResponse> {
+    const timeouts = isOnce ? 1 : this.#channel.endpoints.length;
+    const timedOut = new Set<string | undefined>();
+    const isFatal = (error: EtcdError) =>
+      error.is('unreachable') || (isTimeout(error) && timedOut.add(error.endpoint).size === timeouts);
+    return this.#renew(timeouts * this.#timeoutMs || timerMsMax, undefined, isFatal);
   }
 
   /** Waits until the next renewal is due, and then tries for as long as the lease can last. */
@@ -43,33 +43,33 @@ export class KeepAlive implements Disposable {
     for (
       let leftMs = Math.max(endMs - performance.now(), this.#timeoutMs || ttlSeconds * 1000);
       ;
-      await sleep(refusedMs)
+      await sleep(retryDelayMs)
     ) {
       try {
         return await this.#renew(leftMs, ttlSeconds, () => false);
       } catch (cause) {
-        leftMs = endMs - performance.now() - refusedMs;
+        leftMs = endMs - performance.now() - retryDelayMs;
         if (leftMs <= 0) throw cause;
       }
     }
   }
 
-  async #renew(withinMs: number, ttlSeconds: number | undefined, givesUp: (error: EtcdError) => boolean) {
+  async #renew(timeoutMs: number, ttlSeconds: number | undefined, isFatal: (error: EtcdError) => boolean) {
     let timer: NodeJS.Timeout | undefined;
     let lastError = EtcdError.of('contextDeadlineExceeded');
-    const answer = new Promise<LeaseKeepAliveResponse>((resolve, failed) => {
-      timer = setTimeout(() => failed(lastError), Math.min(withinMs, timerMsMax));
-      this.#lost = (error) => {
+    const renewal = new Promise<LeaseKeepAliveResponse>((resolve, failed) => {
+      timer = setTimeout(() => failed(lastError), Math.min(timeoutMs, timerMsMax));
+      this.#onError = (error) => {
         lastError = error;
-        if (givesUp(error)) failed(error);
+        if (isFatal(error)) failed(error);
       };
       const renewed = (response: LeaseKeepAliveResponse, sentMs: number) => {
         this.#sentMs = sentMs;
         resolve(response);
       };
-      this.#renewer.renew(this.#id, { hasLeft: false, renewed, failed }, ttlSeconds);
+      this.#renewer.renew(this.#id, { isCanceled: false, renewed, failed }, ttlSeconds);
     });
-    return answer.finally(() => clearTimeout(timer));
+    return renewal.finally(() => clearTimeout(timer));
   }
 
   [Symbol.dispose](): void {

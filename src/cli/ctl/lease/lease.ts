@@ -3,9 +3,9 @@
 import { EtcdError } from '../../../client/errors.js';
 import { LeaseKeepAliveResponse, leaseService } from '../../../gen/api.js';
 import type { Command } from '../../command-tree.js';
-import { on } from '../../flags.js';
+import { bool } from '../../flags.js';
 import { formatConfirmation } from '../confirmation.js';
-import { errorText, exitCode, Failure } from '../failure.js';
+import { exitCode, Failure, goErrorText } from '../failure.js';
 import { field, headerFields, hex16, leaseField, textField } from '../fields.js';
 import { groups } from '../groups.js';
 import { leaseId, ttlOf } from '../ids.js';
@@ -19,14 +19,14 @@ import { KeepAlive } from './keep-alive.js';
 const keepAliveCommand: Command = {
   use: 'keep-alive [options] <leaseID>',
   short: 'Keeps leases alive (renew)',
-  flags: [on('once', 'Resets the keep-alive time to its original value and cobrautl.Exits immediately')],
+  flags: [bool('once', 'Resets the keep-alive time to its original value and cobrautl.Exits immediately')],
   run: inSession(async (session) => {
     const id = leaseId(session.onlyArgument('lease keep-alive command needs lease ID as argument'));
     try {
       await keepAlive(session, id);
     } catch (cause) {
       if (cause instanceof Failure) throw cause;
-      throw new Failure(errorText(cause), exitCode.badConnection);
+      throw new Failure(goErrorText(cause), exitCode.badConnection);
     }
   }),
 };
@@ -61,7 +61,7 @@ async function attempt<T>(what: string, call: Promise<T>): Promise<T> {
   try {
     return await call;
   } catch (cause) {
-    throw new Failure(`failed to ${what} lease (${errorText(cause)})`, exitCode.error);
+    throw new Failure(`failed to ${what} lease (${goErrorText(cause)})`, exitCode.error);
   }
 }
 
@@ -102,7 +102,7 @@ const revokeCommand: Command = {
 const timeToLiveCommand: Command = {
   use: 'timetolive <leaseID> [options]',
   short: 'Get lease information',
-  flags: [on('keys', 'Get keys attached to this lease')],
+  flags: [bool('keys', 'Get keys attached to this lease')],
   run: inSession(async (session) => {
     const word = session.onlyArgument('lease timetolive command needs lease ID as argument');
     const withKeys = session.isOn('keys');

@@ -1,7 +1,7 @@
 /** Reads from the Kubernetes API server, using this pod's service account. */
 import { readFileSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
-import { faultText } from '../../../base/fault.js';
+import { errorText } from '../../../base/fault.js';
 import { joinHostPort } from '../../../base/ip.js';
 import { parseJson } from '../../../base/json.js';
 import { silentLogger } from '../../../base/logger.js';
@@ -9,13 +9,13 @@ import { request } from '../../../net/http-client.js';
 import { SecureDialing } from '../../../net/tls/secure-dialing.js';
 import { exitCode, Failure } from '../failure.js';
 
-const account = '/var/run/secrets/kubernetes.io/serviceaccount';
+const accountFolder = '/var/run/secrets/kubernetes.io/serviceaccount';
 /** The timeout of each attempt. A Job requests little CPU, so on a busy node even its TLS handshake can take seconds. */
 const jobTimeoutsMs: readonly number[] = [4000, 10_000, 30_000];
 /** Kept short, because this request delays every pod restart. */
 const preStopTimeoutsMs: readonly number[] = [4000, 4000, 4000];
 
-export interface RolloutFacts {
+export interface RolloutConfig {
   readonly maxUnavailable: number | string | undefined;
   /** Of Kubernetes, such as `v1.35.2-eks-1`. */
   readonly version: string | undefined;
@@ -41,11 +41,11 @@ export async function replicasOf(statefulSet: string, { isPreStop = false } = {}
 }
 
 /** Returns what tells how a rollout treats pods that are not ready. A part that cannot be read is undefined. */
-export async function rolloutFactsOf(statefulSet: string): Promise<RolloutFacts> {
+export async function rolloutConfigOf(statefulSet: string): Promise<RolloutConfig> {
   // The Role of older charts forbids the first request.
   const [found, server] = await Promise.all(
-    [read('apis/apps/v1', `statefulsets/${encodeURIComponent(statefulSet)}`), read('', 'version')].map((answer) =>
-      answer.catch(() => undefined),
+    [read('apis/apps/v1', `statefulsets/${encodeURIComponent(statefulSet)}`), read('', 'version')].map((response) =>
+      response.catch(() => undefined),
     ),
   );
   return { maxUnavailable: found?.spec?.updateStrategy?.rollingUpdate?.maxUnavailable, version: server?.gitVersion };
@@ -75,7 +75,7 @@ async function read(api: string, resource: string, timeoutsMs = jobTimeoutsMs): 
       lastError = cause;
     }
   }
-  throw new Failure(`cannot read ${resource}: ${faultText(lastError)}`, exitCode.error);
+  throw new Failure(`cannot read ${resource}: ${errorText(lastError)}`, exitCode.error);
 }
 
 async function readOnce(
@@ -84,13 +84,13 @@ async function readOnce(
   resource: string,
   timeoutMs: number,
 ): Promise<KubernetesObject | undefined> {
-  const own = (name: string) => readFileSync(`${account}/${name}`, 'utf8').trim();
-  const path = api === '' ? `/${resource}` : `/${api}/namespaces/${own('namespace')}/${resource}`;
-  const headers = { Authorization: `Bearer ${own('token')}`, Accept: 'application/json' };
-  const dialing = new SecureDialing({ ca: `${account}/ca.crt` }, silentLogger);
+  const accountFile = (name: string) => readFileSync(`${accountFolder}/${name}`, 'utf8').trim();
+  const path = api === '' ? `/${resource}` : `/${api}/namespaces/${accountFile('namespace')}/${resource}`;
+  const headers = { Authorization: `Bearer ${accountFile('token')}`, Accept: 'application/json' };
+  const dialing = new SecureDialing({ ca: `${accountFolder}/ca.crt` }, silentLogger);
   const { status, body } = await request(origin, { method: 'GET', path, headers, dialing, proxy: 'none', timeoutMs });
-  const answer = Object(parseJson(body));
-  if (status === 200 && (answer.metadata ?? answer.gitVersion) !== undefined) return answer;
-  if (answer.reason === 'NotFound') return undefined;
-  throw new Error(String(answer.message ?? `unexpected response with status ${status}`));
+  const response = Object(parseJson(body));
+  if (status === 200 && (response.metadata ?? response.gitVersion) !== undefined) return response;
+  if (response.reason === 'NotFound') return undefined;
+  throw new Error(String(response.message ?? `unexpected response with status ${status}`));
 }

@@ -18,7 +18,7 @@ export async function retryUntilDone(
   session.configure();
   const path = session.text('root-password-file');
   const root = path === '' ? undefined : { user: 'root', password: readPasswordFile(session, path) };
-  const untilMs = performance.now() + session.durationMs('timeout');
+  const deadlineMs = performance.now() + session.durationMs('timeout');
   for (let last = ''; ; await sleep(pauseMs)) {
     // Behind a Service, a new connection may reach another member.
     const channel = await openChannel(session, root, endpoints);
@@ -28,7 +28,7 @@ export async function retryUntilDone(
       if (!(cause instanceof EtcdError)) throw cause;
       if (cause.is('authFailed', 'noPasswordUser', 'userEmpty', 'permissionDenied'))
         throw new Failure(`${cause.text}: --root-password-file must contain the current root password`, exitCode.error);
-      if (cause.is('passwordTooLong', 'nameTooLong') || performance.now() > untilMs)
+      if (cause.is('passwordTooLong', 'nameTooLong') || performance.now() > deadlineMs)
         throw new Failure(cause.message, exitCode.error);
       if (cause.text !== last) session.warn('trying again', { error: cause.message });
       last = cause.text;

@@ -16,8 +16,8 @@ import type { Session } from '../session.js';
 import { replicasOf } from './api-server.js';
 import { retryUntilDone } from './attempts.js';
 
-const statusMs = 2000;
-const membersMs = 5000;
+const statusTimeoutMs = 2000;
+const listTimeoutMs = 5000;
 
 export async function reconcileMembers(session: Session): Promise<void> {
   const statefulSet = session.onlyArgument('reconcile members needs the name of a StatefulSet');
@@ -26,13 +26,13 @@ export async function reconcileMembers(session: Session): Promise<void> {
     podsToKeep(statefulSet, await replicasOf(statefulSet, { isPreStop }), session.isOn('read-replicas'));
   const replicas = await read();
   if (replicas === Infinity) return;
-  let wanted = replicas;
-  const isSurplus = (host: string) => (ordinalOf(host, statefulSet) ?? -1) >= wanted;
+  let desired = replicas;
+  const isSurplus = (host: string) => (ordinalOf(host, statefulSet) ?? -1) >= desired;
   const reread = async () => {
     // A Job can wait minutes for a quorum that only a scale-up brings back. Pods in their preStop hook stop regardless.
-    if (!isPreStop) wanted = Math.max(replicas, await read());
+    if (!isPreStop) desired = Math.max(replicas, await read());
   };
-  if (isPreStop && !isSurplus(hostname())) return replicas < 3 ? undefined : untilSpare(session);
+  if (isPreStop && !isSurplus(hostname())) return replicas < 3 ? undefined : waitUntilSafeToStop(session);
   await retryUntilDone(session, async (etcd) => {
     for await (const removed of removeSurplus(etcd, isSurplus, reread))
       session.print(`Member ${idToHex(removed.id as MemberId)} (${visibleText(hostOf(removed))}) removed\n`);
@@ -63,15 +63,15 @@ export async function* removeSurplus(
 }
 
 /** Delays this pod's shutdown while the quorum depends on it, at most until its grace period expires. */
-async function untilSpare(session: Session): Promise<void> {
-  const untilMs = performance.now() + session.durationMs('timeout');
+async function waitUntilSafeToStop(session: Session): Promise<void> {
+  const deadlineMs = performance.now() + session.durationMs('timeout');
   const wait = async (etcd: Etcd) => {
     // If this fails, the quorum is already lost and there is no reason to wait.
-    const members = await etcd.cluster.members({ timeoutMs: membersMs }).catch(unlessBug);
+    const members = await etcd.cluster.members({ timeoutMs: listTimeoutMs }).catch(ignoreEtcdError);
     const voters = members?.filter(({ isLearner }) => !isLearner) ?? [];
     const others = voters.filter(({ name }) => name !== hostname());
     if (voters.length < 3) return;
-    for (; performance.now() < untilMs; await sleep(statusMs)) {
+    for (; performance.now() < deadlineMs; await sleep(statusTimeoutMs)) {
       const statuses = await Promise.all(others.map((member) => statusOf(etcd, member)));
       if (statuses.filter((status) => status?.leaderId).length >= quorumOf(voters.length)) return;
     }
@@ -102,11 +102,11 @@ async function removeOne(
   const members = await etcd.cluster.members();
   const surplus = members.filter(isSurplus);
   if (surplus.length === 0) return undefined;
-  const staying = members.filter((member) => !isSurplus(member) && !member.isLearner);
-  if (staying.length === 0) throw new Failure('no voting members would remain; nothing was removed', exitCode.error);
+  const remaining = members.filter((member) => !isSurplus(member) && !member.isLearner);
+  if (remaining.length === 0) throw new Failure('no voting members would remain; nothing was removed', exitCode.error);
   const statuses = await Promise.all(surplus.map((member) => statusOf(etcd, member)));
   const leader = surplus.find(({ id }, i) => statuses[i]?.leaderId === id);
-  if (leader !== undefined) await handOver(etcd, leader, staying);
+  if (leader !== undefined) await moveLeader(etcd, leader, remaining);
   // Remove dead members first, because the quorum may need the live ones. Remove the local member last, because that
   // stops its container and this program with it.
   const rank = (member: Member) => (member.name === hostname() ? 2 : statuses[surplus.indexOf(member)] ? 1 : 0);
@@ -119,18 +119,18 @@ async function removeOne(
 
 async function statusOf(etcd: Etcd, { clientUrls: [endpoint] }: Member) {
   if (endpoint === undefined) return undefined;
-  return etcd.maintenance.status({ endpoint, timeoutMs: statusMs }).catch(unlessBug);
+  return etcd.maintenance.status({ endpoint, timeoutMs: statusTimeoutMs }).catch(ignoreEtcdError);
 }
 
 /** Transfers leadership to a remaining member. This is best effort, because it only avoids an election. */
-async function handOver(etcd: Etcd, { clientUrls: [endpoint] }: Member, staying: readonly Member[]): Promise<void> {
-  for (const member of staying) {
+async function moveLeader(etcd: Etcd, { clientUrls: [endpoint] }: Member, remaining: readonly Member[]): Promise<void> {
+  for (const member of remaining) {
     if ((await statusOf(etcd, member)) === undefined) continue;
-    return etcd.maintenance.moveLeader(member.id, { endpoint }).catch(unlessBug);
+    return etcd.maintenance.moveLeader(member.id, { endpoint }).catch(ignoreEtcdError);
   }
 }
 
-function unlessBug(cause: unknown): undefined {
+function ignoreEtcdError(cause: unknown): undefined {
   if (cause instanceof EtcdError) return undefined;
   throw cause;
 }

@@ -3,7 +3,7 @@
  * shell.
  */
 import type { Command } from '../../command-tree.js';
-import { duration, on, text, uint } from '../../flags.js';
+import { bool, duration, text, uint } from '../../flags.js';
 import { groups } from '../groups.js';
 import { inSession } from '../session.js';
 
@@ -19,10 +19,10 @@ const membersCommand: Command = {
 
 It runs in a pod of the same namespace, whose service account can read the StatefulSet's scale.
 Pods are recognized by the first label of their peer host, and other members are left alone. If the StatefulSet has no pods, no member is removed, except with --read-replicas.`,
-  isOwn: true,
+  isExtension: true,
   flags: [
-    on('if-leaving', 'Remove members only if a scale-down removes this pod; otherwise wait until it can stop safely'),
-    on('read-replicas', 'The StatefulSet runs read replicas, so scaling it to zero removes them all'),
+    bool('if-leaving', 'Remove members only if a scale-down removes this pod; otherwise wait until it can stop safely'),
+    bool('read-replicas', 'The StatefulSet runs read replicas, so scaling it to zero removes them all'),
     ...shared,
   ],
   run: inSession(async (session) => (await import('./members.js')).reconcileMembers(session)),
@@ -34,7 +34,7 @@ const checkCommand: Command = {
   long: `Fails if a rollout of a Kubernetes StatefulSet would break the quorum.
 
 It runs in a pod of the same namespace, whose service account can read the StatefulSet, its scale, pods and ConfigMap.`,
-  isOwn: true,
+  isExtension: true,
   flags: [
     uint('replicas', 'The number of replicas after the rollout (default: unchanged)'),
     text('restored-to', "Also fail if the StatefulSet's ConfigMap does not record this restore"),
@@ -51,7 +51,7 @@ const usersCommand: Command = {
     "users": [{ "name": "app", "roles": ["app"], "passwordFile": "app.password" }] }
 
 Afterwards, they have exactly these permissions, roles and passwords. Other roles and users are left alone.`,
-  isOwn: true,
+  isExtension: true,
   flags: shared,
   run: inSession(async (session) => (await import('./users.js')).reconcileUsers(session)),
 };
@@ -60,7 +60,7 @@ export const reconcileCommand: Command = {
   use: 'reconcile <subcommand>',
   short: 'Reconciles members and users with a deployment',
   group: groups.maintenance,
-  isOwn: true,
+  isExtension: true,
   flags: [],
   commands: [checkCommand, membersCommand, usersCommand],
 };

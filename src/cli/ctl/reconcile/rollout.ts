@@ -8,10 +8,10 @@
 import { quorumOf } from '../../../cluster/readiness.js';
 import { exitCode, Failure } from '../failure.js';
 import type { Session } from '../session.js';
-import { configMapData, isPodReady, type RolloutFacts, replicasOf, rolloutFactsOf } from './api-server.js';
+import { configMapData, isPodReady, type RolloutConfig, replicasOf, rolloutConfigOf } from './api-server.js';
 
 /** A check that takes longer is repeated once, because pods may have failed meanwhile. */
-const verdictAgeMsMax = 4000;
+const checkAgeMsMax = 4000;
 
 export async function checkRollout(session: Session): Promise<void> {
   const statefulSet = session.onlyArgument('reconcile check needs the name of a StatefulSet');
@@ -23,9 +23,9 @@ export async function checkRollout(session: Session): Promise<void> {
       exitCode.error,
     );
   const replicas = Number(session.text('replicas'));
-  const beganMs = performance.now();
-  let down = await podsThatBlock(statefulSet, replicas);
-  if (performance.now() - beganMs > verdictAgeMsMax) down = await podsThatBlock(statefulSet, replicas);
+  const startedMs = performance.now();
+  let down = await blockingPods(statefulSet, replicas);
+  if (performance.now() - startedMs > checkAgeMsMax) down = await blockingPods(statefulSet, replicas);
   if (down === undefined) return session.print('A rollout will not break the quorum.\n');
   throw new Failure(
     `a rollout would break the quorum, because these pods are not ready: ${down.join(', ')}. ` +
@@ -34,15 +34,17 @@ export async function checkRollout(session: Session): Promise<void> {
   );
 }
 
-/** Returns the unready pods if a rollout would break the quorum. `wanted` is the new replica count, or 0 for no change. */
-async function podsThatBlock(statefulSet: string, wanted: number): Promise<readonly string[] | undefined> {
+/**
+ * Returns the unready pods if a rollout would break the quorum. `desired` is the new replica count, or 0 for no change.
+ */
+async function blockingPods(statefulSet: string, desired: number): Promise<readonly string[] | undefined> {
   // Argo CD also runs this before the first installation.
   const pods = Array.from({ length: (await replicasOf(statefulSet)) ?? 0 }, (_, i) => `${statefulSet}-${i}`);
   const ready = await Promise.all(pods.map(isPodReady));
-  const replicas = wanted || pods.length;
+  const replicas = desired || pods.length;
   const isSafe =
     keepsQuorum(ready, replicas) ||
-    keepsQuorum(ready, replicas, limitsUnavailablePods(await rolloutFactsOf(statefulSet)));
+    keepsQuorum(ready, replicas, limitsUnavailablePods(await rolloutConfigOf(statefulSet)));
   return isSafe ? undefined : pods.filter((_, i) => !ready[i]);
 }
 
@@ -50,7 +52,7 @@ async function podsThatBlock(statefulSet: string, wanted: number): Promise<reado
  * Whether a rollout stops no ready pod while another is not ready. The API server fills in `maxUnavailable` if the
  * feature gate is on, but keeps it when the gate is turned off again, as it was from 1.35.4 to 1.36.
  */
-export function limitsUnavailablePods({ maxUnavailable, version = '' }: RolloutFacts): boolean {
+export function limitsUnavailablePods({ maxUnavailable, version = '' }: RolloutConfig): boolean {
   const [, minor, patch] = (/^v1\.(\d+)\.(\d+)/.exec(version) ?? []).map(Number);
   if (minor === undefined || patch === undefined) return false;
   return maxUnavailable === 1 && minor !== 36 && !(minor === 35 && patch >= 4);
@@ -64,11 +66,11 @@ export function keepsQuorum(ready: readonly boolean[], replicas: number, isLimit
   const count = (pods: readonly boolean[]) => pods.filter(Boolean).length;
   // The quorum is already lost, and the rollout may be the fix.
   if (count(ready) < quorumOf(ready.length)) return true;
-  const staying = ready.slice(0, replicas);
-  const { length } = staying;
-  if (count(staying) < quorumOf(length)) return false;
+  const remaining = ready.slice(0, replicas);
+  const { length } = remaining;
+  if (count(remaining) < quorumOf(length)) return false;
   if (isLimited) return true;
-  const upWithout = (i: number) => count(staying.slice(0, i)) + (length - 1 - i);
+  const upWithout = (i: number) => count(remaining.slice(0, i)) + (length - 1 - i);
   // With fewer than three members, any restart causes an outage, so the rollout is allowed.
-  return length < 3 || staying.every((_, i) => upWithout(i) >= quorumOf(length));
+  return length < 3 || remaining.every((_, i) => upWithout(i) >= quorumOf(length));
 }

@@ -63,9 +63,9 @@ export function unchangeableUsers({ users }: Desired, observed: Observed): reado
 export function changesFor({ roles, users }: Desired, observed: Observed): Change[] {
   const missing = ['root', ...roles.map(({ name }) => name)].filter((role) => !observed.roles.has(role));
   const edits = roles.map((role) => roleEdit(role, observed.roles.get(role.name) ?? []));
-  const ofUsers = users.flatMap((user) => userChanges(user, observed));
-  const joins = ofUsers.filter((change) => 'role' in change).filter(({ kind }) => kind === 'grantRole');
-  const leaves = ofUsers.filter((change) => 'role' in change).filter(({ kind }) => kind === 'revokeRole');
+  const userEdits = users.flatMap((user) => userChanges(user, observed));
+  const joins = userEdits.filter((change) => 'role' in change).filter(({ kind }) => kind === 'grantRole');
+  const leaves = userEdits.filter((change) => 'role' in change).filter(({ kind }) => kind === 'revokeRole');
   const rolesIn = (some: readonly { role: string }[]) => new Set(some.map(({ role }) => role));
   const left = rolesIn(leaves);
   const growing = rolesIn(edits.filter(({ gains, swaps }) => gains.length + swaps.length > 0));
@@ -73,7 +73,7 @@ export function changesFor({ roles, users }: Desired, observed: Observed): Chang
   const joined = rolesIn(joins);
   return [
     ...missing.map((role): Change => ({ kind: 'addRole', role })),
-    ...ofUsers.filter((change) => !('role' in change)),
+    ...userEdits.filter((change) => !('role' in change)),
     ...edits.flatMap(({ role, gains }) => (left.has(role) ? [] : gains)),
     ...joins.filter(({ role }) => !shrinking.has(role)),
     ...leaves.filter(({ role }) => growing.has(role)),
@@ -88,22 +88,24 @@ export function changesFor({ roles, users }: Desired, observed: Observed): Chang
 }
 
 /** A swap gives a range another kind of access, and takes some away. */
-function roleEdit({ name: role, grants }: DesiredRole, held: readonly Grant[]) {
+function roleEdit({ name: role, grants }: DesiredRole, current: readonly Grant[]) {
   const isSwap = (grant: Grant) =>
-    grant.permType !== PermissionType.READWRITE && held.some((each) => isSameRange(each, grant));
+    grant.permType !== PermissionType.READWRITE && current.some((each) => isSameRange(each, grant));
   const granting = (grant: Grant): Change[] => {
-    const [same, ...copies] = held.filter((each) => isSameRange(each, grant));
+    const [same, ...copies] = current.filter((each) => isSameRange(each, grant));
     if (copies.length === 0 && same?.permType === grant.permType) return [];
     // etcd replaces only the first of the permissions that start at one key. For any other, it adds a second entry.
-    const isReplaced = copies.length === 0 && same === held.find(({ key }) => equalBytes(key, grant.key));
+    const isReplaced = copies.length === 0 && same === current.find(({ key }) => equalBytes(key, grant.key));
     const all = (kind: 'grant' | 'revoke', some: readonly Grant[]) => some.map((each) => ({ kind, role, grant: each }));
     if (same === undefined || isReplaced) return all('grant', [grant]);
-    const bridge = piecesOf(grant).filter((piece) => ![...held, ...grants].some((each) => isSameRange(each, piece)));
+    const bridge = splitRange(grant).filter(
+      (piece) => ![...current, ...grants].some((each) => isSameRange(each, piece)),
+    );
     return [...all('grant', bridge), ...all('revoke', [grant]), ...all('grant', [grant]), ...all('revoke', bridge)];
   };
   // One revocation removes all entries of a range.
-  const surplus = held.filter(
-    (grant, at) => ![...grants, ...held.slice(0, at)].some((each) => isSameRange(each, grant)),
+  const surplus = current.filter(
+    (grant, at) => ![...grants, ...current.slice(0, at)].some((each) => isSameRange(each, grant)),
   );
   return {
     role,
@@ -114,7 +116,7 @@ function roleEdit({ name: role, grants }: DesiredRole, held: readonly Grant[]) {
 }
 
 /** Other ranges that together have the same keys. They keep the access while the range itself is revoked and granted again. */
-function piecesOf(grant: Grant): readonly Grant[] {
+function splitRange(grant: Grant): readonly Grant[] {
   const next = concatBytes([grant.key, Uint8Array.of(0)]);
   if (grant.rangeEnd.length === 0) return [{ ...grant, rangeEnd: next }];
   const first = { ...grant, rangeEnd: noBytes };
@@ -130,14 +132,15 @@ function userChanges({ name: user, roles, password }: DesiredUser, observed: Obs
   const found = observed.users.get(user);
   // A new password has no effect on a user who was created without one, and root would then be locked out. Nobody logs
   // in while auth is disabled, so the user is created anew.
-  const kept = found?.password === 'unknown' ? undefined : found;
-  const wanted = new Set(user === 'root' ? [...roles, ...(found?.roles ?? [])] : roles);
-  const held = kept?.roles ?? [];
+  const existing = found?.password === 'unknown' ? undefined : found;
+  const desired = new Set(user === 'root' ? [...roles, ...(found?.roles ?? [])] : roles);
+  const current = existing?.roles ?? [];
   const changes: Change[] = [];
-  if (found !== kept) changes.push({ kind: 'deleteUser', user });
-  if (kept === undefined) changes.push({ kind: 'addUser', user, password });
-  else if (kept.password === 'differs' && password !== undefined) changes.push({ kind: 'setPassword', user, password });
-  for (const role of wanted) if (!held.includes(role)) changes.push({ kind: 'grantRole', user, role });
-  for (const role of held) if (!wanted.has(role)) changes.push({ kind: 'revokeRole', user, role });
+  if (found !== existing) changes.push({ kind: 'deleteUser', user });
+  if (existing === undefined) changes.push({ kind: 'addUser', user, password });
+  else if (existing.password === 'differs' && password !== undefined)
+    changes.push({ kind: 'setPassword', user, password });
+  for (const role of desired) if (!current.includes(role)) changes.push({ kind: 'grantRole', user, role });
+  for (const role of current) if (!desired.has(role)) changes.push({ kind: 'revokeRole', user, role });
   return changes;
 }

@@ -3,18 +3,18 @@
 import { readFileSync } from 'node:fs';
 import { dirname, resolve } from 'node:path';
 import { noBytes } from '../../../base/bytes.js';
-import { faultText } from '../../../base/fault.js';
-import { savedText } from '../../../base/saved-text.js';
+import { errorText } from '../../../base/fault.js';
+import { decodeTextFile } from '../../../base/saved-text.js';
 import { spanOf } from '../../../client/kv/keys.js';
 import { PermissionType } from '../../../gen/api.js';
 import { keyBytesMax } from '../../../wire/bolt/format.js';
 import { badArguments } from '../failure.js';
-import { readPasswordFile, type Speaker } from '../passwords.js';
+import { type HasOutput, readPasswordFile } from '../passwords.js';
 import { type Desired, type DesiredRole, type DesiredUser, type Grant, isSameRange } from './user-changes.js';
 
-export function readUsersFile(session: Speaker, path: string): Desired {
+export function readUsersFile(session: HasOutput, path: string): Desired {
   try {
-    const text = savedText(readFileSync(path));
+    const text = decodeTextFile(readFileSync(path));
     if (!text.ok) throw new Error(text.why);
     const file = fieldsOf(JSON.parse(text.value), 'the file', ['roles', 'users']);
     const roles = listOf(file.roles, 'roles').map(roleOf);
@@ -26,14 +26,14 @@ export function readUsersFile(session: Speaker, path: string): Desired {
       throw new Error(`a user has the role ${JSON.stringify(unknown)}, which is not defined under "roles"`);
     return { roles, users };
   } catch (cause) {
-    throw badArguments(`${path}: ${faultText(cause)}`);
+    throw badArguments(`${path}: ${errorText(cause)}`);
   }
 }
 
 /** bcrypt's limit, which servers enforce when a password is set. */
 const passwordBytesMax = 72;
 
-export function readNewPassword(session: Speaker, path: string): string {
+export function readNewPassword(session: HasOutput, path: string): string {
   const password = readPasswordFile(session, path);
   if (Buffer.byteLength(password) > passwordBytesMax)
     throw badArguments(`${path}: the password is longer than ${passwordBytesMax} bytes`);
@@ -43,8 +43,8 @@ export function readNewPassword(session: Speaker, path: string): string {
 function checkNames(names: readonly string[]): void {
   if (names.some((name) => Buffer.byteLength(name) > keyBytesMax))
     throw new Error(`a name is longer than ${keyBytesMax} bytes`);
-  const again = names.find((name, i) => name === 'root' || names.indexOf(name) < i);
-  if (again !== undefined) throw new Error(`${JSON.stringify(again)} is listed twice, or is built in`);
+  const duplicate = names.find((name, i) => name === 'root' || names.indexOf(name) < i);
+  if (duplicate !== undefined) throw new Error(`${JSON.stringify(duplicate)} is listed twice, or is built in`);
 }
 
 function roleOf(value: unknown): DesiredRole {
@@ -73,7 +73,7 @@ function grantOf(value: unknown): Grant {
   throw new Error('a permission needs either a key or a prefix');
 }
 
-function userOf(session: Speaker, value: unknown, folder: string): DesiredUser {
+function userOf(session: HasOutput, value: unknown, folder: string): DesiredUser {
   const { name, roles, passwordFile } = fieldsOf(value, 'a user', ['name', 'roles', 'passwordFile']);
   return {
     name: nameOf(name, 'the name of a user'),

@@ -33,24 +33,24 @@ export async function reconcileUsers(session: Session): Promise<void> {
   if (!session.isGiven('root-password-file')) throw badArguments('reconcile users needs --root-password-file');
   const password = readNewPassword(session, session.text('root-password-file'));
   const desired = { roles, users: [{ name: 'root', roles: ['root'], password }, ...users] };
-  let keepingPasswords: readonly DesiredUser[] = [];
+  let unchangeable: readonly DesiredUser[] = [];
   await retryUntilDone(session, async (_etcd, caller) => {
     for (let round = 0; ; round++) {
       const observed = await observe(session, caller, desired);
-      keepingPasswords = unchangeableUsers(desired, observed);
-      const lockedOut = keepingPasswords.find((user) => user.password !== undefined);
+      unchangeable = unchangeableUsers(desired, observed);
+      const lockedOut = unchangeable.find((user) => user.password !== undefined);
       if (lockedOut !== undefined) throw failure(unchangeableText(lockedOut));
       const changes = changesFor(desired, observed);
       const [first] = changes;
       if (first === undefined) return;
       if (round === roundsMax)
         throw failure(`${subjectOf(first)} still differs from ${path}. Is another client changing it?`);
-      for (const change of changes) await carryOut(caller, change);
+      for (const change of changes) await applyChange(caller, change);
     }
   });
-  for (const user of keepingPasswords) session.output.err(`Warning: ${visibleText(unchangeableText(user))}.\n`);
-  const apart = keepingPasswords.length > 0 ? ', apart from passwords that cannot be removed' : '';
-  session.print(`Auth is enabled. Roles and users now match ${visibleText(path)}${apart}\n`);
+  for (const user of unchangeable) session.output.err(`Warning: ${visibleText(unchangeableText(user))}.\n`);
+  const caveat = unchangeable.length > 0 ? ', apart from passwords that cannot be removed' : '';
+  session.print(`Auth is enabled. Roles and users now match ${visibleText(path)}${caveat}\n`);
 }
 
 const failure = (text: string) => new Failure(visibleText(text), exitCode.error);
@@ -95,7 +95,7 @@ async function passwordStateOf(
   }
 }
 
-function carryOut(caller: Caller, change: Change): Promise<unknown> {
+function applyChange(caller: Caller, change: Change): Promise<unknown> {
   const auth = new Auth(caller);
   switch (change.kind) {
     case 'addRole':

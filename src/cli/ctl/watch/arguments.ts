@@ -20,16 +20,16 @@ export function keysFromEnvironment(): readonly string[] {
 export function watchArguments(
   words: readonly string[],
   args: readonly string[],
-  ofEnvironment: readonly string[],
+  envKeys: readonly string[],
 ): WatchArguments {
   const separator = words.indexOf('--');
   const program = separator < 0 ? [] : words.slice(separator + 1);
   if (separator >= 0 && program.length === 0)
     throw badArguments('bad number of arguments (found separator --, but no commands)');
   const keys = args.slice(0, args.length - program.length);
-  if (keys.length > 0 && ofEnvironment.length > 0)
+  if (keys.length > 0 && envKeys.length > 0)
     throw badArguments('bad number of arguments (found conflicting environment key)');
-  const all = [...ofEnvironment, ...keys];
+  const all = [...envKeys, ...keys];
   if (all.length === 0) throw badArguments('bad number of arguments');
   return { keys: all, program };
 }

@@ -6,15 +6,15 @@ import { EtcdError } from '../../../client/errors.js';
 import { Feed } from '../../../client/feed.js';
 import { Backoff } from '../../../client/retry.js';
 import { Position } from '../../../client/watch/position.js';
-import { refusalOf, resumeDelayMs, type StreamWatch, WatchStream } from '../../../client/watch/stream.js';
+import { cancelErrorOf, resumeDelayMs, type StreamWatch, WatchStream } from '../../../client/watch/stream.js';
 import type { KeyValue, WatchCreateRequest, WatchResponse } from '../../../gen/api.js';
 
 /** Returns the error for a watch that the server canceled. */
 export const cancellationOf = ({ compactRevision, cancelReason }: WatchResponse): EtcdError =>
-  compactRevision > 0 ? EtcdError.of('compacted') : (refusalOf(cancelReason) ?? EtcdError.of('watchCanceled'));
+  compactRevision > 0 ? EtcdError.of('compacted') : (cancelErrorOf(cancelReason) ?? EtcdError.of('watchCanceled'));
 
 /** How much is read ahead of a slow reader, so that a compaction does not end its watch. */
-export const aheadBytes = 128 << 20;
+export const readAheadBytes = 128 << 20;
 const pairBytes = (kv: KeyValue | undefined): number => (kv === undefined ? 0 : 500 + kv.key.length + kv.value.length);
 
 const bytesOf = (events: WatchResponse['events']): number =>
@@ -43,18 +43,18 @@ export class ResponseWatch implements StreamWatch {
   #open(): WatchStream<ResponseWatch> {
     const stream = new WatchStream<ResponseWatch>(this.#caller, {
       endsOnCompaction: true,
-      served: () => this.#backoff.succeeded(),
-      refused: (_watch, _cause, response) => {
+      accepted: () => this.#backoff.succeeded(),
+      rejected: (_watch, _cause, response) => {
         this.#responses.push(response);
         this.close();
       },
-      lost: (cause) => this.#lost(cause),
+      lost: (cause) => this.#onStreamLost(cause),
     });
     stream.create(this);
     return stream;
   }
 
-  #lost(cause: EtcdError | undefined): void {
+  #onStreamLost(cause: EtcdError | undefined): void {
     const delayMs = resumeDelayMs(cause, this.#backoff);
     if (delayMs === undefined) return this.#responses.end(cause);
     if (this.#state === 'created') this.#state = 'creating';
@@ -68,13 +68,13 @@ export class ResponseWatch implements StreamWatch {
   }
 
   request(): Init<WatchCreateRequest> {
-    this.#position?.begin();
+    this.#position?.restart();
     return { ...this.#request, startRevision: this.resumesAt.revision };
   }
 
   created({ header }: WatchResponse): void {
     this.#position ??= new Position(this.#request.startRevision || (header?.revision ?? 0) + 1);
-    if (this.#state === 'wantsProgress') this.#stream.askProgress();
+    if (this.#state === 'wantsProgress') this.#stream.requestProgress();
     this.#state = 'created';
   }
 
@@ -82,20 +82,20 @@ export class ResponseWatch implements StreamWatch {
     const events = this.#position?.take(response) ?? [];
     this.#unreadBytes += bytesOf(events);
     this.#responses.push({ ...response, events });
-    if (this.#unreadBytes >= aheadBytes) this.#stream.pause();
+    if (this.#unreadBytes >= readAheadBytes) this.#stream.pause();
   }
 
   /** Returns the next response, or undefined once the watch has ended. */
   async next(): Promise<WatchResponse | undefined> {
     const response = await this.#responses.next();
     if (response !== undefined) this.#unreadBytes -= bytesOf(response.events);
-    if (this.#unreadBytes < aheadBytes / 2) this.#stream.resume();
+    if (this.#unreadBytes < readAheadBytes / 2) this.#stream.resume();
     return response;
   }
 
   /** Requests a progress notification. */
   requestProgress(): void {
-    if (this.#state === 'created') this.#stream.askProgress();
+    if (this.#state === 'created') this.#stream.requestProgress();
     else this.#state = 'wantsProgress';
   }
 

@@ -6,10 +6,10 @@ import { Event, EventEventType, type KeyValue, ResponseHeader, WatchResponse } f
 import { errors } from '../../../wire/errors.js';
 import { readFlags } from '../../command-flags.js';
 import type { Command, CommandFlag, FlagValues } from '../../command-tree.js';
-import { int, on } from '../../flags.js';
+import { bool, int } from '../../flags.js';
 import { runChild } from '../child.js';
 import { decodeFlags, pairStyleOf } from '../data/kubernetes.js';
-import { badArguments, errorText, exitCode, Failure, invalidInput } from '../failure.js';
+import { badArguments, exitCode, Failure, goErrorText, invalidInput } from '../failure.js';
 import { field, headerFields, pairFields } from '../fields.js';
 import { groups } from '../groups.js';
 import { keyRange } from '../kv/key-range.js';
@@ -23,11 +23,11 @@ import { keysFromEnvironment, type WatchArguments, watchArguments } from './argu
 import { ResponseWatch } from './response-watch.js';
 
 const watchFlags: readonly CommandFlag[] = [
-  { ...on('interactive', 'Interactive mode'), short: 'i' },
-  on('prefix', 'Watch on a prefix if prefix is set'),
+  { ...bool('interactive', 'Interactive mode'), short: 'i' },
+  bool('prefix', 'Watch on a prefix if prefix is set'),
   int('rev', 'Revision to start watching'),
-  on('prev-kv', 'get the previous key-value pair before the event happens'),
-  on('progress-notify', 'get periodic watch progress notification from server'),
+  bool('prev-kv', 'get the previous key-value pair before the event happens'),
+  bool('progress-notify', 'get periodic watch progress notification from server'),
 ];
 
 export const watchCommand: Command = {
@@ -36,15 +36,15 @@ export const watchCommand: Command = {
   group: groups.keyValue,
   flags: [...watchFlags, ...decodeFlags],
   run: inSession(async (session) => {
-    const ofEnvironment = keysFromEnvironment();
-    if (session.isOn('interactive')) return converse(session, ofEnvironment);
-    const wanted = watchArguments(session.line.argv, session.args, ofEnvironment);
-    await follow(session, await begin(session, wanted, session.flags), wanted.program);
+    const envKeys = keysFromEnvironment();
+    if (session.isOn('interactive')) return runInteractive(session, envKeys);
+    const parsed = watchArguments(session.line.argv, session.args, envKeys);
+    await printResponses(session, await startWatch(session, parsed, session.flags), parsed.program);
     throw new Failure('watch is canceled by the server', exitCode.interrupted);
   }),
 };
 
-async function begin(session: Session, { keys }: WatchArguments, flags: FlagValues): Promise<ResponseWatch> {
+async function startWatch(session: Session, { keys }: WatchArguments, flags: FlagValues): Promise<ResponseWatch> {
   const isPrefix = flags.get('prefix') === 'true';
   if (keys.length === 2 && isPrefix) throw badArguments('`range_end` and `--prefix` are mutually exclusive');
   const range = keyRange(keys.length === 2 ? keys : keys.slice(0, 1), isPrefix, false);
@@ -57,7 +57,7 @@ async function begin(session: Session, { keys }: WatchArguments, flags: FlagValu
 }
 
 /** Prints responses until the server cancels the watch. */
-async function follow(session: Session, watch: ResponseWatch, program: readonly string[]): Promise<void> {
+async function printResponses(session: Session, watch: ResponseWatch, program: readonly string[]): Promise<void> {
   if (program.length > 0) session.output.becomeLog?.();
   try {
     const style = pairStyleOf(session);
@@ -92,17 +92,17 @@ async function runForEach(session: Session, { events, header }: WatchResponse, p
 }
 
 /** Runs interactive mode: reads `watch` and `progress` commands until the input ends. */
-async function converse(session: Session, ofEnvironment: readonly string[]): Promise<never> {
+async function runInteractive(session: Session, envKeys: readonly string[]): Promise<never> {
   const watches: ResponseWatch[] = [];
   const failed = new Promise<never>((_resolve, reject) => {
     const listen = async () => {
       for (;;) {
         const line = await readLine();
         if (!line.endsWith('\n')) throw invalidInput('error reading watch request line: EOF');
-        const started = await obey(session, line.slice(0, -1), watches, ofEnvironment);
+        const started = await handleLine(session, line.slice(0, -1), watches, envKeys);
         if (started === undefined) continue;
         watches.push(started.watch);
-        follow(session, started.watch, started.program).catch(reject);
+        printResponses(session, started.watch, started.program).catch(reject);
       }
     };
     listen().catch(reject);
@@ -110,28 +110,28 @@ async function converse(session: Session, ofEnvironment: readonly string[]): Pro
   return failed;
 }
 
-async function obey(
+async function handleLine(
   session: Session,
   line: string,
   watches: readonly ResponseWatch[],
-  ofEnvironment: readonly string[],
+  envKeys: readonly string[],
 ): Promise<{ readonly watch: ResponseWatch; readonly program: readonly string[] } | undefined> {
   const [command, ...words] = wordsOf(line);
-  const refuse = (text: string) => void session.output.err(`Invalid command${text}\n`);
-  if (command === undefined) return refuse(`: ${line} (watch and progress supported)`);
+  const printInvalid = (text: string) => void session.output.err(`Invalid command${text}\n`);
+  if (command === undefined) return printInvalid(`: ${line} (watch and progress supported)`);
   if (command === 'progress') {
     for (const watch of watches) watch.requestProgress();
     return undefined;
   }
-  if (command !== 'watch') return refuse(` ${line} (only support watch)`);
-  if (words.length === 0 && ofEnvironment.length === 0) return refuse(` ${line} (command type or key is not provided)`);
+  if (command !== 'watch') return printInvalid(` ${line} (only support watch)`);
+  if (words.length === 0 && envKeys.length === 0) return printInvalid(` ${line} (command type or key is not provided)`);
   const flags = readFlags(words, watchFlags);
   if (typeof flags === 'string') throw badArguments(flags);
-  const wanted = watchArguments(words, flags.args, ofEnvironment);
+  const parsed = watchArguments(words, flags.args, envKeys);
   try {
-    return { watch: await begin(session, wanted, flags.values), program: wanted.program };
+    return { watch: await startWatch(session, parsed, flags.values), program: parsed.program };
   } catch (cause) {
-    return refuse(` ${line} (${errorText(cause)})`);
+    return printInvalid(` ${line} (${goErrorText(cause)})`);
   }
 }
 

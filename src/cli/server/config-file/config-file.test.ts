@@ -2,12 +2,12 @@
 // `tests/differential/config-file.test.js` asks Go itself.
 import { deepEqual, match } from 'node:assert/strict';
 import { test } from 'node:test';
-import { savedText } from '../../../base/saved-text.js';
+import { decodeTextFile } from '../../../base/saved-text.js';
 import type { Config } from '../options.js';
 import { readConfigFile } from './config-file.js';
 
 function read(content: string | Buffer): Config | string {
-  const text = savedText(Buffer.from(content));
+  const text = decodeTextFile(Buffer.from(content));
   const file = text.ok ? readConfigFile(text.value, 'etcd.yml') : text;
   return file.ok ? file.given.config : file.why;
 }
@@ -58,7 +58,7 @@ test('a comment after a key without a value may be indented with a tab', () => {
 
 test('what cannot be read as etcd reads it is refused', () => {
   const bomb = [...'abcdefgh'].map((name, at) => `${name}: &${name} [${`*${'0abcdefg'[at]},`.repeat(9)}]`);
-  for (const [content, why] of [
+  for (const [content, reason] of [
     [Buffer.from('name: a\r\ndata-dir: donn\xe9es', 'latin1'), /line 2: invalid UTF-8/],
     [Buffer.from('name: a', 'utf16le'), /line 1: a zero byte; save the file as UTF-8/],
     ['\nname: a\x1b', /line 2: control characters/],
@@ -80,7 +80,7 @@ test('what cannot be read as etcd reads it is refused', () => {
     [['z: &0 x', ...bomb].join('\n'), /excessive aliasing/],
     ['PeerTLSInfo: {AllowedCN: a}', /PeerTLSInfo.AllowedCN is an internal field/],
   ] as const)
-    match(String(read(content)), why);
+    match(String(read(content)), reason);
 });
 
 test('no refusal quotes a password', () => {
@@ -94,8 +94,8 @@ test('no refusal quotes a password', () => {
     '{secret: 1}',
     '&secret.',
   ]) {
-    const why = read(`discovery-config:\n  client:\n    auth:\n      password: ${password}\n`);
-    deepEqual([typeof why, /secr/.test(String(why))], ['string', false], String(why));
+    const reason = read(`discovery-config:\n  client:\n    auth:\n      password: ${password}\n`);
+    deepEqual([typeof reason, /secr/.test(String(reason))], ['string', false], String(reason));
   }
 });
 

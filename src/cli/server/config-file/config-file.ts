@@ -4,25 +4,25 @@
  * Keys match case-insensitively. A value of the wrong type is refused with the error of Go's JSON decoder. An unknown
  * key has no effect, as in etcd, but is logged.
  */
-import { type Parsed, parsed, refused } from '../../../base/go-text.js';
-import { nearest } from '../../../base/nearest.js';
+import { type Parsed, parsed, parseFailure } from '../../../base/go-text.js';
+import { closestName } from '../../../base/nearest.js';
 import { hiddenSpaceHint } from '../../value-hints.js';
 import { type OldOption, oldOptions } from '../options/old-options.js';
 import type { Option } from '../options/option.js';
 import { jsonKind } from '../options/value-types.js';
 import { anyOption, type OptionName, optionNames } from '../options.js';
 import { GivenOptions } from '../sources/given-options.js';
-import { expectationInFile } from '../sources/hints.js';
+import { hintForFile } from '../sources/hints.js';
 import type { Note } from '../validation/note.js';
 import { foldCase, getIgnoringCase, goFieldKeys, unsupportedFields } from './config-keys.js';
 import { readYamlTable, unmarshalErrorPrefix } from './yaml-table.js';
 import { isTable, type Table } from './yaml-values.js';
 
 /** An error in the configuration file. `exitCode` is set only where etcd uses a special exit code. */
-export type FileRefusal = {
+export type FileError = {
   readonly ok: false;
   readonly why: string;
-  readonly meant?: string | undefined;
+  readonly suggestion?: string | undefined;
   readonly hint?: string | undefined;
   readonly stderrOnly?: boolean;
   readonly exitCode?: number;
@@ -33,11 +33,11 @@ type FileSettings = {
   readonly keys: ReadonlySet<string>;
   readonly notes: readonly Note[];
 };
-export type FileRead =
+export type FileResult =
   | ({ readonly ok: true } & FileSettings)
-  | (FileRefusal & {
+  | (FileError & {
       /** Any further errors. etcd reports only the first. */
-      readonly more: readonly FileRefusal[];
+      readonly more: readonly FileError[];
       /** The settings that are valid. Undefined if the file is not valid YAML. */
       readonly readable?: FileSettings;
     });
@@ -54,7 +54,7 @@ const groupTypes: Readonly<Record<string, string>> = {
 };
 
 /** Sorted by key, to report the same first error as etcd. */
-const inFileOrder = [...optionNames].sort((a, b) =>
+const sortedNames = [...optionNames].sort((a, b) =>
   (anyOption(a).fileKey ?? '') < (anyOption(b).fileKey ?? '') ? -1 : 1,
 );
 const knownKeys: readonly string[] = [
@@ -65,22 +65,22 @@ const knownKeys: readonly string[] = [
 const goKeys = Object.values(goFieldKeys).flatMap((path) => [path, path.replace(/\..*/, '')]);
 
 /** Parses a configuration file. `path` is recorded as the origin of its options. */
-export function readConfigFile(content: string, path: string): FileRead {
+export function readConfigFile(content: string, path: string): FileResult {
   const notes: Note[] = [];
   const root = readYamlTable(content, notes);
   if (!root.ok) return { ...root, hint: hiddenSpaceIn(content), more: [] };
   const given = new GivenOptions();
-  const faults: readonly FileRefusal[] = [
+  const errors: readonly FileError[] = [
     ...unsupportedFields(root.value).map((field) =>
-      refused(`${field} is an internal field name of etcd: use a documented key instead`),
+      parseFailure(`${field} is an internal field name of etcd: use a documented key instead`),
     ),
-    ...inFileOrder.flatMap((name) => readOption(root.value, name, given, path) ?? []),
+    ...sortedNames.flatMap((name) => readOption(root.value, name, given, path) ?? []),
     ...oldOptions.flatMap((old) => old.fileKeys.flatMap((key) => readOld(root.value, old, key, given, path) ?? [])),
   ];
   notes.push(...unknownKeys(root.value, '').map(unrecognized));
   const readable = { given, keys: new Set(Object.keys(root.value)), notes };
   // Deduplicate, because a malformed section yields the same error for each of its keys.
-  const [first, ...more] = new Map(faults.map((fault) => [fault.why, fault])).values();
+  const [first, ...more] = new Map(errors.map((cause) => [cause.why, cause])).values();
   return first === undefined ? { ok: true, ...readable } : { ...first, more, readable };
 }
 
@@ -90,7 +90,7 @@ function hiddenSpaceIn(content: string): string | undefined {
   return at < 0 ? undefined : `see line ${at + 1}: ${hints[at]}`;
 }
 
-function readOption(root: Table, name: OptionName, given: GivenOptions, path: string): FileRefusal | undefined {
+function readOption(root: Table, name: OptionName, given: GivenOptions, path: string): FileError | undefined {
   const option = anyOption(name);
   if (option.fileKey === undefined) return undefined;
   const found = settingAt(root, option.fileKey);
@@ -100,8 +100,8 @@ function readOption(root: Table, name: OptionName, given: GivenOptions, path: st
   if (option.type.textInFile && found.value === '') return undefined;
   const value = option.type.fromFile(found.value, option.fallback);
   if (value.ok) given.set(name, value.value, path, typeof found.value === 'string' ? found.value : undefined);
-  else given.unread.push(name);
-  return value.ok ? undefined : faulty(option, found.value, value);
+  else given.invalid.push(name);
+  return value.ok ? undefined : valueError(option, found.value, value);
 }
 
 function readOld(
@@ -110,11 +110,11 @@ function readOld(
   key: string,
   given: GivenOptions,
   path: string,
-): FileRefusal | undefined {
+): FileError | undefined {
   const found = getIgnoringCase(root, key);
   if (found === undefined || found === null) return undefined;
   const value = option.type.fromFile(found, undefined);
-  if (!value.ok) return faulty({ flag: key, fileKey: key, type: option.type }, found, value);
+  if (!value.ok) return valueError({ flag: key, fileKey: key, type: option.type }, found, value);
   given.setOld({ option, value: value.value, origin: path, key });
   return undefined;
 }
@@ -132,7 +132,11 @@ function unknownKeys(table: Table, prefix: string): readonly string[] {
 const unrecognized = (key: string): Note => ({
   level: 'warn',
   msg: 'unrecognized key in the configuration file',
-  fields: { key, 'did-you-mean': nearest(key, knownKeys), ...(hiddenSpaceHint(key) && { hint: hiddenSpaceHint(key) }) },
+  fields: {
+    key,
+    'did-you-mean': closestName(key, knownKeys),
+    ...(hiddenSpaceHint(key) && { hint: hiddenSpaceHint(key) }),
+  },
 });
 
 function settingAt(root: Table, fileKey: string): Parsed<unknown> {
@@ -150,7 +154,7 @@ function lookUp(root: Table, path: string): Parsed<unknown> {
     if (!isTable(value)) {
       const group = walked.join('.');
       const owner = group.includes('transport-security') ? 'configYAML.configJSON' : 'configYAML.Config';
-      return refused(
+      return parseFailure(
         `${unmarshalErrorPrefix} ${jsonKind(value)} into Go struct field ${owner}.${group} of type ${groupTypes[group] ?? 'transport.TLSInfo'}`,
       );
     }
@@ -162,13 +166,15 @@ function lookUp(root: Table, path: string): Parsed<unknown> {
 
 type Key = Pick<Option<unknown>, 'flag' | 'fileKey' | 'type'>;
 
-/** Formats an invalid value as etcd does. For a type mismatch, `fault.why` is just the actual type, such as `string`. */
-function faulty(option: Key, value: unknown, fault: FileRefusal): FileRefusal {
+/**
+ * Formats an invalid value as etcd does. For a type mismatch, `cause.why` is just the actual type, such as `string`.
+ */
+function valueError(option: Key, value: unknown, cause: FileError): FileError {
   const { fileKey: key = '', type } = option;
-  if (type.textInFile && typeof value === 'string') return faultyText(option, fault);
+  if (type.textInFile && typeof value === 'string') return textError(option, cause);
   const goType = type.goType.replace('[]', Array.isArray(value) ? '' : '[]');
-  const why = `${unmarshalErrorPrefix} ${fault.why} into Go struct field ${ownerOf(option)}.${key} of type ${goType}`;
-  return { ok: false, why, hint: expectationInFile(option.flag, type, value) };
+  const why = `${unmarshalErrorPrefix} ${cause.why} into Go struct field ${ownerOf(option)}.${key} of type ${goType}`;
+  return { ok: false, why, hint: hintForFile(option.flag, type, value) };
 }
 
 /** Returns the path of the Go struct that holds the key, for error messages. */
@@ -181,12 +187,12 @@ function ownerOf({ fileKey: key = '', flag, type }: Key): string {
   return `${struct}.${struct === 'securityConfig' ? 'configJSON' : 'Config'}`;
 }
 
-function faultyText({ flag }: Key, fault: FileRefusal): FileRefusal {
-  if (flag === 'feature-gates') return fault;
+function textError({ flag }: Key, cause: FileError): FileError {
+  if (flag === 'feature-gates') return cause;
   if (flag === 'cors') {
-    return { ok: false, why: `panic: new UniqueURLs should never fail: ${fault.why}`, stderrOnly: true, exitCode: 2 };
+    return { ok: false, why: `panic: new UniqueURLs should never fail: ${cause.why}`, stderrOnly: true, exitCode: 2 };
   }
   // etcd mistakenly reports invalid advertised client URLs as peer URLs, and we match it.
-  const named = flag === 'advertise-client-urls' ? 'advertise-peer-urls' : flag;
-  return { ok: false, why: `unexpected error setting up ${named}: ${fault.why}`, stderrOnly: true, exitCode: 1 };
+  const label = flag === 'advertise-client-urls' ? 'advertise-peer-urls' : flag;
+  return { ok: false, why: `unexpected error setting up ${label}: ${cause.why}`, stderrOnly: true, exitCode: 1 };
 }

@@ -10,16 +10,16 @@ export const foldCase = (key: string): string => key.toLowerCase().replaceAll('Å
  */
 export function getIgnoringCase(table: Table, key: string): unknown {
   const spellings = Object.keys(table).filter((name) => foldCase(name) === key);
-  return spellings.sort().reduce<unknown>((earlier, name) => overlaid(earlier, table[name]), undefined);
+  return spellings.sort().reduce<unknown>((earlier, name) => overlay(earlier, table[name]), undefined);
 }
 
-function overlaid(earlier: unknown, later: unknown): unknown {
+function overlay(earlier: unknown, later: unknown): unknown {
   // Null empties a list, and leaves other values as they are.
   if (later === null) return Array.isArray(earlier) ? null : (earlier ?? null);
   if (!isTable(earlier) || !isTable(later)) return later ?? earlier;
   const keys = [...Object.keys(earlier), ...Object.keys(later)].map(foldCase);
   return Object.fromEntries(
-    keys.map((key) => [key, overlaid(getIgnoringCase(earlier, key), getIgnoringCase(later, key))]),
+    keys.map((key) => [key, overlay(getIgnoringCase(earlier, key), getIgnoringCase(later, key))]),
   );
 }
 
@@ -39,7 +39,7 @@ const urlFields = [
   'AdvertiseClient',
 ];
 /** Go field names that work in etcd but not here. Most restrict access, so they are rejected rather than ignored. */
-const refusedFields: readonly string[] = [
+const rejectedFields: readonly string[] = [
   ...tlsFields.flatMap((field) => [`ClientTLSInfo.${field}`, `PeerTLSInfo.${field}`]),
   ...urlFields.map((field) => `${field}Urls`),
   // etcd 3.4's names for the listen and advertise URL fields.
@@ -53,7 +53,7 @@ export function unsupportedFields(root: Table): readonly string[] {
     path
       .split('.')
       .reduce<unknown>((value, key) => (isTable(value) ? getIgnoringCase(value, foldCase(key)) : undefined), root);
-  return refusedFields.filter((path) => isSet(valueAt(path)));
+  return rejectedFields.filter((path) => isSet(valueAt(path)));
 }
 
 const isSet = (value: unknown): boolean =>

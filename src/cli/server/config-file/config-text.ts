@@ -28,10 +28,10 @@ export function configText(config: Config, origins: Origins): string {
   for (const name of optionNames) {
     const { fileKey } = anyOption(name);
     // Comment out an unset quota, because an explicit 0 has a different meaning.
-    const mark = name === 'quotaBackendBytes' && !origins.has(name) ? '# ' : '';
-    if (fileKey !== undefined) place(root, (mark + fileKey).split('.'), lineOf(name, config, origins));
+    const prefix = name === 'quotaBackendBytes' && !origins.has(name) ? '# ' : '';
+    if (fileKey !== undefined) insert(root, (prefix + fileKey).split('.'), lineOf(name, config, origins));
   }
-  return printed(root, '');
+  return formatGroup(root, '');
 }
 
 /** Lists the effective configuration for the dashboard. */
@@ -50,7 +50,7 @@ function lineOf(name: OptionName, config: Config, origins: Origins): Line {
   return { value: isSecret(option, value) && !isDefault ? '# not shown' : value, origin };
 }
 
-function place(group: Group, [key = '', ...deeper]: readonly string[], line: Line): void {
+function insert(group: Group, [key = '', ...deeper]: readonly string[], line: Line): void {
   if (deeper.length === 0) {
     group.set(key, line);
     return;
@@ -58,13 +58,13 @@ function place(group: Group, [key = '', ...deeper]: readonly string[], line: Lin
   const found = group.get(key);
   const inner: Group = found instanceof Map ? found : new Map();
   group.set(key, inner);
-  place(inner, deeper, line);
+  insert(inner, deeper, line);
 }
 
-function printed(group: Group, indent: string): string {
+function formatGroup(group: Group, indent: string): string {
   return [...group]
     .map(([key, entry]) => {
-      if (entry instanceof Map) return `${indent}${key}:\n${printed(entry, `${indent}  `)}`;
+      if (entry instanceof Map) return `${indent}${key}:\n${formatGroup(entry, `${indent}  `)}`;
       return `${`${indent}${key}: ${entry.value}`.padEnd(commentColumn)}  # ${entry.origin}\n`;
     })
     .join('');

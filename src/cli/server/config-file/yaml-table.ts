@@ -6,7 +6,7 @@
  */
 import { createRequire } from 'node:module';
 import type * as Yaml from 'yaml';
-import { type Parsed, parsed, refused } from '../../../base/go-text.js';
+import { type Parsed, parsed, parseFailure } from '../../../base/go-text.js';
 import { lineAt } from '../../../base/saved-text.js';
 import { jsonKind } from '../options/value-types.js';
 import type { Note } from '../validation/note.js';
@@ -16,12 +16,12 @@ export const unmarshalErrorPrefix = 'error unmarshaling JSON: while decoding JSO
 const notYaml = 'error converting YAML to JSON: yaml:';
 
 /** Errors that Go's library tolerates, with the warning that we log for each. */
-const harmless: Readonly<Record<string, string>> = {
+const toleratedErrors: Readonly<Record<string, string>> = {
   DUPLICATE_KEY: 'the configuration file has a duplicate key; the last one is used',
   MULTIPLE_DOCS: 'only the first document in the configuration file is used',
 };
 /** YAML 1.2 errors that Go's library does not raise, and that do not affect any value. */
-const pedantic = /^(?:Comments must be separated from other tokens|Unresolved tag)/;
+const ignoredErrors = /^(?:Comments must be separated from other tokens|Unresolved tag)/;
 
 /** Go's library accepts unindented continuation lines in quoted strings and flow collections. */
 const unindentedLinesMax = 200;
@@ -34,57 +34,59 @@ const controlCharacter = /(?![\t\n])[\p{Cc}\ufffe\uffff]/u;
 export function readYamlTable(content: string, notes: Note[]): Parsed<Table> {
   // Load the parser lazily, because most starts have no configuration file and it doubles the load time of the options.
   const yaml = createRequire(import.meta.url)('yaml') as typeof Yaml;
-  const given = content.replace(/^\ufeff/, '').replace(/\r\n?|\x85/g, '\n');
-  const control = given.search(controlCharacter);
-  if (control >= 0) return refused(`${notYaml} line ${lineAt(given, control)}: control characters are not allowed`);
-  const firstKey = given.search(/^[ \t]*[^#\n \t\u2028\u2029]/m);
-  if (given[firstKey] === '\ufeff')
-    return refused(
-      `${notYaml} line ${lineAt(given, firstKey)}: a byte order mark would make etcd ignore this key; remove it`,
+  const source = content.replace(/^\ufeff/, '').replace(/\r\n?|\x85/g, '\n');
+  const control = source.search(controlCharacter);
+  if (control >= 0)
+    return parseFailure(`${notYaml} line ${lineAt(source, control)}: control characters are not allowed`);
+  const firstKey = source.search(/^[ \t]*[^#\n \t\u2028\u2029]/m);
+  if (source[firstKey] === '\ufeff')
+    return parseFailure(
+      `${notYaml} line ${lineAt(source, firstKey)}: a byte order mark would make etcd ignore this key; remove it`,
     );
-  if (given[firstKey] === '.' && documentMarker.test(given.slice(firstKey)))
-    return refused(`${notYaml} line ${lineAt(given, firstKey)}: "..." ends the document before its first key`);
-  const { document, text, brokenAt } = parseLeniently(yaml, given);
+  if (source[firstKey] === '.' && documentMarker.test(source.slice(firstKey)))
+    return parseFailure(`${notYaml} line ${lineAt(source, firstKey)}: "..." ends the document before its first key`);
+  const { document, text, brokenAt } = parseLeniently(yaml, source);
   for (const { code, message, linePos } of document.errors) {
-    if (pedantic.test(message)) continue;
-    const msg = harmless[code];
-    if (msg === undefined) return refused(`${notYaml} ${firstLine(message)}`);
+    if (ignoredErrors.test(message)) continue;
+    const msg = toleratedErrors[code];
+    if (msg === undefined) return parseFailure(`${notYaml} ${firstLine(message)}`);
     notes.push({ level: 'warn', msg, fields: { line: linePos?.[0].line } });
   }
   // The parser takes an escaped quote at the end of a line for the closing one, and reports no error.
-  if (brokenAt !== undefined) return refused(`${notYaml} line ${lineAt(given, brokenAt - 1)}: missing closing quote`);
+  if (brokenAt !== undefined)
+    return parseFailure(`${notYaml} line ${lineAt(source, brokenAt - 1)}: missing closing quote`);
   let value: unknown;
   try {
     value = new YamlValues(yaml, document, text).of(document.contents) ?? {};
   } catch (cause) {
-    return refused(`${notYaml} ${cause instanceof Error ? cause.message : String(cause)}`);
+    return parseFailure(`${notYaml} ${cause instanceof Error ? cause.message : String(cause)}`);
   }
   if (isTable(value)) return parsed(value);
-  return refused(`${unmarshalErrorPrefix} ${jsonKind(value)} into Go value of type embed.configYAML`);
+  return parseFailure(`${unmarshalErrorPrefix} ${jsonKind(value)} into Go value of type embed.configYAML`);
 }
 
 /** Parses YAML, indenting continuation lines that only Go's library accepts. If that fails, returns the original errors. */
-function parseLeniently(yaml: typeof Yaml, given: string) {
+function parseLeniently(yaml: typeof Yaml, source: string) {
   const parse = (text: string, brokenAt?: number) => ({
     text,
     brokenAt,
     document: yaml.parseDocument(withLineFeeds(text), { schema: 'failsafe', resolveKnownTags: false }),
   });
-  let text = given;
+  let text = source;
   for (let lines = 0; lines <= unindentedLinesMax; lines++) {
     text = withoutCommentsBeforeValues(yaml, text);
     const start = firstUnindentedLine(yaml, withLineFeeds(text));
     if (start === undefined) {
       const indented = parse(text);
       const { errors } = indented.document;
-      if (lines === 0 || errors.every(({ code, message }) => code in harmless || pedantic.test(message)))
+      if (lines === 0 || errors.every(({ code, message }) => code in toleratedErrors || ignoredErrors.test(message)))
         return indented;
       break;
     }
     if (start >= text.length || documentMarker.test(text.slice(start))) break;
     text = text.slice(0, start) + indentation + text.slice(start);
   }
-  return parse(given, firstUnindentedLine(yaml, withLineFeeds(given)));
+  return parse(source, firstUnindentedLine(yaml, withLineFeeds(source)));
 }
 
 const withLineFeeds = (text: string): string => text.replace(/[\u2028\u2029]/g, '\n');
@@ -94,15 +96,15 @@ const withLineFeeds = (text: string): string => text.replace(/[\u2028\u2029]/g, 
  * uses only the lexer, because parsing a broken file again for each line takes seconds.
  */
 function firstUnindentedLine({ Lexer, CST }: typeof Yaml, text: string): number | undefined {
-  let [offset, previous, hasBegun] = [0, '', false];
+  let [offset, previous, hasContent] = [0, '', false];
   for (const lexeme of new Lexer().lex(text)) {
     if (lexeme === CST.FLOW_END) return text.lastIndexOf('\n', offset - 1) + 1;
     if (lexeme !== CST.SCALAR && lexeme !== CST.DOCUMENT) offset += lexeme.length;
     // A plain or block scalar can look like any other lexeme.
     if (previous !== CST.SCALAR) {
       if (isUnclosedString(lexeme)) return offset + 1;
-      if (hasBegun && documentMarker.test(lexeme)) break;
-      hasBegun ||= lexeme !== CST.DOCUMENT && /^[^\s#%]/.test(lexeme);
+      if (hasContent && documentMarker.test(lexeme)) break;
+      hasContent ||= lexeme !== CST.DOCUMENT && /^[^\s#%]/.test(lexeme);
     }
     previous = lexeme;
   }
@@ -113,9 +115,9 @@ function firstUnindentedLine({ Lexer, CST }: typeof Yaml, text: string): number 
  * Blanks the comments between a key or a dash and its value, up to the first unindented line. After such a comment,
  * the `yaml` package can forget the indentation, and add the following lines to the value.
  */
-function withoutCommentsBeforeValues(yaml: typeof Yaml, given: string): string {
+function withoutCommentsBeforeValues(yaml: typeof Yaml, source: string): string {
   // One at a time, because what follows such a comment may be lexed wrongly.
-  for (let text = given; ; ) {
+  for (let text = source; ; ) {
     const gap = firstCommentedGap(yaml, withLineFeeds(text));
     if (gap === undefined) return text;
     const blanked = text.slice(gap.start, gap.end).replace(/[ \t]*#.*/g, (comment) => ' '.repeat(comment.length));

@@ -20,7 +20,7 @@ export class YamlValues {
   readonly #text: string;
   readonly #anchored = new Map<Yaml.Alias, Yaml.Node | undefined>();
   /** The aliases currently being expanded, for detecting cycles. */
-  readonly #entered = new Set<Yaml.Alias>();
+  readonly #expanding = new Set<Yaml.Alias>();
   #count = 0;
 
   constructor(yaml: typeof Yaml, document: Yaml.Document, text: string) {
@@ -29,11 +29,11 @@ export class YamlValues {
     const anchors = new Map<string, Yaml.Node>();
     yaml.visit(document, {
       Node: (_, node, path) => {
-        if (path.length > pathLengthMax) throw this.#fault(node, 'values are nested too deeply');
+        if (path.length > pathLengthMax) throw this.#error(node, 'values are nested too deeply');
         if (yaml.isAlias(node)) this.#anchored.set(node, anchors.get(node.source));
         else if (node.anchor !== undefined) anchors.set(node.anchor, node);
         if (/[^\w-]/.test((yaml.isAlias(node) ? node.source : node.anchor) ?? ''))
-          throw this.#fault(node, 'an anchor name may contain only letters, digits, "_" and "-"');
+          throw this.#error(node, 'an anchor name may contain only letters, digits, "_" and "-"');
       },
     });
   }
@@ -42,7 +42,7 @@ export class YamlValues {
   of(node: unknown): unknown {
     const { isAlias, isCollection, isMap, isScalar, isSeq } = this.#yaml;
     if (++this.#count > valuesMax) throw new Error('document contains excessive aliasing');
-    if (isAlias(node)) return this.#aliased(node);
+    if (isAlias(node)) return this.#expand(node);
     if (isScalar(node)) return this.#scalar(node);
     if (isCollection(node) && node.flow === true) this.#checkFlow(node);
     if (isSeq(node)) return node.items.map((item) => this.of(item));
@@ -56,30 +56,30 @@ export class YamlValues {
       if (!isPair(item) || !isScalar(item.key)) continue;
       // The library takes the rest of such an entry for a tag or an anchor.
       if (item.value === null && /^(?:\s|#.*\n)*[!&]/.test(this.#text.slice(item.key.range?.[1])))
-        throw this.#fault(item.key, 'a ":" must follow the key');
+        throw this.#error(item.key, 'a ":" must follow the key');
       // Otherwise a comment in JSON would become part of the next key, and that setting would be lost.
-      if (item.value !== null && this.#written(item.key).includes('\n'))
-        throw this.#fault(item.key, 'a key inside brackets must be on one line; a comment begins with "#"');
+      if (item.value !== null && this.#sourceOf(item.key).includes('\n'))
+        throw this.#error(item.key, 'a key inside brackets must be on one line; a comment begins with "#"');
     }
     for (const node of items.flatMap((item) => (isPair(item) ? [item.key, item.value] : [item]))) {
       if (!isScalar(node) || node.type !== 'PLAIN') continue;
       const [, end = 0] = node.range ?? [];
-      if (node.source?.includes('?')) throw this.#fault(node, 'a value containing "?" must be quoted inside brackets');
-      if (/^\s*:[,[\]{}]/.test(this.#text.slice(end, end + 80))) throw this.#fault(node, 'a space must follow ":"');
+      if (node.source?.includes('?')) throw this.#error(node, 'a value containing "?" must be quoted inside brackets');
+      if (/^\s*:[,[\]{}]/.test(this.#text.slice(end, end + 80))) throw this.#error(node, 'a space must follow ":"');
       // Go's library refuses `::1` too, but it is no typing error.
       if (node.tag === undefined && /^:(?!:[\da-f:.]*$)/i.test(node.source ?? ''))
-        throw this.#fault(node, 'unquoted text inside brackets must not begin with ":"');
-      if (node.tag !== undefined && node.source === '') throw this.#fault(node, 'a tag has no value');
+        throw this.#error(node, 'unquoted text inside brackets must not begin with ":"');
+      if (node.tag !== undefined && node.source === '') throw this.#error(node, 'a tag has no value');
     }
   }
 
-  #aliased(alias: Yaml.Alias): unknown {
+  #expand(alias: Yaml.Alias): unknown {
     const node = this.#anchored.get(alias);
-    if (node === undefined) throw this.#fault(alias, 'unknown anchor referenced; quote a value that begins with "*"');
-    if (this.#entered.has(alias)) throw this.#fault(alias, 'the value of an anchor contains itself');
-    this.#entered.add(alias);
+    if (node === undefined) throw this.#error(alias, 'unknown anchor referenced; quote a value that begins with "*"');
+    if (this.#expanding.has(alias)) throw this.#error(alias, 'the value of an anchor contains itself');
+    this.#expanding.add(alias);
     const value = this.of(node);
-    this.#entered.delete(alias);
+    this.#expanding.delete(alias);
     return value;
   }
 
@@ -89,14 +89,14 @@ export class YamlValues {
     for (const { key, value } of items) {
       if (this.#yaml.isScalar(key) && key.source === '<<' && key.type === 'PLAIN') {
         for (const table of [this.of(value)].flat().reverse()) {
-          if (!isTable(table)) throw this.#fault(key, 'map merge requires map or sequence of maps as the value');
+          if (!isTable(table)) throw this.#error(key, 'map merge requires map or sequence of maps as the value');
           for (const entry of Object.entries(table)) entries.push(entry);
         }
         continue;
       }
       const name = this.of(key);
       if (typeof name === 'object')
-        throw this.#fault(key as Yaml.Node, 'invalid map key: it is empty, a table or a list');
+        throw this.#error(key as Yaml.Node, 'invalid map key: it is empty, a table or a list');
       entries.push([String(name), this.of(value)]);
     }
     return Object.fromEntries(entries);
@@ -104,31 +104,31 @@ export class YamlValues {
 
   #scalar(node: Yaml.Scalar): unknown {
     const { tag, type, range } = node;
-    const written = this.#written(node);
-    if (/[\u2028\u2029]/.test(written))
-      throw this.#fault(node, 'a value contains the line separator U+2028 or U+2029; write it as "\\L" or "\\P"');
-    if (type === 'QUOTE_DOUBLE' && /\\\n[ \t]*\n/.test(written))
-      throw this.#fault(node, 'an empty line follows a backslash; write it as "\\n"');
+    const raw = this.#sourceOf(node);
+    if (/[\u2028\u2029]/.test(raw))
+      throw this.#error(node, 'a value contains the line separator U+2028 or U+2029; write it as "\\L" or "\\P"');
+    if (type === 'QUOTE_DOUBLE' && /\\\n[ \t]*\n/.test(raw))
+      throw this.#error(node, 'an empty line follows a backslash; write it as "\\n"');
     const isCutBlock = type?.startsWith('BLOCK') === true && range?.[1] === this.#text.length;
-    const source = isCutBlock ? lastBlock(node.source ?? '', written) : (node.source ?? '');
+    const source = isCutBlock ? lastBlock(node.source ?? '', raw) : (node.source ?? '');
     if (tag === undefined) return type === 'PLAIN' ? plainScalar(source) : source;
     const name = tag.replace(standardTag, '');
     if (name === 'binary') return Buffer.from(source, 'base64').toString();
     return ['bool', 'int', 'float', 'null'].includes(name) ? plainScalar(source) : source;
   }
 
-  #written({ range }: Yaml.Node): string {
+  #sourceOf({ range }: Yaml.Node): string {
     return this.#text.slice(range?.[0], range?.[1]);
   }
 
-  #fault({ range }: Yaml.Node, why: string): Error {
-    return new Error(`line ${lineAt(this.#text, range?.[0] ?? 0)}: ${why}`);
+  #error({ range }: Yaml.Node, reason: string): Error {
+    return new Error(`line ${lineAt(this.#text, range?.[0] ?? 0)}: ${reason}`);
   }
 }
 
 /** Removes the newline that the `yaml` package adds to a block scalar at the end of a file without a final newline. */
-function lastBlock(value: string, written: string): string {
-  const lastLine = written.slice(written.lastIndexOf('\n') + 1);
+function lastBlock(value: string, raw: string): string {
+  const lastLine = raw.slice(raw.lastIndexOf('\n') + 1);
   const isPartOfValue = lastLine.trim() !== '' || (lastLine !== '' && /\n[ \t]+\n$/.test(value));
   return isPartOfValue ? value.replace(/\n$/, '') : value;
 }

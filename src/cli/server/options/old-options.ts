@@ -10,11 +10,11 @@ export type Meaning =
   /** `convert` returns the option's value, or undefined if the old value stood for "not set". */
   | { readonly kind: 'option'; readonly name: OptionName; readonly convert: (value: unknown) => unknown }
   | { readonly kind: 'gate'; readonly name: FeatureName }
-  /** The option is ignored, unless `refusal` returns a reason why that would be unsafe. */
+  /** The option is ignored, unless `validate` returns a reason why that would be unsafe. */
   | {
       readonly kind: 'none';
-      readonly why: string;
-      readonly refusal?: (value: unknown, config: Config) => string | undefined;
+      readonly reason: string;
+      readonly validate?: (value: unknown, config: Config) => string | undefined;
     };
 
 export interface OldOption {
@@ -72,15 +72,15 @@ export const oldOptions: readonly OldOption[] = [
   old('debug', boolean, { kind: 'option', name: 'logLevel', convert: (on) => (on ? 'debug' : undefined) }),
   renamed('log-output', 'logOutputs', (outputs) => (['', 'default'].includes(String(outputs)) ? undefined : outputs)),
   { ...renamed('discovery-fallback', 'discoveryFallback', (word) => word || undefined), flag: undefined },
-  old('log-package-levels', text, { kind: 'none', why: '--log-level applies to the whole log' }),
+  old('log-package-levels', text, { kind: 'none', reason: '--log-level applies to the whole log' }),
   old('next-cluster-version-compatible', boolean, {
     kind: 'none',
-    why: 'only etcd 3.4 needs it, to run on data written by 3.5',
+    reason: 'only etcd 3.4 needs it, to run on data written by 3.5',
   }),
   old('experimental-enable-v2v3', text, {
     kind: 'none',
-    why: 'Quorate cannot store v2 keys in the v3 key space',
-    refusal: (prefix, { servesV2 }) =>
+    reason: 'Quorate cannot store v2 keys in the v3 key space',
+    validate: (prefix, { servesV2 }) =>
       prefix === '' || !servesV2
         ? undefined
         : 'v2 clients would see an empty store instead of their keys. Copy those keys to a v2 store and remove the option, or turn off --enable-v2',
@@ -91,24 +91,24 @@ export const oldOptions: readonly OldOption[] = [
 export interface OldValue {
   readonly name: OptionName;
   readonly value: string;
-  readonly why: string;
+  readonly reason: string;
   /** If this is false, the value is validated like any other. */
   readonly isIgnored?: (config: Config) => boolean;
 }
 
 export const oldValues: readonly OldValue[] = [
-  { name: 'logger', value: 'capnslog', why: 'logs always use the "zap" format' },
-  { name: 'v2Deprecation', value: 'not-yet', why: 'only --enable-v2 decides whether the v2 API is served' },
+  { name: 'logger', value: 'capnslog', reason: 'logs always use the "zap" format' },
+  { name: 'v2Deprecation', value: 'not-yet', reason: 'only --enable-v2 decides whether the v2 API is served' },
   {
     name: 'discoveryFallback',
     value: 'proxy',
-    why: 'it applies only with --discovery',
+    reason: 'it applies only with --discovery',
     isIgnored: ({ discovery }) => discovery === '',
   },
   {
     name: 'autoCompactionMode',
     value: '',
-    why: 'an empty mode is accepted only while automatic compaction is off',
+    reason: 'an empty mode is accepted only while automatic compaction is off',
     // etcd 3.5 never compacted in this mode. The default mode would start to discard history.
     isIgnored: ({ autoCompactionRetention }) => ['', '0'].includes(autoCompactionRetention),
   },

@@ -3,7 +3,7 @@
 import { option } from './option.js';
 import { boolean, text } from './value-types.js';
 
-type Chosen = { readonly [Name in keyof typeof replacement]: (typeof replacement)[Name]['fallback'] };
+type ReplacementConfig = { readonly [Name in keyof typeof replacement]: (typeof replacement)[Name]['fallback'] };
 
 export const replacement = {
   replaceLostMember: option(
@@ -46,7 +46,7 @@ export const replacement = {
   ),
 };
 
-export function* replacementFaults(config: Chosen): Generator<string, undefined> {
+export function* validateReplacement(config: ReplacementConfig): Generator<string, undefined> {
   if (config.rejoinAfterRemoval && !config.replaceLostMember)
     yield '--rejoin-after-removal needs --replace-lost-member';
   if (config.requireData && config.replaceLostMember) yield '--require-data conflicts with --replace-lost-member';

@@ -10,13 +10,13 @@ import {
   parseBoolean,
   parseDurationMs,
   parsed,
+  parseFailure,
   parseInteger,
   printDuration,
   quote,
-  refused,
 } from '../../../base/go-text.js';
 import { parseUrls } from '../../../base/urls.js';
-import { isEntryMark } from '../../../member/applying/entry-mark.js';
+import { isEntryRef } from '../../../member/applying/entry-mark.js';
 import { type FeatureGates, parseFeatureGates, printFeatureGates } from '../feature-gates.js';
 
 export interface ValueType<T> {
@@ -46,7 +46,7 @@ export function jsonKind(value: unknown): string {
       : typeof value;
 }
 
-const mismatch = (value: unknown) => refused(jsonKind(value));
+const mismatch = (value: unknown) => parseFailure(jsonKind(value));
 
 /** A type whose value is a string in the configuration file too. */
 function textual<T>(
@@ -68,16 +68,16 @@ export const boolean: ValueType<boolean> = {
   boolean: true,
   parse: (text) => {
     const value = parseBoolean(text);
-    return value === undefined ? refused('parse error') : parsed(value);
+    return value === undefined ? parseFailure('parse error') : parsed(value);
   },
   fromFile: (value) => (typeof value === 'boolean' ? parsed(value) : mismatch(value)),
   print: String,
 };
 
-function wholeNumber(value: unknown, min: bigint, max: bigint): Parsed<number> {
+function integerInRange(value: unknown, min: bigint, max: bigint): Parsed<number> {
   if (typeof value !== 'number' && typeof value !== 'bigint') return mismatch(value);
   const fits = Number.isInteger(Number(value)) && value >= min && value <= max;
-  return fits ? parsed(Number(value)) : refused(`number ${value}`);
+  return fits ? parsed(Number(value)) : parseFailure(`number ${value}`);
 }
 
 function integer(goType: string, min: bigint, max: bigint): ValueType<number> {
@@ -86,7 +86,7 @@ function integer(goType: string, min: bigint, max: bigint): ValueType<number> {
     textInFile: false,
     boolean: false,
     parse: (text) => parseInteger(text, { min, max }),
-    fromFile: (value) => wholeNumber(value, min, max),
+    fromFile: (value) => integerInRange(value, min, max),
     print: String,
   };
 }
@@ -103,8 +103,8 @@ export const uint32: ValueType<number> = {
   parse: (text, fallback) => {
     const value = uint32Strict.parse(text, fallback);
     if (value.ok) return value;
-    const why = value.why === 'parse error' ? 'invalid syntax' : value.why;
-    return refused(`strconv.ParseUint: parsing ${quote(text)}: ${why}`);
+    const reason = value.why === 'parse error' ? 'invalid syntax' : value.why;
+    return parseFailure(`strconv.ParseUint: parsing ${quote(text)}: ${reason}`);
   },
 };
 
@@ -118,7 +118,7 @@ export const duration: ValueType<number> = {
   boolean: false,
   parse: (text) => {
     const ms = parseDurationMs(text);
-    return ms === undefined ? refused('parse error') : parsed(ms);
+    return ms === undefined ? parseFailure('parse error') : parsed(ms);
   },
   fromFile: (value) => {
     const ms = typeof value === 'string' ? parseDurationMs(value) : undefined;
@@ -138,7 +138,7 @@ export const ownDuration: ValueType<number> = {
     if (ms !== undefined) return parsed(ms);
     const days = /^(\d+)d$/.exec(text)?.[1];
     const example = days === undefined ? 'as in 90s or 1h30m' : `so write ${24 * Number(days)}h`;
-    return refused(`a duration needs one of the units ms, s, m and h, ${example}`);
+    return parseFailure(`a duration needs one of the units ms, s, m and h, ${example}`);
   },
   fromFile: (value, fallback) =>
     typeof value === 'string' ? ownDuration.parse(value, fallback) : duration.fromFile(value, fallback),
@@ -187,10 +187,10 @@ export const entryMarks: ValueType<readonly string[]> = textual(
   'string',
   true,
   (text) => {
-    const stranger = splitList(text).find((mark) => !isEntryMark(mark));
-    return stranger === undefined
+    const invalid = splitList(text).find((mark) => !isEntryRef(mark));
+    return invalid === undefined
       ? parsed(splitList(text))
-      : refused(`${quote(stranger)} is not INDEX:CHECKSUM; copy the value from the crash log`);
+      : parseFailure(`${quote(invalid)} is not INDEX:CHECKSUM; copy the value from the crash log`);
   },
   (value) => value.join(','),
 );
@@ -205,7 +205,7 @@ export const hostNames: ValueType<readonly string[]> = textual(
 export function oneOf(words: readonly string[]): ValueType<string> {
   return {
     ...text,
-    parse: (word) => (words.includes(word) ? parsed(word) : refused('invalid value')),
+    parse: (word) => (words.includes(word) ? parsed(word) : parseFailure('invalid value')),
     fromFile: (value) => (typeof value === 'string' ? parsed(value) : mismatch(value)),
   };
 }
@@ -215,9 +215,9 @@ export const wordOf = <Word extends string>(words: readonly Word[]): ValueType<W
   textual(
     'string',
     true,
-    (given) => {
-      const word = words.find((each) => each === given);
-      return word === undefined ? refused(`${quote(given)} is not one of ${words.join(', ')}`) : parsed(word);
+    (input) => {
+      const word = words.find((each) => each === input);
+      return word === undefined ? parseFailure(`${quote(input)} is not one of ${words.join(', ')}`) : parsed(word);
     },
     (value) => value,
   );
@@ -228,8 +228,8 @@ export function someOf(words: readonly string[], goType: string): ValueType<stri
     ...oneOf(words),
     goType,
     parse: (list) => {
-      const stranger = list.split(',').find((word) => !words.includes(word));
-      return stranger === undefined ? parsed(list) : refused(`invalid value ${quote(stranger)}`);
+      const invalid = list.split(',').find((word) => !words.includes(word));
+      return invalid === undefined ? parsed(list) : parseFailure(`invalid value ${quote(invalid)}`);
     },
   };
 }

@@ -2,7 +2,7 @@
  * Parses `--auto-compaction-mode` and `--auto-compaction-retention` together, because the mode decides whether an
  * integer means hours or revisions.
  */
-import { type Parsed, parseDurationMs, parsed, refused, wrongDuration } from '../../../base/go-text.js';
+import { durationErrorText, type Parsed, parseDurationMs, parsed, parseFailure } from '../../../base/go-text.js';
 import type { AutoCompaction } from '../../../mvcc/auto-compaction.js';
 import type { Config } from '../options.js';
 
@@ -21,7 +21,7 @@ export function autoCompactionOf(config: Flags): Parsed<AutoCompaction | undefin
   const text = config.autoCompactionRetention || '0';
   const isCount = /^\+?\d+$/.test(text);
   const durationMs = isCount ? 0 : parseDurationMs(text);
-  if (durationMs === undefined) return refused(`error parsing CompactionRetention: ${wrongDuration(text)}`);
+  if (durationMs === undefined) return parseFailure(`error parsing CompactionRetention: ${durationErrorText(text)}`);
   if (mode === 'revision') {
     // etcd reads a duration in this mode as its number of nanoseconds.
     const retention = isCount ? Number(text) : durationMs * nanosecondsPerMs;

@@ -1,6 +1,6 @@
 /** Converts the `--backup-*` flags to backup options. */
-import { type BackupOptionName, backupFaults } from '../../../backup/options.js';
-import { ownFolderFault } from '../../../backup/store/own-folders.js';
+import { type BackupOptionName, validateBackupOptions } from '../../../backup/options.js';
+import { checkOutsideOwnFolders } from '../../../backup/store/own-folders.js';
 import type { HostBackup } from '../../../host/backups.js';
 import { backup } from '../options/backup.js';
 import type { Config } from '../options.js';
@@ -44,10 +44,10 @@ const optionOf: Readonly<Record<BackupOptionName, { readonly flag: string }>> = 
   's3.addressingStyle': backup.backupS3AddressingStyle,
 };
 
-export function* backupFlagFaults(config: Config): Generator<string, undefined> {
+export function* validateBackupFlags(config: Config): Generator<string, undefined> {
   const options = backupOf(config);
   if (options === undefined) return;
-  for (const [name, why] of backupFaults(options)) yield `invalid --${optionOf[name].flag}: ${why}`;
-  const inside = ownFolderFault(options.to, { ...options, dataDir: config.dataDir || `${config.name}.etcd` });
-  if (inside !== undefined) yield `invalid --backup-to: ${inside}`;
+  for (const [name, reason] of validateBackupOptions(options)) yield `invalid --${optionOf[name].flag}: ${reason}`;
+  const error = checkOutsideOwnFolders(options.to, { ...options, dataDir: config.dataDir || `${config.name}.etcd` });
+  if (error !== undefined) yield `invalid --backup-to: ${error}`;
 }

@@ -1,5 +1,5 @@
 /** Parses `--log-rotation-config-json`, using lumberjack's keys and etcd's error messages. */
-import { type Parsed, parsed, refused } from '../../../base/go-text.js';
+import { type Parsed, parsed, parseFailure } from '../../../base/go-text.js';
 import type { Rotation } from '../../../host/logging/old-log-files.js';
 
 const streams: readonly string[] = ['default', 'stderr', 'stdout'];
@@ -21,16 +21,16 @@ type Key = keyof typeof types;
 export function readRotation(targets: readonly string[], json: string): Parsed<Rotation> {
   const files = targets.filter((target) => !streams.includes(target)).length;
   if (files > 1 || (files === 0 && targets.length === 1)) {
-    return refused('--log-outputs requires a single file path when --log-rotate-config-json is defined');
+    return parseFailure('--log-outputs requires a single file path when --log-rotate-config-json is defined');
   }
   let config: unknown;
   try {
     config = JSON.parse(json);
   } catch (cause) {
-    return refused(`improperly formatted log rotation config: ${syntaxText(json, cause)}`);
+    return parseFailure(`improperly formatted log rotation config: ${syntaxText(json, cause)}`);
   }
   const mismatch = mismatchOf(config);
-  if (mismatch !== undefined) return refused(`invalid log rotation config: json: cannot unmarshal ${mismatch}`);
+  if (mismatch !== undefined) return parseFailure(`invalid log rotation config: json: cannot unmarshal ${mismatch}`);
   return parsed(rotationOf(new Map(entriesOf(config))));
 }
 
@@ -74,7 +74,7 @@ function typeName(value: unknown): string {
 /** Approximates Go's JSON syntax error. It matches exactly for truncated input and for input that is not JSON at all. */
 function syntaxText(json: string, cause: unknown): string {
   const [, position] = /position (\d+)/.exec(cause instanceof Error ? cause.message : '') ?? [];
-  const wrong = json.charAt(Number(position ?? json.search(/\S/)));
-  if (wrong === '') return 'unexpected end of JSON input';
-  return `invalid character ${wrong === "'" ? "'\\''" : `'${wrong}'`} looking for beginning of value`;
+  const char = json.charAt(Number(position ?? json.search(/\S/)));
+  if (char === '') return 'unexpected end of JSON input';
+  return `invalid character ${char === "'" ? "'\\''" : `'${char}'`} looking for beginning of value`;
 }

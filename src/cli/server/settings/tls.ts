@@ -1,6 +1,6 @@
 /** Turns the security options into the TLS settings of a member. */
 import type { Logger } from '../../../base/logger.js';
-import { ownCertificate } from '../../../host/credentials/own-certificate.js';
+import { ensureSelfSigned } from '../../../host/credentials/own-certificate.js';
 import { addressOfUrl } from '../../../net/address.js';
 import { type FileOrContent, pathOf } from '../../../net/file-backed.js';
 import {
@@ -16,25 +16,24 @@ export function tlsOf(config: Config, log: Logger): Record<'client' | 'peer', Tl
   const peer = peerSettings(config);
   const client = clientSettings(config);
   return {
-    peer: config.peerAutoTls ? selfCertified('peer', peer, config, log) : peer,
-    client: config.autoTls ? selfCertified('client', client, config, log) : client,
+    peer: config.peerAutoTls ? withAutoTls('peer', peer, config, log) : peer,
+    client: config.autoTls ? withAutoTls('client', client, config, log) : client,
   };
 }
 
-function selfCertified(traffic: 'client' | 'peer', given: TlsSettings, config: Config, log: Logger): TlsSettings {
-  if (hasCertificate(given)) {
+function withAutoTls(traffic: 'client' | 'peer', tls: TlsSettings, config: Config, log: Logger): TlsSettings {
+  if (hasCertificate(tls)) {
     log.warn(`ignoring ${traffic} auto TLS since certs given`);
-    return given;
+    return tls;
   }
   const urls =
     traffic === 'peer' ? config.listenPeerUrls : [...config.listenClientUrls, ...config.listenClientHttpUrls];
   const hosts = urls.map(addressOfUrl).flatMap(({ host }) => (host === '' ? [] : [host]));
   const { dataDir, selfSignedCertValidity: validityYears } = config;
-  const files = ownCertificate({ dataDir, traffic, hosts: [...new Set(hosts)], validityYears }, log);
-  if (traffic === 'client') return { ...given, ...files };
+  const files = ensureSelfSigned({ dataDir, traffic, hosts: [...new Set(hosts)], validityYears }, log);
+  if (traffic === 'client') return { ...tls, ...files };
   // Self-signed peers cannot verify each other, so the other peer TLS settings are ignored, as in etcd.
-  if (requiresCertificates(given))
-    log.warn('ignoring peer client cert auth since each member signs its own certificate');
+  if (requiresCertificates(tls)) log.warn('ignoring peer client cert auth since each member signs its own certificate');
   return { ...sharedSettings(config), ...files, isSelfSigned: true };
 }
 

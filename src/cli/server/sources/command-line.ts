@@ -1,10 +1,10 @@
 /** Reads the server's command line. */
-import { type Parsed, parseBoolean, parsed, refused } from '../../../base/go-text.js';
+import { type Parsed, parseBoolean, parsed, parseFailure } from '../../../base/go-text.js';
 import { invalidValueText, scanFlags, splitFlag } from '../../go-flags.js';
 import { oldFlags } from '../options/old-options.js';
 import { anyOption, ignoredFlags, type OptionName, optionNames } from '../options.js';
 import { GivenOptions } from './given-options.js';
-import { expectation, suggestFlag } from './hints.js';
+import { hintFor, suggestFlag } from './hints.js';
 
 /** Flags that are not options of a member: they select an action or the configuration file. */
 type ModeFlags = { configFile: string; version: boolean; checkConfig: boolean };
@@ -15,19 +15,19 @@ export type CommandLine =
       /** The options that were parsed successfully. */
       readonly given: GivenOptions;
       /** All parse errors, in order. etcd stops at the first. */
-      readonly faults: readonly CommandLineFault[];
+      readonly faults: readonly FlagError[];
       /** The first argument after the flags. The server accepts none. */
       readonly stray: string | undefined;
       /** A suggested correction for `stray`. */
-      readonly meant: string | undefined;
+      readonly suggestion: string | undefined;
       /** The arguments after `stray`. */
       readonly rest: readonly string[];
     } & Readonly<ModeFlags>)
   | { readonly kind: 'help' };
 
-export type CommandLineFault = {
+export type FlagError = {
   readonly message: string;
-  readonly meant: string | undefined;
+  readonly suggestion: string | undefined;
   readonly hint?: string | undefined;
 };
 
@@ -40,30 +40,38 @@ export const scanServerFlags = (argv: readonly string[]) =>
 
 export function parseCommandLine(argv: readonly string[], given = new GivenOptions()): CommandLine {
   const mode: ModeFlags = { configFile: '', version: false, checkConfig: false };
-  const faults: CommandLineFault[] = [];
+  const errors: FlagError[] = [];
   const { flags, args } = scanServerFlags(argv);
   for (const flag of flags) {
     if (flag.ok) {
       const { name, value } = flag;
       const read = setFlag(name, value, given, mode);
       if (!read.ok)
-        faults.push({
+        errors.push({
           message: invalidValueText(name, value, read.why, isBoolean(name)),
-          meant: read.meant,
-          hint: expectation(name, optionOf(name)?.type, value),
+          suggestion: read.suggestion,
+          hint: hintFor(name, optionOf(name)?.type, value),
         });
     } else {
       const name = flag.unknownName;
-      if (faults.length === 0 && (name === 'help' || name === 'h')) return { kind: 'help' };
-      faults.push({ message: flag.why, meant: name && suggestFlag(name) });
+      if (errors.length === 0 && (name === 'help' || name === 'h')) return { kind: 'help' };
+      errors.push({ message: flag.why, suggestion: name && suggestFlag(name) });
     }
   }
   const [stray, ...rest] = args;
-  return { kind: 'flags', given, faults, ...mode, stray, meant: valueApart(argv, argv.length - args.length), rest };
+  return {
+    kind: 'flags',
+    given,
+    faults: errors,
+    ...mode,
+    stray,
+    suggestion: suggestInlineValue(argv, argv.length - args.length),
+    rest,
+  };
 }
 
 /** Suggests `--pre-vote=false` for `--pre-vote false`, which sets the flag to true and leaves a stray argument. */
-function valueApart(argv: readonly string[], at: number): string | undefined {
+function suggestInlineValue(argv: readonly string[], at: number): string | undefined {
   const [flag, value] = [argv[at - 1] ?? '', argv[at] ?? ''];
   const isValue = parseBoolean(value) !== undefined && isBoolean(splitFlag(flag).name);
   return isValue && !flag.includes('=') ? `${flag}=${value}` : undefined;
@@ -92,7 +100,7 @@ function setFlag(flag: string, value: string, given: GivenOptions, mode: ModeFla
   if (flag === 'config-file') mode.configFile = value;
   if (isSwitch(flag)) {
     const on = parseBoolean(value);
-    if (on === undefined) return refused('parse error');
+    if (on === undefined) return parseFailure('parse error');
     mode[switches[flag]] = on;
   }
   return parsed(value);

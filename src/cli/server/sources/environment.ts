@@ -6,7 +6,7 @@
  */
 
 import { quote } from '../../../base/go-text.js';
-import { hidden, redactValue } from '../../../base/redact.js';
+import { redacted, redactValue } from '../../../base/redact.js';
 import { oldFlags } from '../options/old-options.js';
 import {
   anyOption,
@@ -18,11 +18,11 @@ import {
 } from '../options.js';
 import type { Note } from '../validation/note.js';
 import type { GivenOptions } from './given-options.js';
-import { expectation, suggestVariable } from './hints.js';
+import { hintFor, suggestVariable } from './hints.js';
 
 export type Environment = Readonly<Record<string, string | undefined>>;
 
-export type EnvironmentRead = {
+export type EnvironmentResult = {
   readonly notes: readonly Note[];
   /** Fatal errors for variables that conflict with a flag or another variable. */
   readonly conflicts: readonly Note[];
@@ -30,7 +30,11 @@ export type EnvironmentRead = {
   readonly errors: readonly VariableError[];
 };
 
-type VariableError = { readonly why: string; readonly meant?: string | undefined; readonly hint?: string | undefined };
+type VariableError = {
+  readonly why: string;
+  readonly suggestion?: string | undefined;
+  readonly hint?: string | undefined;
+};
 
 type Slot = { readonly flag: string; readonly option: OptionName | undefined };
 
@@ -51,7 +55,7 @@ export function configFileIn(environment: Environment): string | undefined {
 }
 
 /** Adds the options from the environment to `given`, which holds those of the command line. */
-export function readEnvironment(environment: Environment, given: GivenOptions): EnvironmentRead {
+export function readEnvironment(environment: Environment, given: GivenOptions): EnvironmentResult {
   const notes: Note[] = [];
   const flagged = new Set(given.flags.flatMap(environmentNames));
   const used = new Set<string>();
@@ -64,11 +68,11 @@ export function readEnvironment(environment: Environment, given: GivenOptions): 
     used.add(key);
   }
   // `member add` prints this variable, and scripts that export its output may set the limit themselves.
-  const printed = 'ETCD_MAX_LEARNERS';
-  if (environment[printed] && (flagged.has(printed) || setVariables(environment, 'max-learners').length > 1)) {
-    const fields = { 'environment-variable': `${printed}=${environment[printed]}` };
+  const maxLearners = 'ETCD_MAX_LEARNERS';
+  if (environment[maxLearners] && (flagged.has(maxLearners) || setVariables(environment, 'max-learners').length > 1)) {
+    const fields = { 'environment-variable': `${maxLearners}=${environment[maxLearners]}` };
     notes.push({ level: 'warn', msg: 'ignored an environment variable, because its option is also set', fields });
-    used.add(printed);
+    used.add(maxLearners);
   }
   for (const { flag, option } of slots) {
     const [variable, other] = setVariables(environment, flag).filter((each) => !used.has(each));
@@ -85,8 +89,8 @@ export function readEnvironment(environment: Environment, given: GivenOptions): 
     if (read?.ok === false) {
       errors.push({
         why: `invalid value ${quote(redactValue(variable, value))} for ${variable}: ${read.why}`,
-        meant: read.meant,
-        hint: expectation(flag, (option === undefined ? old : anyOption(option))?.type, value),
+        suggestion: read.suggestion,
+        hint: hintFor(flag, (option === undefined ? old : anyOption(option))?.type, value),
       });
       continue;
     }
@@ -104,9 +108,10 @@ export function readEnvironment(environment: Environment, given: GivenOptions): 
 
 /** Warns about an unknown variable. Its value may be a password, so it is shown only if the name resembles an option. */
 function unrecognized(variable: string, value = ''): Note {
-  const meant = suggestVariable(variable);
-  const shown = meant === undefined && value !== '' ? hidden : redactValue(meant ?? '', redactValue(variable, value));
-  const fields = { 'environment-variable': `${variable}=${shown}`, 'did-you-mean': meant };
+  const suggestion = suggestVariable(variable);
+  const shown =
+    suggestion === undefined && value !== '' ? redacted : redactValue(suggestion ?? '', redactValue(variable, value));
+  const fields = { 'environment-variable': `${variable}=${shown}`, 'did-you-mean': suggestion };
   return { level: 'warn', msg: 'unrecognized environment variable', fields };
 }
 

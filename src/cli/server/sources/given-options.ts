@@ -20,7 +20,7 @@ export class GivenOptions {
   readonly #texts = new Map<OptionName, readonly string[]>();
   readonly #old = new Map<string, OldSetting>();
   /** The options whose values failed to parse. */
-  readonly unread: OptionName[] = [];
+  readonly invalid: OptionName[] = [];
 
   has(name: OptionName): boolean {
     return this.#values.has(name);
@@ -31,7 +31,7 @@ export class GivenOptions {
     const { type, fallback } = anyOption(name);
     const result = type.parse(text, this.has(name) ? this.#values.get(name) : fallback);
     if (result.ok) this.set(name, result.value, origin, text);
-    else this.unread.push(name);
+    else this.invalid.push(name);
     return result.ok ? parsed(result.value) : result;
   }
 

@@ -1,5 +1,5 @@
 /** Suggests corrections for misspelled flags and environment variables. */
-import { nearest } from '../../../base/nearest.js';
+import { closestName } from '../../../base/nearest.js';
 import { hiddenSpaceHint, valueHint } from '../../value-hints.js';
 import { featureNames } from '../feature-gates.js';
 import type { ValueType } from '../options/value-types.js';
@@ -13,8 +13,8 @@ const experimental = /^experimental-/;
 /** `listen-client-url` -> `--listen-client-urls`. */
 export function suggestFlag(name: string): string | undefined {
   const plain = name.replace(experimental, '');
-  const gate = plain === name ? undefined : nearest(plain.replace(/^enable-|-enabled$/g, ''), featureNames);
-  const flag = gate === undefined ? nearest(plain, flags) : `feature-gates=${gate}=true`;
+  const gate = plain === name ? undefined : closestName(plain.replace(/^enable-|-enabled$/g, ''), featureNames);
+  const flag = gate === undefined ? closestName(plain, flags) : `feature-gates=${gate}=true`;
   return flag && `--${flag}`;
 }
 
@@ -23,22 +23,22 @@ export function suggestVariable(variable: string): string | undefined {
   const prefix = environmentPrefixOf(variable) ?? '';
   const name = variable.slice(prefix.length).toLowerCase().replaceAll('_', '-');
   const [, flag, value = ''] = /^--([^=]+)(.*)$/.exec(suggestFlag(name) ?? '') ?? [];
-  const meant = flag && environmentName(flag, prefix) + value;
+  const suggestion = flag && environmentName(flag, prefix) + value;
   // A valid variable ends up here if it is empty. Do not suggest it as its own correction.
-  return meant === variable ? undefined : meant;
+  return suggestion === variable ? undefined : suggestion;
 }
 
 /** Says what an option expects, after its value was refused. */
-export function expectation(flag: string, type: ValueType<unknown> | undefined, text: string): string | undefined {
+export function hintFor(flag: string, type: ValueType<unknown> | undefined, text: string): string | undefined {
   if (type?.boolean) return valueHint('boolean', flag, text);
   if (type?.goType === 'time.Duration' && !type.textInFile) return valueHint('duration', flag, text);
   return /^u?int/.test(type?.goType ?? '') ? valueHint('integer', flag, text) : hiddenSpaceHint(text);
 }
 
 /** The same for a value in the configuration file, where a quoted number is a string. */
-export function expectationInFile(flag: string, type: ValueType<unknown>, value: unknown): string | undefined {
+export function hintForFile(flag: string, type: ValueType<unknown>, value: unknown): string | undefined {
   if (typeof value !== 'string')
     return type.goType === 'string' && typeof value !== 'object' ? 'expected text: put the value in quotes' : undefined;
   if (type.goType === '[]string') return 'expected a list, such as [a, b]';
-  return type.parse(value, undefined).ok ? 'remove the quotes around the value' : expectation(flag, type, value);
+  return type.parse(value, undefined).ok ? 'remove the quotes around the value' : hintFor(flag, type, value);
 }

@@ -44,9 +44,9 @@ function apply(setting: OldSetting, given: GivenOptions): Step | undefined {
     case 'gate':
       return setGate(setting, meaning.name, given);
     case 'none': {
-      const refusal = meaning.refusal?.(setting.value, given.config);
-      if (refusal === undefined) return { given: oldText(setting), ignoredBecause: meaning.why };
-      return { error: `${oldText(setting)} is not supported: ${refusal}` };
+      const error = meaning.validate?.(setting.value, given.config);
+      if (error === undefined) return { given: oldText(setting), ignoredBecause: meaning.reason };
+      return { error: `${oldText(setting)} is not supported: ${error}` };
     }
   }
 }
@@ -54,12 +54,12 @@ function apply(setting: OldSetting, given: GivenOptions): Step | undefined {
 function setOption(setting: OldSetting, name: OptionName, value: unknown, given: GivenOptions): Step | undefined {
   if (value === undefined) return { given: oldText(setting), ignoredBecause: 'it is the old default' };
   const { type } = anyOption(name);
-  const [wanted, present] = [type.print(value), type.print(given.config[name])];
-  if (given.has(name) && wanted !== present) return disagreement(setting, presentText(name, present, given));
+  const [oldValue, current] = [type.print(value), type.print(given.config[name])];
+  if (given.has(name) && oldValue !== current) return conflict(setting, currentText(name, current, given));
   if (!given.has(name)) given.set(name, value, setting.origin);
   // The option is now flag-only, so there is no file key to suggest.
   if (anyOption(name).fileKey === undefined) return undefined;
-  return { given: oldText(setting), use: settingText(name, wanted, setting.origin) };
+  return { given: oldText(setting), use: settingText(name, oldValue, setting.origin) };
 }
 
 /** Like a gate that is named in `--feature-gates`, an old option overrides `AllAlpha` and `AllBeta`. */
@@ -68,21 +68,21 @@ function setGate(setting: OldSetting, name: FeatureName, given: GivenOptions): S
   const gates = given.config.featureGates;
   const isNamed = given.textsOf('featureGates').some((text) => namedGates(text).includes(name));
   if (isNamed && featureEnabled(gates, name) !== on)
-    return disagreement(setting, presentText('featureGates', `${name}=${!on}`, given));
+    return conflict(setting, currentText('featureGates', `${name}=${!on}`, given));
   given.set('featureGates', { ...gates, [name]: on }, given.origins.get('featureGates') ?? setting.origin);
   return { given: oldText(setting), use: settingText('featureGates', `${name}=${on}`, setting.origin) };
 }
 
 function dropOldValues(given: GivenOptions): readonly Translation[] {
-  return oldValues.flatMap(({ name, value, why, isIgnored }) => {
+  return oldValues.flatMap(({ name, value, reason, isIgnored }) => {
     if (given.config[name] !== value || isIgnored?.(given.config) === false) return [];
-    const text = presentText(name, value, given);
+    const text = currentText(name, value, given);
     given.unset(name);
-    return [{ given: text, ignoredBecause: why }];
+    return [{ given: text, ignoredBecause: reason }];
   });
 }
 
-const disagreement = (setting: OldSetting, other: string): Step => ({
+const conflict = (setting: OldSetting, other: string): Step => ({
   error: `${oldText(setting)} conflicts with ${other}: the first is an old name for the same setting, so remove one of them`,
 });
 
@@ -91,7 +91,7 @@ function oldText({ option, value, origin, key }: OldSetting): string {
   return key === undefined ? `${origin}=${text}` : `${key}: ${text}`;
 }
 
-const presentText = (name: OptionName, text: string, given: GivenOptions): string =>
+const currentText = (name: OptionName, text: string, given: GivenOptions): string =>
   settingText(name, text, given.origins.get(name) ?? '--');
 
 /** Formats a setting in the syntax of its origin: as a flag, a variable or a file key. */

@@ -81,8 +81,8 @@ function limitYoungGeneration(): void {
   new PerformanceObserver(() => {
     const young = getHeapSpaceStatistics().find(({ space_name }) => space_name === 'new_space');
     // V8 shrinks the young generation when the process is idle, so growth must be re-enabled then.
-    const wanted = (young?.space_size ?? 0) > youngBytesMax * 0.75 ? 1 : 2;
-    if (wanted !== factor) setFlagsFromString(`--semi-space-growth-factor=${wanted}`);
-    factor = wanted;
+    const target = (young?.space_size ?? 0) > youngBytesMax * 0.75 ? 1 : 2;
+    if (target !== factor) setFlagsFromString(`--semi-space-growth-factor=${target}`);
+    factor = target;
   }).observe({ entryTypes: ['gc'] });
 }

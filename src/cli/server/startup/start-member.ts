@@ -3,7 +3,7 @@
 import { existsSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { quotaBytesOf } from '../../../apply/quota.js';
-import { faultText } from '../../../base/fault.js';
+import { errorText } from '../../../base/fault.js';
 import { printBytes } from '../../../base/go-text.js';
 import type { Logger } from '../../../base/logger.js';
 import { logFolderOf, restoreMarkerIn } from '../../../disk/member-folders.js';
@@ -14,10 +14,10 @@ import { startHost } from '../../../host/host.js';
 import type { HostOptions } from '../../../host/host-options.js';
 import { openAuditFile } from '../../../host/logging/audit-file.js';
 import { loadDashboard } from '../../../host/page-files.js';
-import { followedMemoryLimit, followedPageCache } from '../../../host/process/memory-limit.js';
+import { trackMemoryLimit, trackPageCache } from '../../../host/process/memory-limit.js';
 import { processMemory } from '../../../host/process/process-memory.js';
 import { QuotasFile } from '../../../host/quotas-file.js';
-import { advisedBytesMin, fullBuffersBytes, memoryPlanOf, sizesFor } from '../../../member/config/memory-plan.js';
+import { fullBuffersBytes, memoryPlanOf, recommendedBytesMin, sizesFor } from '../../../member/config/memory-plan.js';
 import { memberDefaults, requestDefaults } from '../../../member/config/options.js';
 import { keepaliveDefaults } from '../../../wire/http2/pings.js';
 import { sourceLine } from '../../bundle-lines.js';
@@ -34,15 +34,15 @@ import { quotaWarnings } from '../settings/quota-warnings.js';
 import { replacementOf } from '../settings/replacement.js';
 import { logTls, tlsOf } from '../settings/tls.js';
 import { tracingOf } from '../settings/tracing.js';
-import { startFaults } from '../validation/start-fault.js';
+import { startupErrors } from '../validation/start-fault.js';
 import { tuneCollector } from './engine-tuning.js';
 import { startFields } from './start-fields.js';
 import { startSummary } from './start-summary.js';
 
 export async function startConfigured(config: Config, log: Logger, origins: Origins): Promise<RunningMember> {
-  const faults = startFaults(config);
-  if (faults.length > 0) throw new Error(faults.join('\n'));
-  const limit = config.memoryLimitBytes > 0 ? () => config.memoryLimitBytes : followedMemoryLimit();
+  const errors = startupErrors(config);
+  if (errors.length > 0) throw new Error(errors.join('\n'));
+  const limit = config.memoryLimitBytes > 0 ? () => config.memoryLimitBytes : trackMemoryLimit();
   const limitBytes = limit();
   tuneCollector(limit);
   const { valueCacheBytes, ...sizes } = sizesFor(limitBytes, config.maxRequestBytes);
@@ -82,7 +82,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     peerTimeouts: { readMs: config.raftReadTimeoutMs, writeMs: config.raftWriteTimeoutMs },
     snapshotBytesPerSecond: config.snapshotSendRateMegabytes * 1e6 || undefined,
     isQuotaDefault: !origins.has('quotaBackendBytes'),
-    quotaKnown: (bytes) => {
+    onQuota: (bytes) => {
       logQuota(config.quotaBackendBytes || (Number.isFinite(bytes) ? 0 : -1), log);
       quotasFile?.warnWith((rules) => quotaWarnings(rules, config, bytes, limit()));
     },
@@ -92,7 +92,7 @@ export async function startConfigured(config: Config, log: Logger, origins: Orig
     disk: {
       ...pick(config, 'walDir', 'unsafeNoFsync', 'walsMax', 'snapshotsMax', 'reserveBytes', 'defragThresholdMegabytes'),
       cacheBytes: valueCacheBytes,
-      pageCacheBytes: followedPageCache(limit),
+      pageCacheBytes: trackPageCache(limit),
     },
     beforeOpen() {
       log.info('starting an etcd server', startFields(config, localAddress));
@@ -144,7 +144,7 @@ function logMemorySizes(limitBytes: number, config: Config, log: Logger): void {
     'log-cache-bytes': sizes.logBytesMax,
     'value-cache-bytes': sizes.valueCacheBytes,
   });
-  if (limitBytes < advisedBytesMin)
+  if (limitBytes < recommendedBytesMin)
     log.warn('the memory limit is below 256 MiB, so the member may be killed under load', limit);
 }
 
@@ -157,7 +157,7 @@ function auditFileOf({ auditLogPath: path, logRotationConfigJson, logOutputs }: 
     if (!rotation.ok) throw new Error(rotation.why);
     return openAuditFile(path, rotation.value, log);
   } catch (cause) {
-    throw new Error(`--audit-log-path: ${faultText(cause)}`, { cause });
+    throw new Error(`--audit-log-path: ${errorText(cause)}`, { cause });
   }
 }
 
@@ -173,10 +173,10 @@ async function profilerOf({ enablePprof, logLevel }: Config) {
   });
 }
 
-function bcryptCostOf(given: number, log: Logger): number {
+function bcryptCostOf(cost: number, log: Logger): number {
   const { min, max, default: fallback } = bcryptCosts;
-  if (given >= min && given <= max) return given;
-  const costs = { 'min-cost': min, 'max-cost': max, 'default-cost': fallback, 'given-cost': given };
+  if (cost >= min && cost <= max) return cost;
+  const costs = { 'min-cost': min, 'max-cost': max, 'default-cost': fallback, 'given-cost': cost };
   log.warn('use default bcrypt cost instead of the invalid given cost', costs);
   return fallback;
 }
@@ -193,8 +193,8 @@ function logQuota(configured: number, log: Logger): void {
 function noteIgnoredToken(config: Config, log: Logger): void {
   const walDir = logFolderOf(config);
   if (config.discoveryToken === '' || !logExists(walDir)) return;
-  const why = 'since cluster already initialized; valid logs are found';
-  log.warn(`discovery token is ignored ${why}`, { 'wal-dir': walDir });
+  const suffix = 'since cluster already initialized; valid logs are found';
+  log.warn(`discovery token is ignored ${suffix}`, { 'wal-dir': walDir });
 }
 
 /** As in etcd, a value of 0 keeps grpc-go's own default. */
@@ -235,17 +235,17 @@ export function memberOptions(config: Config): HostOptions['member'] {
   const on = (name: FeatureName) => featureEnabled(config.featureGates, name);
   const autoCompaction = autoCompactionOf(config);
   if (!autoCompaction.ok) throw new Error(autoCompaction.why);
-  const given = pick(config, 'name', ...sharedNames);
-  for (const name of defaultedNames) given[name] ||= memberDefaults[name];
+  const shared = pick(config, 'name', ...sharedNames);
+  for (const name of defaultedNames) shared[name] ||= memberDefaults[name];
   return {
     ...memberDefaults,
-    ...given,
+    ...shared,
     clientUrls: config.advertiseClientUrls,
     quotaBytes: quotaBytesOf(config.quotaBackendBytes),
     // Keep to an explicitly configured commit interval, unless the disk is slow.
     commitShareMax: config.commitIntervalMs ? 0.1 : memberDefaults.commitShareMax,
     // Commit at least as often as snapshots are due, because a snapshot requires a commit.
-    commitEntries: Math.min(given.commitEntries, given.snapshotCount),
+    commitEntries: Math.min(shared.commitEntries, shared.snapshotCount),
     autoCompaction: autoCompaction.value,
     fastLeaseKeepAlive: on('FastLeaseKeepAlive'),
     leaseCheckpointMs: on('LeaseCheckpoint') ? leaseCheckpointMs : 0,

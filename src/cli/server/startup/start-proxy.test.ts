@@ -24,8 +24,8 @@ test('a request in flight gets its response', async () => {
   const inFlight = new Promise<ServerResponse>((resolve) => {
     arrived = resolve;
   });
-  const member = createServer((asked, response) => {
-    if (asked.method === 'POST') return arrived(response);
+  const member = createServer((request, response) => {
+    if (request.method === 'POST') return arrived(response);
     response.setHeader('X-Etcd-Cluster-ID', '1');
     response.end(JSON.stringify([{ id: 1, name: 'a', peerURLs: [memberUrl], clientURLs: [memberUrl] }]));
   });
@@ -33,19 +33,19 @@ test('a request in flight gets its response', async () => {
   const url = `http://127.0.0.1:${await freePort()}`;
   const config = { ...defaultConfig(), dataDir, initialCluster: `a=${memberUrl}`, listenClientUrls: [url] };
   const proxy = await startProxy(config, silentLogger);
-  const answer = fetch(url, { method: 'POST', body: 'value=1' });
+  const pending = fetch(url, { method: 'POST', body: 'value=1' });
   const response = await inFlight;
   const stopped = proxy.stop();
   response.end('done');
-  equal(await (await answer).text(), 'done');
+  equal(await (await pending).text(), 'done');
   await stopped;
 });
 
 /** Sends a PUT through a new proxy to a member that serves its clients over TLS. */
 async function putThrough(flags: Partial<Config>, { requestCert = false, body = '' } = {}) {
   const { cert, key } = testCa.issue({ commonName: 'server', hosts: ['127.0.0.1'], ...validity });
-  const member = createSecureServer({ cert, key, ca: testCa.cert, requestCert }, (asked, response) =>
-    asked.resume().on('end', () => response.end()),
+  const member = createSecureServer({ cert, key, ca: testCa.cert, requestCert }, (request, response) =>
+    request.resume().on('end', () => response.end()),
   );
   const clientURLs = [`https://127.0.0.1:${await listen(member)}`];
   const peer = createServer((_, response) =>

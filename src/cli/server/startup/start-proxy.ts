@@ -5,12 +5,12 @@ import type { Logger } from '../../../base/logger.js';
 import { lookUpBoth } from '../../../client/srv-endpoints.js';
 import { initialMembers } from '../../../cluster/initial.js';
 import { clusterAtUrl } from '../../../host/bootstrap/discovery/by-url.js';
-import { openToClients } from '../../../host/listener-fault.js';
-import { followedConnectionBytes, followedMemoryLimit } from '../../../host/process/memory-limit.js';
+import { asListenerError } from '../../../host/listener-fault.js';
+import { trackConnectionBytes, trackMemoryLimit } from '../../../host/process/memory-limit.js';
 import { processMemory } from '../../../host/process/process-memory.js';
 import { fdLimit, ProcessWatch } from '../../../host/process/process-stats.js';
 import { processFamilies } from '../../../http/metrics/process-metrics.js';
-import { shareDescriptors } from '../../../net/connections.js';
+import { createLimiters } from '../../../net/connections.js';
 import { Http1Server, http1Limits } from '../../../net/http1/server.js';
 import { Listener } from '../../../net/listener.js';
 import { SecureDialing } from '../../../net/tls/secure-dialing.js';
@@ -34,12 +34,12 @@ export async function startProxy(config: Config, log: Logger): Promise<RunningMe
   const file = new ClusterFile(config.dataDir);
   const peers = new SecureDialing(tls.peer, log);
   const turn = new Turn();
-  const { clients: connections } = shareDescriptors({
+  const { clients: connections } = createLimiters({
     limit: fdLimit(),
     // Reserve one descriptor per client for its upstream connection.
     files: () => connections.count,
-    memoryBytes: followedConnectionBytes(),
-    processMemory: processMemory(followedMemoryLimit()),
+    memoryBytes: trackConnectionBytes(),
+    processMemory: processMemory(trackMemoryLimit()),
     isSecure: hasCertificate(tls.client),
     counters: new ClientCounters(),
     log,
@@ -70,7 +70,7 @@ export async function startProxy(config: Config, log: Logger): Promise<RunningMe
     watch.close();
   };
   try {
-    for (const url of config.listenClientUrls) await openToClients(() => listener.listen({ url, tls: tls.client }));
+    for (const url of config.listenClientUrls) await asListenerError(() => listener.listen({ url, tls: tls.client }));
   } catch (cause) {
     await stop();
     throw cause;
@@ -97,10 +97,10 @@ function upstreamTls({ certFile, autoTls }: Config, { client, peer }: ReturnType
 
 /** Returns the cluster's peer URLs. The saved cluster file takes precedence over the flags, because it is more recent. */
 async function peerUrlsOf(config: Config, file: ClusterFile, log: Logger): Promise<readonly string[]> {
-  const known = file.read();
-  if (known !== undefined) {
-    log.info('proxy using peer URLS from cluster file', { 'peer-urls': known, 'cluster-file': file.path });
-    return known;
+  const saved = file.read();
+  if (saved !== undefined) {
+    log.info('proxy using peer URLS from cluster file', { 'peer-urls': saved, 'cluster-file': file.path });
+    return saved;
   }
   const urls = config.discoverySrv === '' ? urlsIn(await initialClusterOf(config, log)) : await urlsInDns(config);
   log.info('proxy using peer URLS', { 'peer-urls': urls });
@@ -117,7 +117,7 @@ function urlsIn(initialCluster: string): readonly string[] {
 }
 
 async function urlsInDns({ discoverySrv, discoverySrvName }: Config): Promise<readonly string[]> {
-  const { endpoints, faults } = await lookUpBoth('etcd-server', discoverySrv, discoverySrvName);
-  if (endpoints.length === 0) throw new Error(`error setting up initial cluster: ${faults}`);
+  const { endpoints, failures } = await lookUpBoth('etcd-server', discoverySrv, discoverySrvName);
+  if (endpoints.length === 0) throw new Error(`error setting up initial cluster: ${failures}`);
   return endpoints.map(({ url }) => url);
 }

@@ -3,7 +3,7 @@
 import { readFile } from '../read-options.js';
 import { parseCommandLine } from '../sources/command-line.js';
 import type { Environment } from '../sources/environment.js';
-import { examine, type FileContent } from './examine.js';
+import { type FileContent, resolveConfig } from './examine.js';
 import { type OptionsReport, reportOf } from './options-report.js';
 
 export interface OptionsToCheck {
@@ -32,5 +32,5 @@ export function checkOptions({
     return { problems: ['--help and --version do not start a member'], notes: [], oldOptions: [], config: undefined };
   const read = file === undefined ? readFile : (): FileContent => ({ ok: true, content: file });
   const inputs = { argv: ['quorate', ...args], environment, readFile: read, defaultHost: undefined, nodeVersion };
-  return reportOf(examine({ ...inputs, platform: process.platform }, line));
+  return reportOf(resolveConfig({ ...inputs, platform: process.platform }, line));
 }

@@ -22,7 +22,7 @@ export function raiseRaftTimeouts(config: Config, notes: Note[]): Config {
  */
 export function derive(config: Config, defaultHost: string | undefined, notes: Note[]): Config {
   const advertised = advertise(config, defaultHost, notes);
-  const named = { ...nameInitialCluster(advertised), electionMs: wholeHeartbeats(config) };
+  const named = { ...nameInitialCluster(advertised), electionMs: roundedElectionMs(config) };
   if (named.dataDir !== '') return named;
   const dataDir = `${named.name}.etcd`;
   notes.push({ level: 'warn', msg: "'data-dir' was empty; using default", fields: { 'data-dir': dataDir } });
@@ -30,7 +30,7 @@ export function derive(config: Config, defaultHost: string | undefined, notes: N
 }
 
 /** Rounds the election timeout down to whole heartbeats, which is the unit that Raft counts in. */
-const wholeHeartbeats = ({ electionMs, heartbeatMs }: Config): number => electionMs - (electionMs % heartbeatMs);
+const roundedElectionMs = ({ electionMs, heartbeatMs }: Config): number => electionMs - (electionMs % heartbeatMs);
 
 /**
  * Replaces `localhost` in the advertised URLs if this member listens on all addresses, because other machines cannot

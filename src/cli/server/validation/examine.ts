@@ -6,7 +6,7 @@
  */
 import { quote } from '../../../base/go-text.js';
 import type { LogSettings } from '../../../host/logging/open-logger.js';
-import { type FileRefusal, readConfigFile } from '../config-file/config-file.js';
+import { type FileError, readConfigFile } from '../config-file/config-file.js';
 import { anyOption, type Config, defaultConfig, deprecatedFlags, type OptionName } from '../options.js';
 import { readLogSettings } from '../settings/log-settings.js';
 import { type CommandLine, parseCommandLine } from '../sources/command-line.js';
@@ -34,7 +34,7 @@ export type FileContent =
 export type Problem = {
   readonly why: string;
   /** A suggested correction for an unknown name. */
-  readonly meant?: string | undefined;
+  readonly suggestion?: string | undefined;
   /** What was expected instead of a wrong value. */
   readonly hint?: string | undefined;
 } & Report;
@@ -45,7 +45,7 @@ type Report =
   | { readonly report: 'stderr'; readonly exitCode: number }
   | { readonly report: 'fatal'; readonly note: Note };
 
-export class Findings {
+export class Resolution {
   readonly problems: Problem[] = [];
   /** All notes. `early` and `late` hold only those to be logged, which stop at the first problem. */
   readonly notes: Note[] = [];
@@ -56,7 +56,7 @@ export class Findings {
   logging: LogSettings | undefined;
   translations: readonly Translation[] = [];
   /** The final configuration, if there are no problems. `derived` holds the notes to log after the "Running" line. */
-  settled: { config: Config; origins: ReadonlyMap<OptionName, string>; derived: readonly Note[] } | undefined;
+  resolved: { config: Config; origins: ReadonlyMap<OptionName, string>; derived: readonly Note[] } | undefined;
   /** The options that could be parsed, even if there are problems. */
   config: Config | undefined;
 
@@ -65,97 +65,98 @@ export class Findings {
     if (this.problems.length === 0) this[when].push(...notes);
   }
 
-  refuse(why: string, meant?: string): void {
-    this.problems.push({ report: 'failedToVerify', why, meant });
+  reject(why: string, suggestion?: string): void {
+    this.problems.push({ report: 'failedToVerify', why, suggestion });
   }
 }
 
 type Line = Exclude<CommandLine, { readonly kind: 'help' }>;
 
-export function examine(inputs: Inputs, line: Line): Findings {
-  const found = new Findings();
-  const configFile = readToEnd(line, inputs.argv.length - 1, found);
+export function resolveConfig(inputs: Inputs, line: Line): Resolution {
+  const result = new Resolution();
+  const configFile = readToEnd(line, inputs.argv.length - 1, result);
   const path = configFile || configFileIn(inputs.environment);
-  if (path) examineFile(inputs, path, found);
-  else examineFlags(inputs, line.given, found);
-  return found;
+  if (path) resolveFile(inputs, path, result);
+  else resolveFlags(inputs, line.given, result);
+  return result;
 }
 
 /** Collects errors past stray arguments, where Go's parser would stop. Returns the value of `--config-file`. */
-function readToEnd(first: Line, argumentCount: number, found: Findings): string {
+function readToEnd(first: Line, argumentCount: number, result: Resolution): string {
   let configFile = '';
   for (let line: CommandLine = first; line.kind !== 'help'; line = parseCommandLine(line.rest, first.given)) {
     configFile = line.configFile || configFile;
-    for (const { message, ...advice } of line.faults) found.problems.push({ report: 'usage', why: message, ...advice });
+    for (const { message, ...advice } of line.faults)
+      result.problems.push({ report: 'usage', why: message, ...advice });
     if (line.stray === undefined) break;
     // A stray argument may be part of an unquoted password, so print it only if etcd would or if it is a boolean.
-    if ((line === first && line.faults.length === 0) || line.meant !== undefined)
-      found.refuse(`${quote(line.stray)} is not a valid flag`, line.meant);
-    else found.refuse(`argument ${argumentCount - line.rest.length} is not a valid flag`);
+    if ((line === first && line.faults.length === 0) || line.suggestion !== undefined)
+      result.reject(`${quote(line.stray)} is not a valid flag`, line.suggestion);
+    else result.reject(`argument ${argumentCount - line.rest.length} is not a valid flag`);
   }
   return configFile;
 }
 
-function examineFlags(inputs: Inputs, given: GivenOptions, found: Findings): void {
+function resolveFlags(inputs: Inputs, given: GivenOptions, result: Resolution): void {
   const { notes, conflicts, errors } = readEnvironment(inputs.environment, given);
-  found.note('early', notes);
-  for (const note of conflicts) found.problems.push({ report: 'fatal', why: noteText(note), note });
+  result.note('early', notes);
+  for (const note of conflicts) result.problems.push({ report: 'fatal', why: noteText(note), note });
   // Reverse the errors, because etcd reports the last one.
-  for (const error of [...errors].reverse()) found.problems.push({ report: 'failedToVerify', ...error });
+  for (const error of [...errors].reverse()) result.problems.push({ report: 'failedToVerify', ...error });
   const keys = new Set(given.flags);
   if (inputs.imageDefaults !== undefined) addImageDefaults(given, inputs.imageDefaults);
-  const read = translated(given, found);
-  const searching = read.discoverySrvName !== '' || isSearching(read);
+  const read = translateConfig(given, result);
+  const isDiscovering = read.discoverySrvName !== '' || usesDiscovery(read);
   const config = {
     ...read,
     advertiseClientUrls:
       given.has('listenClientUrls') && !given.has('advertiseClientUrls') ? [] : read.advertiseClientUrls,
-    initialCluster: searching && !given.has('initialCluster') ? '' : read.initialCluster,
+    initialCluster: isDiscovering && !given.has('initialCluster') ? '' : read.initialCluster,
   };
-  checkConfig(inputs, config, { given, keys, loaded: [] }, found);
+  checkConfig(inputs, config, { given, keys, loaded: [] }, result);
 }
 
-function examineFile(inputs: Inputs, path: string, found: Findings): void {
+function resolveFile(inputs: Inputs, path: string, result: Resolution): void {
   const content = inputs.readFile(path);
-  if (!content.ok) return found.refuse(content.why);
+  if (!content.ok) return result.reject(content.why);
   const file = readConfigFile(content.content, path);
-  if (!file.ok) found.problems.push(...[file, ...file.more].map(fileProblem));
+  if (!file.ok) result.problems.push(...[file, ...file.more].map(fileProblem));
   const readable = file.ok ? file : file.readable;
   if (readable === undefined) return;
   const { given, keys, notes } = readable;
   if (inputs.imageDefaults !== undefined) addImageDefaults(given, inputs.imageDefaults);
-  const read = translated(given, found);
+  const read = translateConfig(given, result);
   const defaults = defaultConfig();
   const config = {
     ...read,
-    initialCluster: isSearching(read) && read.initialCluster === defaults.initialCluster ? '' : read.initialCluster,
+    initialCluster: usesDiscovery(read) && read.initialCluster === defaults.initialCluster ? '' : read.initialCluster,
     initialClusterState: read.initialClusterState || defaults.initialClusterState,
     selfSignedCertValidity: read.selfSignedCertValidity || defaults.selfSignedCertValidity,
   };
   const loaded: Note[] = [...notes, { level: 'info', msg: fileLoaded, fields: { path } }];
-  checkConfig(inputs, config, { given, keys, loaded }, found);
+  checkConfig(inputs, config, { given, keys, loaded }, result);
 }
 
-const fileProblem = ({ why, meant, hint, stderrOnly, exitCode = 1 }: FileRefusal): Problem =>
-  stderrOnly === true ? { report: 'stderr', why, exitCode } : { report: 'failedToVerify', why, meant, hint };
+const fileProblem = ({ why, suggestion, hint, stderrOnly, exitCode = 1 }: FileError): Problem =>
+  stderrOnly === true ? { report: 'stderr', why, exitCode } : { report: 'failedToVerify', why, suggestion, hint };
 
 /** Returns the configuration after translating old option names. */
-function translated(given: GivenOptions, found: Findings): Config {
+function translateConfig(given: GivenOptions, result: Resolution): Config {
   const { translations, errors } = translate(given);
-  found.translations = translations;
-  for (const why of errors) found.refuse(why);
+  result.translations = translations;
+  for (const why of errors) result.reject(why);
   const notes: Note[] = [];
   const config = raiseRaftTimeouts(given.config, notes);
-  found.note('early', notes);
+  result.note('early', notes);
   // With `--discovery`, the fallback defaults to `proxy`, as in the etcd versions that supported that flag.
   const hasOldDefault = config.discovery !== '' && !given.has('discoveryFallback');
   return hasOldDefault ? { ...config, discoveryFallback: 'proxy' } : config;
 }
 
-const isSearching = ({ discovery, discoverySrv, discoveryEndpoints }: Config): boolean =>
+const usesDiscovery = ({ discovery, discoverySrv, discoveryEndpoints }: Config): boolean =>
   discovery !== '' || discoverySrv !== '' || discoveryEndpoints.length > 0;
 
-type Read = {
+type Source = {
   readonly given: GivenOptions;
   /** Names of the flags or file keys that were set, for the warnings about deprecated ones. */
   readonly keys: ReadonlySet<string>;
@@ -163,40 +164,40 @@ type Read = {
   readonly loaded: readonly Note[];
 };
 
-function checkConfig(inputs: Inputs, config: Config, { given, keys, loaded }: Read, found: Findings): void {
-  found.config = config;
+function checkConfig(inputs: Inputs, config: Config, { given, keys, loaded }: Source, result: Resolution): void {
+  result.config = config;
   const log = readLogSettings(config);
-  if (log.kind === 'panic') found.problems.push({ report: 'stderr', why: log.message, exitCode: 2 });
-  else if (log.kind === 'refused') found.refuse(log.why);
-  else if (found.problems.length === 0) found.logging = log.settings;
-  const isFirst = found.problems.length === 0;
-  checkRelations(config, given, found);
-  found.note('late', [...loaded, ...oldOptionsWarning(found.translations)]);
+  if (log.kind === 'panic') result.problems.push({ report: 'stderr', why: log.message, exitCode: 2 });
+  else if (log.kind === 'refused') result.reject(log.reason);
+  else if (result.problems.length === 0) result.logging = log.settings;
+  const isFirst = result.problems.length === 0;
+  checkRelations(config, given, result);
+  result.note('late', [...loaded, ...oldOptionsWarning(result.translations)]);
   const deprecated = deprecations(keys);
   // etcd warns about deprecated flags even if their values are invalid.
-  if (isFirst && loaded.length === 0 && found.problems.length > 0) found.late.push(...deprecated);
-  found.note('late', deprecated);
-  const missing = unsupportedOptionError(config, given.origins);
-  if (missing !== undefined) found.problems.push({ report: 'impossible', why: missing });
+  if (isFirst && loaded.length === 0 && result.problems.length > 0) result.late.push(...deprecated);
+  result.note('late', deprecated);
+  const unsupported = unsupportedOptionError(config, given.origins);
+  if (unsupported !== undefined) result.problems.push({ report: 'impossible', why: unsupported });
   const derived: Note[] = [];
-  const possible = disableUnsupportedOptions(config, inputs, derived);
-  if (found.problems.length === 0) {
-    const settled = derive(possible, inputs.defaultHost, derived);
-    const warningUnaryMs = settled.warningUnaryMs || 300;
-    found.settled = { config: { ...settled, warningUnaryMs }, origins: given.origins, derived };
+  const supported = disableUnsupportedOptions(config, inputs, derived);
+  if (result.problems.length === 0) {
+    const resolved = derive(supported, inputs.defaultHost, derived);
+    const warningUnaryMs = resolved.warningUnaryMs || 300;
+    result.resolved = { config: { ...resolved, warningUnaryMs }, origins: given.origins, derived };
   }
-  found.notes.push(...derived);
+  result.notes.push(...derived);
 }
 
-function checkRelations(config: Config, given: GivenOptions, found: Findings): void {
+function checkRelations(config: Config, given: GivenOptions, result: Resolution): void {
   // Options that failed to parse have their defaults, so further errors about them would be misleading.
-  const unread = given.unread.map((name) => `--${anyOption(name).flag}`);
+  const invalid = given.invalid.map((name) => `--${anyOption(name).flag}`);
   const notes: Note[] = [];
   for (const why of validationErrors(config, notes)) {
-    found.note('late', notes.splice(0));
-    if (!unread.some((flag) => why.includes(flag))) found.refuse(why);
+    result.note('late', notes.splice(0));
+    if (!invalid.some((flag) => why.includes(flag))) result.reject(why);
   }
-  found.note('late', notes);
+  result.note('late', notes);
 }
 
 function deprecations(keys: ReadonlySet<string>): readonly Note[] {

@@ -8,7 +8,7 @@ export type Note = { readonly level: Level; readonly msg: string; readonly field
 
 /** Formats a note as plain text: `unrecognized environment variable: ETCD_NAMES=a (did you mean ETCD_NAME?)`. */
 export function noteText({ msg, fields = {} }: Note): string {
-  const { 'did-you-mean': meant, ...facts } = fields;
-  const hint = meant === undefined ? '' : ` (did you mean ${meant}?)`;
+  const { 'did-you-mean': suggestion, ...facts } = fields;
+  const hint = suggestion === undefined ? '' : ` (did you mean ${suggestion}?)`;
   return [msg, ...Object.values(facts).filter((value) => value !== undefined)].join(': ') + hint;
 }

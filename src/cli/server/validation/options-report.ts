@@ -2,9 +2,9 @@
 import { withoutCredentials } from '../../../base/redact.js';
 import type { Config } from '../options.js';
 import type { Translation } from '../sources/translate.js';
-import type { Findings, Problem } from './examine.js';
+import type { Problem, Resolution } from './examine.js';
 import { noteText } from './note.js';
-import { startFaults } from './start-fault.js';
+import { startupErrors } from './start-fault.js';
 
 export interface OptionsReport {
   /** The errors that would prevent startup. Any error that etcd would report comes first. */
@@ -20,16 +20,16 @@ export interface OptionsReport {
   readonly config: Config | undefined;
 }
 
-export function reportOf({ problems, notes, translations, config, settled }: Findings): OptionsReport {
-  const later = config === undefined ? [] : startFaults(config);
-  const shown = (lines: readonly string[]) => lines.map((line) => withoutCredentials(line));
+export function reportOf({ problems, notes, translations, config, resolved }: Resolution): OptionsReport {
+  const startErrors = config === undefined ? [] : startupErrors(config);
+  const redact = (lines: readonly string[]) => lines.map((line) => withoutCredentials(line));
   return {
-    problems: shown([...problems.map(problemText), ...later]),
-    notes: shown(notes.filter(({ level }) => level !== 'info').map(noteText)),
+    problems: redact([...problems.map(problemText), ...startErrors]),
+    notes: redact(notes.filter(({ level }) => level !== 'info').map(noteText)),
     oldOptions: translations,
-    config: settled?.config ?? config,
+    config: resolved?.config ?? config,
   };
 }
 
-const problemText = ({ why, meant, hint }: Problem): string =>
-  meant !== undefined ? `${why} (did you mean ${meant}?)` : hint !== undefined ? `${why} (${hint})` : why;
+const problemText = ({ why, suggestion, hint }: Problem): string =>
+  suggestion !== undefined ? `${why} (did you mean ${suggestion}?)` : hint !== undefined ? `${why} (${hint})` : why;

@@ -204,15 +204,15 @@ const noSecurity = JSON.stringify({
 });
 
 test("etcd's sample file starts", () => {
-  const begun = start(['--config-file=sample'], {}, { sample: noSecurity });
-  running(begun);
+  const started = start(['--config-file=sample'], {}, { sample: noSecurity });
+  running(started);
 });
 
 test('a security option in the file counts as on the command line', () => {
   const security = 'client-transport-security: {client-cert-auth: true, allowed-hostname: [a, b]}';
-  const begun = start(['--config-file=a'], {}, { a: `${security}\nself-signed-cert-validity: 0` });
-  if (begun.kind !== 'run') throw new Error(begun.kind);
-  const { clientCertAuth, clientCertAllowedHostname, selfSignedCertValidity } = begun.config;
+  const started = start(['--config-file=a'], {}, { a: `${security}\nself-signed-cert-validity: 0` });
+  if (started.kind !== 'run') throw new Error(started.kind);
+  const { clientCertAuth, clientCertAllowedHostname, selfSignedCertValidity } = started.config;
   deepEqual([clientCertAuth, clientCertAllowedHostname, selfSignedCertValidity], [true, ['a', 'b'], 1]);
 });
 

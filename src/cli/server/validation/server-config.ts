@@ -17,7 +17,7 @@ import { help, usage, versionText } from '../help.js';
 import type { Config, OptionName } from '../options.js';
 import { quotaWarnings } from '../settings/quota-warnings.js';
 import { parseCommandLine } from '../sources/command-line.js';
-import { examine, type Findings, type Inputs, type Problem } from './examine.js';
+import { type Inputs, type Problem, type Resolution, resolveConfig } from './examine.js';
 import type { Note } from './note.js';
 import { reportOf } from './options-report.js';
 import { unsetAdvertiseClientUrls } from './validate.js';
@@ -55,37 +55,37 @@ export function startOf(inputs: Inputs): Start {
   const line = parseCommandLine(inputs.argv.slice(1));
   if (line.kind === 'help') return printed(help, usage, 0);
   if (line.version && line.faults.length === 0 && line.stray === undefined) return printed(versionText, '', 0);
-  const found = examine(inputs, line);
-  if (line.checkConfig) return checked(inputs, found);
-  const { early, late, logging, settled, problems } = found;
-  if (settled === undefined) return refusal(inputs, problems[0] as Problem, found);
-  const { config, origins, derived } = settled;
+  const result = resolveConfig(inputs, line);
+  if (line.checkConfig) return checkConfigOutput(inputs, result);
+  const { early, late, logging, resolved, problems } = result;
+  if (resolved === undefined) return reportProblems(inputs, problems[0] as Problem, result);
+  const { config, origins, derived } = resolved;
   return { kind: 'run', config, origins, early, late: [...late, running(inputs), ...derived], logging };
 }
 
 /** Returns the output of `--check-config`: the effective configuration, or its errors. */
-function checked(inputs: Inputs, found: Findings): Print {
-  const { problems: ofOptions, notes, config } = reportOf(found);
-  const { faults = [], warnings = [] } = config?.quotasFile ? checkQuotas(inputs, config, found) : {};
-  const problems = [...ofOptions, ...faults];
-  const prefix = found.problems[0]?.report === 'failedToVerify' ? `${failedToVerify}: ` : '';
+function checkConfigOutput(inputs: Inputs, result: Resolution): Print {
+  const { problems: optionErrors, notes, config } = reportOf(result);
+  const { errors = [], warnings = [] } = config?.quotasFile ? checkQuotas(inputs, config, result) : {};
+  const problems = [...optionErrors, ...errors];
+  const prefix = result.problems[0]?.report === 'failedToVerify' ? `${failedToVerify}: ` : '';
   const stderr = prefix + joinLines([...problems, ...notes, ...warnings]);
-  if (found.settled === undefined || problems.length > 0) return printed('', stderr, 1);
-  return printed(configText(found.settled.config, found.settled.origins), stderr, 0);
+  if (result.resolved === undefined || problems.length > 0) return printed('', stderr, 1);
+  return printed(configText(result.resolved.config, result.resolved.origins), stderr, 0);
 }
 
 /** Only the check fails for this file. A member starts without its rules. */
 function checkQuotas(
   { readFile }: Inputs,
   config: Config,
-  { settled }: Findings,
-): { faults?: string[]; warnings?: string[] } {
+  { resolved }: Resolution,
+): { errors?: string[]; warnings?: string[] } {
   const file = readFile(config.quotasFile);
-  if (!file.ok) return { faults: [`--quotas-file: ${file.why}`] };
+  if (!file.ok) return { errors: [`--quotas-file: ${file.why}`] };
   const rules = finish(parseRules(file.content));
-  if (!rules.ok) return { faults: [`--quotas-file: ${config.quotasFile}: ${visibleText(rules.why)}`] };
+  if (!rules.ok) return { errors: [`--quotas-file: ${config.quotasFile}: ${visibleText(rules.why)}`] };
   // Without the flag, only the data says whether the database has a quota.
-  const quotaBytes = settled?.origins.has('quotaBackendBytes') ? quotaBytesOf(config.quotaBackendBytes) : Infinity;
+  const quotaBytes = resolved?.origins.has('quotaBackendBytes') ? quotaBytesOf(config.quotaBackendBytes) : Infinity;
   const memoryLimitBytes = config.memoryLimitBytes > 0 ? config.memoryLimitBytes : Infinity;
   const warnings = quotaWarnings(rules.value, config, quotaBytes, memoryLimitBytes);
   if (!config.clientCertAuth && rules.value.some(isForUsers))
@@ -93,19 +93,19 @@ function checkQuotas(
   return { warnings: warnings.map((text) => `--quotas-file: warning: ${visibleText(text)}`) };
 }
 
-function refusal(inputs: Inputs, first: Problem, found: Findings): Start {
-  const { early, late, logging } = found;
-  const { why, meant, hint } = first;
-  const others = reportOf(found).problems.slice(1);
+function reportProblems(inputs: Inputs, first: Problem, result: Resolution): Start {
+  const { early, late, logging } = result;
+  const { why, suggestion, hint } = first;
+  const others = reportOf(result).problems.slice(1);
   const more = others.length === 0 ? {} : { 'other-errors': others };
-  const refused = (lines: Partial<Lines>): Start => ({ kind: 'refused', exitCode: 1, early, late, logging, ...lines });
+  const rejected = (lines: Partial<Lines>): Start => ({ kind: 'refused', exitCode: 1, early, late, logging, ...lines });
   switch (first.report) {
     case 'usage':
       return printed(
         '',
         joinLines([
           why,
-          ...(meant === undefined ? [] : [`did you mean ${meant}?`]),
+          ...(suggestion === undefined ? [] : [`did you mean ${suggestion}?`]),
           ...(hint === undefined ? [] : [hint]),
           ...others,
         ]) + usage,
@@ -114,16 +114,16 @@ function refusal(inputs: Inputs, first: Problem, found: Findings): Start {
     case 'stderr':
       return printed('', joinLines([why, ...others]), first.exitCode);
     case 'fatal':
-      return refused({ early: [...early, { ...first.note, fields: { ...first.note.fields, ...more } }] });
+      return rejected({ early: [...early, { ...first.note, fields: { ...first.note.fields, ...more } }] });
     case 'impossible':
-      return refused({ late: [...late, running(inputs), { level: 'fatal', msg: why, fields: more }] });
+      return rejected({ late: [...late, running(inputs), { level: 'fatal', msg: why, fields: more }] });
     case 'failedToVerify': {
       const notes: Note[] = [
-        { level: 'warn', msg: failedToVerify, fields: { error: why, 'did-you-mean': meant, hint, ...more } },
+        { level: 'warn', msg: failedToVerify, fields: { error: why, 'did-you-mean': suggestion, hint, ...more } },
       ];
       if (why === unsetAdvertiseClientUrls)
         notes.push({ level: 'warn', msg: 'advertise client URLs are not set', fields: { error: why } });
-      return refused({ late: [...late, running(inputs), ...notes] });
+      return rejected({ late: [...late, running(inputs), ...notes] });
     }
   }
 }

@@ -4,14 +4,18 @@
  */
 
 import { addressOfUrl, printAddress } from '../../../net/address.js';
-import { cipherFault } from '../../../net/tls/cipher-suites.js';
+import { checkCipherSuites } from '../../../net/tls/cipher-suites.js';
 import type { Config } from '../options.js';
 import { autoCompactionOf } from '../settings/auto-compaction.js';
 
-export function startFaults(config: Config): readonly string[] {
+export function startupErrors(config: Config): readonly string[] {
   const compaction = autoCompactionOf(config);
-  const faults = [cipherFault(config.cipherSuites), sharedAddress(config), compaction.ok ? undefined : compaction.why];
-  return faults.filter((fault) => fault !== undefined);
+  const errors = [
+    checkCipherSuites(config.cipherSuites),
+    sharedAddress(config),
+    compaction.ok ? undefined : compaction.why,
+  ];
+  return errors.filter((error) => error !== undefined);
 }
 
 function sharedAddress({ listenClientUrls, listenClientHttpUrls }: Config): string | undefined {

@@ -7,12 +7,12 @@
 import { printDuration, quote } from '../../../base/go-text.js';
 import { parseIp } from '../../../base/ip.js';
 import { parseMemberUrl, splitHostPort } from '../../../base/urls.js';
-import { replicaFaults } from '../../../member/config/options.js';
+import { replicaOptionErrors } from '../../../member/config/options.js';
 import { featureEnabled } from '../feature-gates.js';
-import { replacementFaults } from '../options/replacement.js';
+import { validateReplacement } from '../options/replacement.js';
 import type { Config } from '../options.js';
 import { isDurationAsRevisions } from '../settings/auto-compaction.js';
-import { backupFlagFaults } from '../settings/backup.js';
+import { validateBackupFlags } from '../settings/backup.js';
 import type { Note } from './note.js';
 
 const electionTimeoutMsMax = 50000;
@@ -22,44 +22,44 @@ const samplesMax = 1_000_000;
 export const unsetAdvertiseClientUrls =
   '--advertise-client-urls is required when --listen-client-urls is set explicitly';
 
-type Faults = Generator<string, undefined>;
+type Errors = Generator<string, undefined>;
 
 /**
  * Yields every validation error, and adds notes at the points where etcd logs them. See `log-settings.ts` for logging
  * options.
  */
-export function* validationErrors(config: Config, notes: Note[]): Faults {
-  yield* bindFaults(config, notes);
-  yield* advertiseFaults(config);
-  yield* bootstrapFaults(config);
-  yield* timingFaults(config);
+export function* validationErrors(config: Config, notes: Note[]): Errors {
+  yield* checkBind(config, notes);
+  yield* checkAdvertise(config);
+  yield* checkBootstrap(config);
+  yield* checkTiming(config);
   if (config.listenClientUrls.length > 0 && config.advertiseClientUrls.length === 0 && config.proxy === 'off')
     yield unsetAdvertiseClientUrls;
-  yield* compactionFaults(config, notes);
-  if (config.enableDistributedTracing) yield* tracingFaults(config);
-  yield* featureFaults(config, notes);
+  yield* checkCompaction(config, notes);
+  if (config.enableDistributedTracing) yield* checkTracing(config);
+  yield* checkFeatures(config, notes);
   if (config.name === 'default') notes.push({ level: 'warn', msg: defaultName, fields: { name: config.name } });
-  yield* tlsFaults(config);
-  yield* backupFlagFaults(config);
-  yield* replacementFaults(config);
-  yield* replicaFaults(config);
+  yield* checkTls(config);
+  yield* validateBackupFlags(config);
+  yield* validateReplacement(config);
+  yield* replicaOptionErrors(config);
   if (config.memoryLimitBytes > 0 && config.memoryLimitBytes < 64 << 20)
     yield `--memory-limit-bytes is in bytes, and ${config.memoryLimitBytes} is less than 64 MiB`;
 }
 
-function* bindFaults(config: Config, notes: Note[]): Faults {
-  yield* unboundable([...config.listenPeerUrls, ...config.listenClientUrls, ...config.listenClientHttpUrls]);
+function* checkBind(config: Config, notes: Note[]): Errors {
+  yield* checkBindUrls([...config.listenPeerUrls, ...config.listenClientUrls, ...config.listenClientHttpUrls]);
   if (config.listenClientHttpUrls.length === 0) notes.push(singlePort);
-  yield* unboundable(config.listenMetricsUrls);
+  yield* checkBindUrls(config.listenMetricsUrls);
 }
 
-function* advertiseFaults(config: Config): Faults {
-  const peers = hostless(config.advertisePeerUrls);
+function* checkAdvertise(config: Config): Errors {
+  const peers = checkHostUrls(config.advertisePeerUrls);
   if (peers !== undefined) {
     const urls = quote(config.advertisePeerUrls.join(','));
     yield `--initial-advertise-peer-urls ${urls} must be "host:port" (${peers})`;
   }
-  const clients = hostless(config.advertiseClientUrls);
+  const clients = checkHostUrls(config.advertiseClientUrls);
   if (clients !== undefined) {
     const urls = quote(config.advertiseClientUrls.join(','));
     yield `--advertise-client-urls ${urls} must be in the format "host:port", "unix:/path/to/socket" or "unixs:/path/to/socket" (${clients})`;
@@ -68,13 +68,13 @@ function* advertiseFaults(config: Config): Faults {
 
 const isWebUrl = (text: string): boolean => /^https?:/.test(text) && URL.canParse(text);
 
-function* bootstrapFaults(config: Config): Faults {
+function* checkBootstrap(config: Config): Errors {
   const state = config.initialClusterState;
   if (state !== 'new' && state !== 'existing') yield `unexpected clusterState ${quote(state)}`;
   const endpoints = config.discoveryEndpoints;
   const named = [config.initialCluster, config.discoverySrv, config.discovery];
-  const ways = [...named.map((text) => text !== ''), endpoints.length > 0];
-  if (ways.filter(Boolean).length > 1)
+  const methods = [...named.map((text) => text !== ''), endpoints.length > 0];
+  if (methods.filter(Boolean).length > 1)
     yield 'multiple discovery or bootstrap flags are set. Choose one of "initial-cluster", "discovery-endpoints" or "discovery-srv"';
   if (config.discovery !== '' && !isWebUrl(config.discovery))
     yield `invalid --discovery URL ${quote(config.discovery)}`;
@@ -84,7 +84,7 @@ function* bootstrapFaults(config: Config): Faults {
     yield '--discovery-endpoints must not contain empty endpoints';
 }
 
-function* timingFaults({ heartbeatMs: heartbeat, electionMs: election }: Config): Faults {
+function* checkTiming({ heartbeatMs: heartbeat, electionMs: election }: Config): Errors {
   if (heartbeat === 0) yield '--heartbeat-interval must be >0 (set to 0ms)';
   if (election === 0) yield '--election-timeout must be >0 (set to 0ms)';
   else if (heartbeatsPerElectionMin * heartbeat > election)
@@ -96,7 +96,7 @@ function* timingFaults({ heartbeatMs: heartbeat, electionMs: election }: Config)
 const durationAsRevisions =
   '--auto-compaction-retention is a duration, which revision mode reads as one revision per nanosecond, so history may never be compacted; give a number of revisions, or use --auto-compaction-mode=periodic';
 
-function* compactionFaults(config: Config, notes: Note[]): Faults {
+function* checkCompaction(config: Config, notes: Note[]): Errors {
   const { autoCompactionMode: mode, autoCompactionRetention: retention } = config;
   if (isDurationAsRevisions(config))
     notes.push({ level: 'warn', msg: durationAsRevisions, fields: { 'auto-compaction-retention': retention } });
@@ -104,15 +104,15 @@ function* compactionFaults(config: Config, notes: Note[]): Faults {
   else if (mode !== 'periodic' && mode !== 'revision') yield `unknown auto-compaction-mode ${quote(mode)}`;
 }
 
-function* tracingFaults({ distributedTracingSamplingRate: rate, distributedTracingAddress: address }: Config): Faults {
-  const wrong = (why: string) => `distributed tracing configurition is not valid: (${why})`;
-  if (rate < 0) yield wrong('tracing sampling rate must be positive');
-  if (rate > samplesMax) yield wrong(`tracing sampling rate must be less than ${samplesMax}`);
+function* checkTracing({ distributedTracingSamplingRate: rate, distributedTracingAddress: address }: Config): Errors {
+  const invalid = (reason: string) => `distributed tracing configurition is not valid: (${reason})`;
+  if (rate < 0) yield invalid('tracing sampling rate must be positive');
+  if (rate > samplesMax) yield invalid(`tracing sampling rate must be less than ${samplesMax}`);
   if (!/^\d+$/.test(splitHostPort(address)?.port ?? ''))
     yield `--distributed-tracing-address ${quote(address)} must be "host:port"`;
 }
 
-function* featureFaults(config: Config, notes: Note[]): Faults {
+function* checkFeatures(config: Config, notes: Note[]): Errors {
   const checkpoints = featureEnabled(config.featureGates, 'LeaseCheckpoint');
   const persisted = featureEnabled(config.featureGates, 'LeaseCheckpointPersist');
   if (checkpoints && !persisted) notes.push({ level: 'warn', msg: unpersisted });
@@ -124,7 +124,7 @@ function* featureFaults(config: Config, notes: Note[]): Faults {
 
 const tlsVersions: readonly string[] = ['', 'TLS1.2', 'TLS1.3'];
 
-function* tlsFaults({ tlsMinVersion: min, tlsMaxVersion: max, cipherSuites }: Config): Faults {
+function* checkTls({ tlsMinVersion: min, tlsMaxVersion: max, cipherSuites }: Config): Errors {
   const unknown = [...new Set([min, max])].filter((version) => !tlsVersions.includes(version));
   for (const version of unknown) yield `unexpected TLS version ${quote(version)} (must be one of: TLS1.2, TLS1.3)`;
   if (unknown.length === 0 && max !== '' && min > max)
@@ -141,12 +141,12 @@ function hostOf(url: string): string {
 }
 
 /** Only IP addresses can be listened on, because a name could resolve differently between the check and the bind. */
-function unboundable(urls: readonly string[]): readonly string[] {
+function checkBindUrls(urls: readonly string[]): readonly string[] {
   const named = urls.filter((url) => !isUnix(url) && hostOf(url) !== 'localhost' && parseIp(hostOf(url))?.zone !== '');
   return named.map((url) => `expected IP in URL for binding (${url})`);
 }
 
-function hostless(urls: readonly string[]): string | undefined {
+function checkHostUrls(urls: readonly string[]): string | undefined {
   const nameless = urls.find((url) => !isUnix(url) && hostOf(url) === '');
   return nameless === undefined ? undefined : `unexpected empty host (${nameless})`;
 }

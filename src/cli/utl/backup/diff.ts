@@ -2,7 +2,7 @@
 import type { RestoredState, StoredPair } from '../../../backup/restore/restored-state.js';
 import { type Bytes, equalBytes, utf8 } from '../../../base/bytes.js';
 import { visibleText } from '../../../base/visible-text.js';
-import { choiceOf, pointFlags } from '../../backup-flags.js';
+import { parsePointFlags, pointFlags } from '../../backup-flags.js';
 import { findPoint, stateText, withPoint } from '../../backup-reading.js';
 import type { Output } from '../../command-tree.js';
 import { colored } from '../../ctl/color.js';
@@ -26,7 +26,7 @@ A restore to that point would undo these changes.`,
   },
   async ({ repository, flags, given, output, choice }) => {
     if (choice.target.kind === 'latest') throw new BadArguments('backup diff requires --revision or --time');
-    const later = required(choiceOf(flags, given, 'to-'));
+    const later = required(parsePointFlags(flags, given, 'to-'));
     const { point: from } = await findPoint(repository, choice);
     const { point: to } = await findPoint(repository, later);
     await withPoint(repository, from, { output }, (before) =>
@@ -42,25 +42,25 @@ A restore to that point would undo these changes.`,
 
 async function printKeys(before: RestoredState, after: RestoredState, prefix: Bytes, output: Output): Promise<void> {
   const counts = { deleted: 0, changed: 0, created: 0 };
-  for await (const [old, young] of joinByKey(before.pairs(prefix), after.pairs(prefix))) {
-    if (old && young && equalBytes(old.value, young.value)) continue;
-    counts[young === undefined ? 'deleted' : old === undefined ? 'created' : 'changed']++;
+  for await (const [old, newer] of joinByKey(before.pairs(prefix), after.pairs(prefix))) {
+    if (old && newer && equalBytes(old.value, newer.value)) continue;
+    counts[newer === undefined ? 'deleted' : old === undefined ? 'created' : 'changed']++;
     if (old !== undefined) output.out(colored('red', `- ${lineOf(old)}`));
-    if (young !== undefined) output.out(colored('green', `+ ${lineOf(young)}`));
+    if (newer !== undefined) output.out(colored('green', `+ ${lineOf(newer)}`));
   }
   output.out(`keys: ${counts.deleted} deleted, ${counts.changed} changed, ${counts.created} created\n`);
 }
 
 const lineOf = ({ key, value }: StoredPair): string => `${visibleText(key)}  ${briefText(value)}\n`;
 
-function otherChanges({ parts: old }: RestoredState, { parts: young }: RestoredState): string {
+function otherChanges({ parts: old }: RestoredState, { parts: newer }: RestoredState): string {
   const lines = [
-    ...namesChanged('users', old.auth.users, young.auth.users),
-    ...namesChanged('roles', old.auth.roles, young.auth.roles),
-    old.auth.isEnabled !== young.auth.isEnabled && `auth: ${young.auth.isEnabled ? 'enabled' : 'disabled'}`,
-    old.auth.revision !== young.auth.revision && `auth revision: ${old.auth.revision} -> ${young.auth.revision}`,
-    old.leases.size !== young.leases.size && `leases: ${old.leases.size} -> ${young.leases.size}`,
-    old.v2.index !== young.v2.index && `index of the v2 store: ${old.v2.index} -> ${young.v2.index}`,
+    ...namesChanged('users', old.auth.users, newer.auth.users),
+    ...namesChanged('roles', old.auth.roles, newer.auth.roles),
+    old.auth.isEnabled !== newer.auth.isEnabled && `auth: ${newer.auth.isEnabled ? 'enabled' : 'disabled'}`,
+    old.auth.revision !== newer.auth.revision && `auth revision: ${old.auth.revision} -> ${newer.auth.revision}`,
+    old.leases.size !== newer.leases.size && `leases: ${old.leases.size} -> ${newer.leases.size}`,
+    old.v2.index !== newer.v2.index && `index of the v2 store: ${old.v2.index} -> ${newer.v2.index}`,
   ];
   return lines.map((line) => (line === false ? '' : `${line}\n`)).join('');
 }

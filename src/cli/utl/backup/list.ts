@@ -1,18 +1,18 @@
 /** `quorateutl backup list`: lists the restorable revisions and times. It does not need the encryption key. */
 import { type Chain, readChains } from '../../../backup/chain.js';
 import { skewMs } from '../../../backup/coverage.js';
-import { clusterOf, type Mark, markText, timeText } from '../../../backup/format/names.js';
-import { coverageRows, faultOf, type Inventory, inventoryOf, timesOf } from '../../../backup/inventory.js';
+import { clusterOf, type HistoryMark, markText, timeText } from '../../../backup/format/names.js';
+import { coverageRows, endReasonOf, type Inventory, inventoryOf, timesOf } from '../../../backup/inventory.js';
 import { suggestLocation } from '../../../backup/nearby-locations.js';
 import { countText } from '../../../base/count-text.js';
 import { printBytes } from '../../../base/go-text.js';
 import { visibleJson, visibleLines, visibleText } from '../../../base/visible-text.js';
-import { on } from '../../flags.js';
+import { bool } from '../../flags.js';
 import { table } from '../../table.js';
 import { exitCode, failed } from '../failure.js';
 import { backupSubcommand } from './subcommand.js';
 
-interface Listed {
+interface ListedChain {
   readonly chain: Chain;
   readonly inventory: Inventory;
   readonly verifiedMs: number;
@@ -24,19 +24,19 @@ export const listCommand = backupSubcommand(
   {
     use: 'list <location>',
     short: 'Lists the revisions and times that can be restored, and the gaps',
-    flags: [on('all-files', 'Look for missing files throughout a long chain, not only at its ends')],
+    flags: [bool('all-files', 'Look for missing files throughout a long chain, not only at its ends')],
   },
   async ({ repository, flags, output, choice }) => {
     const format = flags.get('write-out');
     if (format !== 'simple' && format !== 'json' && format !== 'table')
       return failed(output, exitCode.badFeature, 'backup list supports the output formats simple, table and json');
     const foreign: string[] = [];
-    const chains: Listed[] = [];
+    const chains: ListedChain[] = [];
     const options = {
-      foreign: (path: string) => void foreign.push(path),
+      onForeign: (path: string) => void foreign.push(path),
       filesMax: flags.get('all-files') === 'true' ? Infinity : undefined,
     };
-    const all = await readChains(repository, options.foreign);
+    const all = await readChains(repository, options.onForeign);
     for (const chain of all.filter(({ name }) => name.includes(choice.chain ?? ''))) {
       const inventory = await inventoryOf(repository, chain, options);
       chains.push({ chain, inventory, all, verifiedMs: await repository.verifiedMs(chain.name) });
@@ -65,7 +65,7 @@ export function unknownFilesWarning(paths: readonly string[]): string {
 const sizeOf = (files: readonly { readonly sizeBytes: number }[]): number =>
   files.reduce((bytes, { sizeBytes }) => bytes + sizeBytes, 0);
 
-function chainText({ chain, inventory, verifiedMs, all }: Listed): string {
+function chainText({ chain, inventory, verifiedMs, all }: ListedChain): string {
   const { name, info, snapshots } = chain;
   const { files, sizeBytes, unlisted } = inventory;
   const rows = [
@@ -80,7 +80,7 @@ function chainText({ chain, inventory, verifiedMs, all }: Listed): string {
   return `chain ${name}\n${rows.map(([label = '', text]) => `  ${label.padEnd(12)} ${text}\n`).join('')}`;
 }
 
-function chainTable(chains: readonly Listed[]): string {
+function chainTable(chains: readonly ListedChain[]): string {
   const rows = chains.flatMap(({ chain, inventory: { ranges, unlisted }, all }) => [
     ...ranges.map(({ snapshot, end, gap, fork }) => [
       chain.name,
@@ -99,17 +99,21 @@ function chainTable(chains: readonly Listed[]): string {
   return table(['chain', 'from revision', 'from time', 'to revision', 'to time', 'error'], rows);
 }
 
-function chainJson({ chain, inventory, verifiedMs, all }: Listed) {
+function chainJson({ chain, inventory, verifiedMs, all }: ListedChain) {
   const { name, info, snapshots, coverage, unreadable } = chain;
   const { ranges, files, sizeBytes, unlisted } = inventory;
   const { spans, gaps } = timesOf(chain, ranges, all);
-  const markJson = ({ revision, timeMs }: Mark) => ({ revision, time: timeText(timeMs) });
+  const markJson = ({ revision, timeMs }: HistoryMark) => ({ revision, time: timeText(timeMs) });
   return {
     name,
     clusterId: clusterOf(name),
     ...info,
     verified: verifiedMs === 0 ? undefined : timeText(verifiedMs),
-    ranges: ranges.map((range) => ({ from: markJson(range.snapshot), to: markJson(range.end), error: faultOf(range) })),
+    ranges: ranges.map((range) => ({
+      from: markJson(range.snapshot),
+      to: markJson(range.end),
+      error: endReasonOf(range),
+    })),
     ...(coverage && {
       skewMs,
       times: spans.map(({ from, to, shortGaps }) => ({ from: markJson(from), to: markJson(to), shortGaps })),

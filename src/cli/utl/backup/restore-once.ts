@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 import { BackupError } from '../../../backup/errors.js';
 import { restoresFolder, timeText } from '../../../backup/format/names.js';
-import { type RestoreRecord, type Step, stepsFor, verdictOn } from '../../../backup/restore/restore-once.js';
+import { decideFromVolume, type RestoreRecord, type Step, stepsFor } from '../../../backup/restore/restore-once.js';
 import { bumpBeyond } from '../../../backup/restore/revision-bump.js';
 import { type ObjectStore, wholeOf } from '../../../backup/store/object-store.js';
 import { utf8 } from '../../../base/bytes.js';
@@ -12,7 +12,7 @@ import { removeEmptyMemberDir } from '../../../disk/data-dir.js';
 import { makeDurableFolders } from '../../../disk/make-folders.js';
 import { restoreMarkerIn, restoreMarkerName } from '../../../disk/member-folders.js';
 import { renameNow, syncFolderNow } from '../../../disk/platform.js';
-import { UnfinishedFile } from '../../../disk/unfinished-file.js';
+import { AtomicFile } from '../../../disk/unfinished-file.js';
 import { pointFlags } from '../../backup-flags.js';
 import { isRelativeTime } from '../../backup-time.js';
 import { text } from '../../flags.js';
@@ -20,7 +20,7 @@ import { restoreFlags, restoreTarget } from '../restore-flags.js';
 import { restoreMember } from './restore.js';
 import { BadArguments, backupSubcommand, type Invocation, required } from './subcommand.js';
 
-const leftByEmptyStart = ['pid', '.touch', restoreMarkerName, `${restoreMarkerName}.tmp`];
+const emptyStartFiles = ['pid', '.touch', restoreMarkerName, `${restoreMarkerName}.tmp`];
 
 export const restoreOnceCommand = backupSubcommand(
   {
@@ -30,7 +30,7 @@ export const restoreOnceCommand = backupSubcommand(
 
 It records the restore in the backup location, and does not repeat it for a member that loses its data. It fails if the directory holds data that predates the restore.`,
     // This keeps abbreviations of `restore` unambiguous.
-    isOwn: true,
+    isExtension: true,
     flags: [
       text('deployment', 'Name shared by all members that are restored together'),
       ...pointFlags,
@@ -46,13 +46,16 @@ async function restoreOnce(invocation: Invocation): Promise<number> {
   const target = required(await restoreTarget(flags));
   const { dataDir, own } = target;
   const marker = restoreMarkerIn(dataDir);
-  const isMarked = existsSync(marker) && readFileSync(marker, 'utf8') === request;
-  const verdict = verdictOn({ hasData: hasFiles(join(dataDir, 'member'), leftByEmptyStart), isMarked });
-  if (verdict === 'refuse')
+  const hasMarker = existsSync(marker) && readFileSync(marker, 'utf8') === request;
+  const decision = decideFromVolume({
+    hasData: hasFiles(join(dataDir, 'member'), emptyStartFiles),
+    isMarked: hasMarker,
+  });
+  if (decision === 'refuse')
     throw new BackupError(
       `${dataDir} has data from before this restore, but all members need empty volumes; nothing was changed`,
     );
-  if (verdict === 'start') {
+  if (decision === 'start') {
     output.out('The restore is done. This member keeps its data.\n');
     return 0;
   }
@@ -81,7 +84,7 @@ async function restoreOnce(invocation: Invocation): Promise<number> {
       await store.put(`${folder}${encodeURIComponent(own.name)}.json`, [bytes], bytes.length);
     },
     install() {
-      for (const name of leftByEmptyStart) rmSync(join(dataDir, 'member', name), { force: true });
+      for (const name of emptyStartFiles) rmSync(join(dataDir, 'member', name), { force: true });
       if (existsSync(join(dataDir, 'member'))) removeEmptyMemberDir(dataDir);
       renameNow(join(staging, 'member'), join(dataDir, 'member'));
       syncFolderNow(dataDir);
@@ -137,11 +140,11 @@ function hasFiles(folder: string, except: readonly string[]): boolean {
 
 function writeMarker(dataDir: string, request: string): void {
   makeDurableFolders(join(dataDir, 'member'));
-  const file = new UnfinishedFile(restoreMarkerIn(dataDir), '.tmp');
+  const file = new AtomicFile(restoreMarkerIn(dataDir), '.tmp');
   try {
     file.write(utf8(request));
     file.finish();
   } finally {
-    file.drop();
+    file.discard();
   }
 }

@@ -7,7 +7,7 @@ import { timeText } from '../../../backup/format/names.js';
 import { bumpBeyond, bumpStep, defaultBump } from '../../../backup/restore/revision-bump.js';
 import { printBytes, quote } from '../../../base/go-text.js';
 import { idToHex } from '../../../base/ids.js';
-import { isVacant } from '../../../disk/new-directory.js';
+import { isEmptyDir } from '../../../disk/new-directory.js';
 import { type RestoreOptions, restoreDirectory, restoredClusterId } from '../../../disk/offline/restore-directory.js';
 import { saveSnapshotFile } from '../../../disk/snapshot-file.js';
 import { pointFlags } from '../../backup-flags.js';
@@ -17,7 +17,7 @@ import { removeAbandonedFolders } from '../../scratch-folder.js';
 import { restoreFlags, restoreTarget } from '../restore-flags.js';
 import { BadArguments, backupSubcommand, type Invocation } from './subcommand.js';
 
-const helps: Readonly<Record<string, string>> = {
+const helpOverrides: Readonly<Record<string, string>> = {
   'bump-revision': `How much to raise the revision; 0 keeps it and its history (default ${bumpStep}, or more if needed to exceed every chain at the location)`,
   'mark-compacted': 'Accepted for compatibility with snapshot restore; a raised revision is always marked compacted',
   'skip-hash-check': 'Accepted for compatibility with snapshot restore; the files of a backup are always checked',
@@ -30,7 +30,7 @@ export const restoreCommand = backupSubcommand(
     long: `Creates the data directory of a member from a point in a backup. For a cluster, stop all members, and run this on each with the same point.
 
 The revision is raised and marked compacted, so that watchers notice the restore.`,
-    flags: [...pointFlags, ...restoreFlags.map((flag) => ({ ...flag, help: helps[flag.name] ?? flag.help }))],
+    flags: [...pointFlags, ...restoreFlags.map((flag) => ({ ...flag, help: helpOverrides[flag.name] ?? flag.help }))],
   },
   async (invocation) => {
     const { flags, choice } = invocation;
@@ -43,7 +43,7 @@ The revision is raised and marked compacted, so that watchers notice the restore
         `a relative time would differ between members: run each restore with --time ${timeText(choice.target.timeMs)}`,
       );
     // Fail early. The restore checks this too, but only after the download.
-    if (!flags.get('wal-dir') && !isVacant(dataDir)) throw new BackupError(`data-dir ${quote(dataDir)} is not empty`);
+    if (!flags.get('wal-dir') && !isEmptyDir(dataDir)) throw new BackupError(`data-dir ${quote(dataDir)} is not empty`);
     await restoreMember(invocation, target.value, givenBump === undefined ? defaultBump : () => givenBump);
     return 0;
   },
@@ -61,19 +61,19 @@ export async function restoreMember(
   // Unpack next to the data directory, because the system's temp directory is often in memory.
   return withTempDirectory(nearestFolder(dataDir), async (scratchIn) => {
     const file = join(scratchIn, 'snapshot.db');
-    const reached = await withPoint(repository, point, { output, scratchIn }, async (state) => {
+    const restored = await withPoint(repository, point, { output, scratchIn }, async (state) => {
       output.err(`Restoring ${pointText(point, state)}\n`);
       await saveSnapshotFile(state.dump(), file, () => {});
       return { index: state.index, revision: state.revision, timeMs: state.timeMs };
     });
     const idWith = (bumpRevision: number) => idToHex(restoredClusterId({ ...target, file, bumpRevision }));
-    const bumpRevision = chooseBump(chains, reached.revision, { members: founders.length, idWith });
-    const refusal = await restoreDirectory({ ...target, file, bumpRevision });
-    if (refusal !== undefined) throw new BackupError(refusal);
-    output.out(`Restored ${stateText(point, reached)} of chain ${point.chain.name} to ${dataDir}\n`);
+    const bumpRevision = chooseBump(chains, restored.revision, { members: founders.length, idWith });
+    const error = await restoreDirectory({ ...target, file, bumpRevision });
+    if (error !== undefined) throw new BackupError(error);
+    output.out(`Restored ${stateText(point, restored)} of chain ${point.chain.name} to ${dataDir}\n`);
     if (bumpRevision > 0)
       output.out(`The revision is raised by ${bumpRevision}, and all earlier revisions are compacted.\n`);
-    const used = usedRevisionWarning(chains, reached.revision, bumpRevision);
+    const used = usedRevisionWarning(chains, restored.revision, bumpRevision);
     if (used !== '') output.err(used);
     return { chain: point.chain.name, bumpRevision };
   });

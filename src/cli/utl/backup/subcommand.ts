@@ -3,11 +3,11 @@ import { existsSync } from 'node:fs';
 import { EncryptionKey } from '../../../backup/format/encryption.js';
 import { readKeyFile } from '../../../backup/format/key-file.js';
 import type { Repository } from '../../../backup/repository.js';
-import type { Choice } from '../../../backup/restore/restore-point.js';
-import { faultText } from '../../../base/fault.js';
+import type { RestoreChoice } from '../../../backup/restore/restore-point.js';
+import { errorText } from '../../../base/fault.js';
 import type { Parsed } from '../../../base/go-text.js';
 import { visibleLines } from '../../../base/visible-text.js';
-import { choiceOf, sourceFlags, sourceOf } from '../../backup-flags.js';
+import { parsePointFlags, sourceFlags, sourceOf } from '../../backup-flags.js';
 import { withRepository } from '../../backup-reading.js';
 import { localTimeNote } from '../../backup-time.js';
 import type { Command, FlagValues, Output } from '../../command-tree.js';
@@ -23,7 +23,7 @@ export interface Invocation {
   readonly given: ReadonlySet<string>;
   readonly output: Output;
   /** The restore point selected by `--revision`, `--time` and `--chain`. */
-  readonly choice: Choice;
+  readonly choice: RestoreChoice;
 }
 
 export class BadArguments extends Error {}
@@ -33,23 +33,23 @@ export function required<T>(read: Parsed<T>): T {
   throw new BadArguments(read.why);
 }
 
-/** Creates a subcommand. Its required arguments are the `<placeholders>` in `about.use`. */
+/** Creates a subcommand. Its required arguments are the `<placeholders>` in `spec.use`. */
 export function backupSubcommand(
-  about: Omit<Command, 'run'>,
-  act: (invocation: Invocation) => Promise<number>,
+  spec: Omit<Command, 'run'>,
+  action: (invocation: Invocation) => Promise<number>,
 ): Command {
-  const names = about.use.match(/<\w+>/g) ?? [];
-  const declares = (flag: string) => about.flags.some(({ name }) => name === flag);
+  const names = spec.use.match(/<\w+>/g) ?? [];
+  const declares = (flag: string) => spec.flags.some(({ name }) => name === flag);
   return {
-    ...about,
-    flags: [...about.flags, ...sourceFlags.filter(({ name }) => !declares(name))],
+    ...spec,
+    flags: [...spec.flags, ...sourceFlags.filter(({ name }) => !declares(name))],
     async run([place, ...args], flags, output, { given }) {
       try {
         if (place === undefined || args.length !== names.length - 1)
           throw new BadArguments(
-            `backup ${about.use.split(' ')[0]} requires ${names.join(' and ')}; a location is a directory or s3://BUCKET/PREFIX`,
+            `backup ${spec.use.split(' ')[0]} requires ${names.join(' and ')}; a location is a directory or s3://BUCKET/PREFIX`,
           );
-        const choice = required(choiceOf(flags, given));
+        const choice = required(parsePointFlags(flags, given));
         output.err(localTimeNote(flags.get('time')));
         const source = required(sourceOf(place, flags));
         // Repeated flags are joined by commas, but a file name may contain commas too, so try it as a path first.
@@ -57,7 +57,7 @@ export function backupSubcommand(
         const [keyFile = '', ...more] = isList ? source.keyFile.split(',') : [source.keyFile];
         const otherKeys = more.map((file) => new EncryptionKey(readKeyFile(file)));
         return await withRepository({ ...source, keyFile }, (repository) =>
-          act({
+          action({
             repository,
             keys: repository.key ? [repository.key, ...otherKeys] : otherKeys,
             args,
@@ -69,7 +69,7 @@ export function backupSubcommand(
         );
       } catch (cause) {
         const code = cause instanceof BadArguments ? exitCode.badArguments : exitCode.failed;
-        return failed(output, code, visibleLines(faultText(cause)));
+        return failed(output, code, visibleLines(errorText(cause)));
       }
     },
   };

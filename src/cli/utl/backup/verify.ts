@@ -4,7 +4,7 @@ import type { Chain } from '../../../backup/chain.js';
 import { BackupError } from '../../../backup/errors.js';
 import { fingerprintOf } from '../../../backup/fingerprint.js';
 import { infoPath, type StoredChanges } from '../../../backup/format/names.js';
-import { faultOf, inventoryOf } from '../../../backup/inventory.js';
+import { endReasonOf, inventoryOf } from '../../../backup/inventory.js';
 import { requireChains } from '../../../backup/nearby-locations.js';
 import { Repository } from '../../../backup/repository.js';
 import { pointAt, requireReadable } from '../../../backup/restore/restore-point.js';
@@ -18,7 +18,7 @@ import { exitCode, failed } from '../failure.js';
 import { unknownFilesWarning } from './list.js';
 import { backupSubcommand } from './subcommand.js';
 
-const readsAtOnce = 8;
+const readConcurrency = 8;
 
 export const verifyCommand = backupSubcommand(
   {
@@ -85,14 +85,14 @@ async function verifyChain(repository: Repository, chain: Chain, problems: Set<s
   const flush = () => Promise.all(batch.splice(0).map((file) => passes(() => repository.readChanges(file))));
   const { ranges, files } = await inventoryOf(repository, chain, {
     filesMax: Infinity,
-    foreign: (path) => foreign.push(path),
+    onForeign: (path) => foreign.push(path),
     async visit(file) {
-      if (batch.push(file) === readsAtOnce) await flush();
+      if (batch.push(file) === readConcurrency) await flush();
     },
   });
   await flush();
   output.err(unknownFilesWarning(foreign));
-  for (const fault of ranges.map(faultOf)) if (fault !== undefined) problems.add(fault);
+  for (const error of ranges.map(endReasonOf)) if (error !== undefined) problems.add(error);
   if (ranges.at(-1)?.fork !== undefined) return;
   const point = tail && (await pointAt(repository, chain, { kind: 'index', index: tail.end.index }));
   if (point === undefined) return void problems.add(`chain ${name} has no snapshot`);

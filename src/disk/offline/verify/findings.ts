@@ -39,7 +39,7 @@ export class Findings {
     this.all.push({ severity: 'harmless', part, path, what });
   }
 
-  read(bytes: number): void {
+  advance(bytes: number): void {
     this.#doneBytes += bytes;
     this.#progress(this.#doneBytes, this.totalBytes);
   }

@@ -61,7 +61,7 @@ function verifySegments(
   const reader = new SegmentReader(checksum);
   /** The final checksum of the previous segment, if it was fully readable. */
   let sum: number | undefined;
-  const sequence = new Sequence();
+  const sequence = new EntrySequence();
   for (const [i, segment] of segments.entries()) {
     const path = join(directory, segment.name);
     const previous = segments[i - 1];
@@ -71,12 +71,12 @@ function verifySegments(
       findings.damage('log', path, `the previous log file is missing: ${missing}-*.wal`);
     }
     const file = disk.read(path, reader.bytes);
-    reader.sum = 0;
+    reader.crc = 0;
     reader.open(file.bytes, file.length, i === segments.length - 1);
-    const ends = new SegmentCheck({ reader, sequence, segmentBytes }, path, findings).run(sum);
-    sum = ends ? reader.sum : undefined;
-    if (!ends) sequence.last = undefined;
-    findings.read(file.length);
+    const isIntact = new SegmentCheck({ reader, sequence, segmentBytes }, path, findings).run(sum);
+    sum = isIntact ? reader.crc : undefined;
+    if (!isIntact) sequence.last = undefined;
+    findings.advance(file.length);
   }
 }
 
@@ -84,13 +84,13 @@ function verifySegments(
  * Checks that entry indexes are consecutive. A record's checksum does not cover its type, so a corrupt type could
  * otherwise go unnoticed.
  */
-export class Sequence {
+export class EntrySequence {
   /** Undefined before the first entry, and after a part of the log that could not be read. */
   last: number | undefined;
   #commit = 0;
   #snapshot = 0;
 
-  fault({ type, bytes, dataStart, dataEnd }: SegmentReader): string | undefined {
+  check({ type, bytes, dataStart, dataEnd }: SegmentReader): string | undefined {
     if (type === recordType.entry) {
       const entry = decodeEntry(bytes, dataStart, dataEnd);
       if (typeof entry === 'number') return 'an entry is malformed';
@@ -113,14 +113,14 @@ export class Sequence {
   }
 
   /** Called after the last record. */
-  endFault(): string | undefined {
+  checkEnd(): string | undefined {
     if (this.last === undefined || this.#commit <= Math.max(this.last, this.#snapshot)) return undefined;
     return `entries up to ${this.#commit} were committed, but the last one is ${this.last}`;
   }
 }
 
 /** Checks the current record for damage that its checksum cannot detect. */
-export function recordFault(reader: SegmentReader, sequence: Sequence): string | undefined {
+export function checkRecord(reader: SegmentReader, sequence: EntrySequence): string | undefined {
   const { bytes, type, dataStart, dataEnd, offset } = reader;
   if (type === recordType.metadata && decodeMetadata(bytes.slice(dataStart, dataEnd)) === undefined) {
     return 'it has no member ID';
@@ -128,26 +128,26 @@ export function recordFault(reader: SegmentReader, sequence: Sequence): string |
   if (type === 0 || type > recordType.snapshot) return `a record of unknown type ${type}`;
   // The checksum does not cover the padding either.
   if (lastWritten(bytes, dataEnd, offset) !== dataEnd) return 'the padding of a record is not zero';
-  return sequence.fault(reader);
+  return sequence.check(reader);
 }
 
-interface SegmentParts {
+interface SegmentCheckDeps {
   readonly reader: SegmentReader;
-  readonly sequence: Sequence;
+  readonly sequence: EntrySequence;
   readonly segmentBytes: number;
 }
 
 class SegmentCheck {
   readonly #reader: SegmentReader;
-  readonly #sequence: Sequence;
+  readonly #sequence: EntrySequence;
   readonly #segmentBytes: number;
   readonly #path: string;
   readonly #findings: Findings;
 
-  constructor(parts: SegmentParts, path: string, findings: Findings) {
-    this.#reader = parts.reader;
-    this.#sequence = parts.sequence;
-    this.#segmentBytes = parts.segmentBytes;
+  constructor(deps: SegmentCheckDeps, path: string, findings: Findings) {
+    this.#reader = deps.reader;
+    this.#sequence = deps.sequence;
+    this.#segmentBytes = deps.segmentBytes;
     this.#path = path;
     this.#findings = findings;
   }
@@ -156,21 +156,21 @@ class SegmentCheck {
   run(sumBefore: number | undefined): boolean {
     const reader = this.#reader;
     for (let at = 0, isFirst = true; reader.next(); at = reader.offset, isFirst = false) {
-      if (isFirst && reader.type === recordType.crc && sumBefore !== undefined && reader.sum !== sumBefore) {
+      if (isFirst && reader.type === recordType.crc && sumBefore !== undefined && reader.crc !== sumBefore) {
         return this.#damaged(at, 'its checksum does not continue from the previous log file, which is truncated');
       }
-      const fault = recordFault(reader, this.#sequence);
-      if (fault !== undefined) return this.#damaged(at, fault);
+      const problem = checkRecord(reader, this.#sequence);
+      if (problem !== undefined) return this.#damaged(at, problem);
     }
     const { end } = reader;
     if (end === undefined) return true;
-    if (end.kind === 'damaged') return this.#damaged(end.offset, end.what);
+    if (end.kind === 'damaged') return this.#damaged(end.offset, end.reason);
     if (end.kind === 'torn') {
       const what = `bytes ${end.offset} to ${end.writtenTo}: an incomplete write that was never acknowledged`;
       this.#findings.harmless('log', this.#path, what);
     }
-    const fault = reader.last ? this.#sequence.endFault() : undefined;
-    if (fault !== undefined) return this.#damaged(reader.offset, fault);
+    const problem = reader.last ? this.#sequence.checkEnd() : undefined;
+    if (problem !== undefined) return this.#damaged(reader.offset, problem);
     // Segments are preallocated to their full size.
     if (reader.last && reader.length + frameHeaderBytes < this.#segmentBytes) {
       return this.#damaged(reader.length, `the file is truncated: expected at least ${this.#segmentBytes} bytes`);

@@ -2,7 +2,7 @@
 
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { faultText } from '../../../base/fault.js';
+import { errorText } from '../../../base/fault.js';
 import { DatabaseChecker } from '../../../member/snapshot/database-checker.js';
 import { DatabaseImport } from '../../../member/snapshot/database-import.js';
 import { BoltFile } from '../../../wire/bolt/bolt-file.js';
@@ -29,20 +29,20 @@ export function verifySnapshots(folder: string, findings: Findings): Snapshot | 
     if (index !== undefined && isReceivedFolder(nodeIo, path)) verifyValues(path, findings);
     if (!name.endsWith('.snap')) continue;
     const { bytes, length } = disk.read(path);
-    findings.read(length);
+    findings.advance(length);
     const read = decodeSnapFile(bytes, length, checksum);
-    const fault = read.ok ? nameFault(read.snapshot, name) : read.text;
+    const problem = read.ok ? checkName(read.snapshot, name) : read.text;
     // The log has the same information, so the member can start without this file.
-    if (fault !== undefined)
-      findings.harmless('snapshots', path, `${fault}; the next start renames it to ${name}.broken`);
+    if (problem !== undefined)
+      findings.harmless('snapshots', path, `${problem}; the next start renames it to ${name}.broken`);
     else if (read.ok) newest = read.snapshot;
   }
   return newest;
 }
 
-function nameFault({ metadata }: Snapshot, name: string): string | undefined {
-  const right = snapName(metadata.term, metadata.index);
-  return name === right ? undefined : `the file name does not match its content, which is snapshot ${right}`;
+function checkName({ metadata }: Snapshot, name: string): string | undefined {
+  const expected = snapName(metadata.term, metadata.index);
+  return name === expected ? undefined : `the file name does not match its content, which is snapshot ${expected}`;
 }
 
 /**
@@ -69,13 +69,13 @@ export function verifyDatabase(path: string, index: number, part: Part, findings
   const source = new DatabaseFile(path);
   try {
     const checker = new DatabaseChecker(index);
-    const reading = new DatabaseImport(new BoltFile(source), checker);
-    while (!reading.step(sliceBytes) && checker.fault === undefined) findings.read(0);
-    if (checker.fault !== undefined) findings.damage(part, path, checker.fault);
+    const importer = new DatabaseImport(new BoltFile(source), checker);
+    while (!importer.step(sliceBytes) && checker.error === undefined) findings.advance(0);
+    if (checker.error !== undefined) findings.damage(part, path, checker.error);
   } catch (cause) {
-    findings.damage(part, path, faultText(cause));
+    findings.damage(part, path, errorText(cause));
   } finally {
-    findings.read(source.sizeBytes);
+    findings.advance(source.sizeBytes);
     source.close();
   }
 }

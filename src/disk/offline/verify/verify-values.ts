@@ -3,7 +3,7 @@
 import { closeSync, existsSync, fstatSync, openSync, readSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { equalBytes, uint64Of } from '../../../base/bytes.js';
-import { faultText } from '../../../base/fault.js';
+import { errorText } from '../../../base/fault.js';
 import { DatabaseChecker } from '../../../member/snapshot/database-checker.js';
 import { appliedKey, buckets } from '../../../mvcc/buckets.js';
 import { checksum } from '../../checksum.js';
@@ -38,14 +38,14 @@ export function verifyValues(folder: string, findings: Findings): ValuesSummary 
   }
   try {
     const catalog = new StoppedCatalog(path);
-    findings.read(catalog.sizeBytes);
+    findings.advance(catalog.sizeBytes);
     try {
       return verifyStore(folder, catalog, findings);
     } finally {
       catalog.close();
     }
   } catch (cause) {
-    findings.damage('values', path, cause instanceof DamagedFile ? cause.what : faultText(cause));
+    findings.damage('values', path, cause instanceof DamagedFile ? cause.what : errorText(cause));
     return undefined;
   }
 }
@@ -58,8 +58,8 @@ function verifyStore(folder: string, catalog: StoppedCatalog, findings: Findings
     if (bucket === buckets.meta && equalBytes(key, appliedKey)) applied = uint64Of(value);
     if (bucket !== buckets.local) checker.setRecord(bucket, key, value);
   });
-  if (checker.fault !== undefined) findings.damage('values', path, checker.fault);
-  const stale = checker.membershipFault;
+  if (checker.error !== undefined) findings.damage('values', path, checker.error);
+  const stale = checker.membershipError;
   if (stale !== undefined) findings.harmless('values', path, `${stale}; the next start repairs that`);
   let revisions = 0;
   let revision = 1;
@@ -94,37 +94,37 @@ class ValueFileCheck {
 
   run(): void {
     const { index, length, rows, dropLists, dropListsFound, dropped } = this.#file;
-    if (!existsSync(this.#path)) return this.#fault(`the file is missing; it held ${length} bytes of values`);
-    if (index.count === 0 && length > 0) this.#fault('its blocks are missing from the catalog');
+    if (!existsSync(this.#path)) return this.#report(`the file is missing; it held ${length} bytes of values`);
+    if (index.count === 0 && length > 0) this.#report('its blocks are missing from the catalog');
     const badCopy = (from: number, to: number) =>
-      this.#fault(`bytes ${from} to ${to}, a copy of its dictionary, are damaged`);
+      this.#report(`bytes ${from} to ${to}, a copy of its dictionary, are damaged`);
     for (const block of listedBlocks(this.#path, this.#file, badCopy)) this.#check(block);
     this.#reportDamaged();
     if (dropLists !== dropListsFound)
-      this.#fault(`the catalog has ${dropListsFound} of ${dropLists} lists of its dropped revisions`);
+      this.#report(`the catalog has ${dropListsFound} of ${dropLists} lists of its dropped revisions`);
     if (dropped.some((row) => row >= rows))
-      this.#fault('the catalog lists dropped revisions that the file never contained');
+      this.#report('the catalog lists dropped revisions that the file never contained');
   }
 
   #check({ offset, end, rowsBefore, block }: ListedBlock): void {
-    this.#findings.read(end - offset);
+    this.#findings.advance(end - offset);
     if (block === undefined) {
       if (this.#damaged?.to !== offset) this.#reportDamaged();
       this.#damaged = { from: this.#damaged?.from ?? offset, to: end };
       return;
     }
-    let fault: string | undefined;
+    let problem: string | undefined;
     for (; block.hasRow; block.next()) {
       const { main, sub } = block;
       if (main < this.lastMain || (main === this.lastMain && sub <= this.#lastSub))
-        fault ??= `revision ${main} follows revision ${this.lastMain}`;
+        problem ??= `revision ${main} follows revision ${this.lastMain}`;
       this.#checker.append(main, sub, block.isTombstone, block.value());
       this.lastMain = main;
       this.#lastSub = sub;
     }
-    fault ??= this.#checker.fault;
-    this.#checker.fault = undefined;
-    if (fault !== undefined) this.#fault(`at byte ${offset}: ${fault}`);
+    problem ??= this.#checker.error;
+    this.#checker.error = undefined;
+    if (problem !== undefined) this.#report(`at byte ${offset}: ${problem}`);
     this.rows = rowsBefore + block.position;
   }
 
@@ -134,10 +134,12 @@ class ValueFileCheck {
     if (damaged === undefined) return;
     const { from, to } = damaged;
     const { size } = statSync(this.#path);
-    this.#fault(size < to ? `bytes ${size} to ${this.#file.length} are missing` : `bytes ${from} to ${to} are damaged`);
+    this.#report(
+      size < to ? `bytes ${size} to ${this.#file.length} are missing` : `bytes ${from} to ${to} are damaged`,
+    );
   }
 
-  #fault(what: string): void {
+  #report(what: string): void {
     this.#findings.damage('values', this.#path, what);
   }
 }

@@ -4,8 +4,8 @@
  * The records name hosts, not members. This member recognizes itself by the addresses of its peer URLs. The others get
  * numbers as names until they have published their own. The errors are etcd's.
  */
-import { faultText } from '../../../base/fault.js';
-import { type Parsed, parsed, quote, refused } from '../../../base/go-text.js';
+import { errorText } from '../../../base/fault.js';
+import { type Parsed, parsed, parseFailure, quote } from '../../../base/go-text.js';
 import { parseIp } from '../../../base/ip.js';
 import type { Logger } from '../../../base/logger.js';
 import { addressOfUrl } from '../../../net/address.js';
@@ -20,7 +20,7 @@ export interface SrvDiscovery {
   readonly srvName?: string | undefined;
 }
 
-export interface OwnMember {
+export interface LocalPeer {
   readonly name: string;
   readonly advertisePeerUrls: readonly string[];
 }
@@ -38,16 +38,16 @@ const systemLookups: Lookups = {
 /** Resolves to the members as `name=url,name=url`. Rejects if there are none, or if this one is not among them. */
 export async function membersBySrv(
   { srv, srvName = '' }: SrvDiscovery,
-  own: OwnMember,
+  own: LocalPeer,
   log: Logger,
   lookups = systemLookups,
 ): Promise<string> {
   const search = new SrvSearch(own.name, await ownAddresses(own, lookups), lookups);
-  const faults: string[] = [];
+  const errors: string[] = [];
   for (const scheme of srvSchemes) {
     const service = srvService('etcd-server', scheme, srvName);
     const error = await search.add(service, scheme, srv);
-    if (error !== undefined) faults.push(error);
+    if (error !== undefined) errors.push(error);
     log.info(`get cluster for ${srvService('etcd-server', scheme, '')} SRV`, {
       'service-scheme': scheme,
       'service-name': service,
@@ -58,27 +58,27 @@ export async function membersBySrv(
       error,
     });
   }
-  const error = faults.join('\n');
+  const error = errors.join('\n');
   if (error !== '') log.warn('failed to resolve during SRV discovery', { error });
-  if (search.members.length === 0) return refuse(error);
+  if (search.members.length === 0) return fail(error);
   // etcd goes on without such hosts, and may found a second cluster beside theirs.
-  if (search.unanswered !== undefined) return refuse(search.unanswered);
+  if (search.transientError !== undefined) return fail(search.transientError);
   for (const node of search.members) log.info('got bootstrap from DNS for etcd-server', { node });
   if (search.members.some((member) => member.startsWith(`${own.name}=`))) return search.members.join();
-  return refuse(`cannot find local etcd member ${quote(own.name)} in SRV records`);
+  return fail(`cannot find local etcd member ${quote(own.name)} in SRV records`);
 }
 
-function refuse(why: string): never {
-  throw new Error(`error setting up initial cluster: ${why}`);
+function fail(reason: string): never {
+  throw new Error(`error setting up initial cluster: ${reason}`);
 }
 
 /** Returns this member's URLs by address and port. */
-async function ownAddresses({ advertisePeerUrls }: OwnMember, lookups: Lookups): Promise<ReadonlyMap<string, string>> {
+async function ownAddresses({ advertisePeerUrls }: LocalPeer, lookups: Lookups): Promise<ReadonlyMap<string, string>> {
   const addresses = new Map<string, string>();
   for (const url of advertisePeerUrls) {
     const { host, port } = addressOfUrl(url);
     const address = await resolvedAddress(host, port, lookups);
-    if (!address.ok) return refuse(address.why);
+    if (!address.ok) return fail(address.why);
     addresses.set(address.value, url);
   }
   return addresses;
@@ -88,7 +88,7 @@ async function resolvedAddress(host: string, port: number, { addressOf }: Lookup
   try {
     return parsed(`${parseIp(host) === undefined ? await addressOf(host) : host} ${port}`);
   } catch (cause) {
-    return refused(cause instanceof LookupError ? cause.message : `lookup ${host}: no such host`);
+    return parseFailure(cause instanceof LookupError ? cause.message : `lookup ${host}: no such host`);
   }
 }
 
@@ -96,8 +96,8 @@ class SrvSearch {
   /** `name=url` */
   readonly members: string[] = [];
   /** The first error that leaves it open whether a listed host exists. */
-  unanswered: string | undefined;
-  #numbered = 0;
+  transientError: string | undefined;
+  #nextName = 0;
 
   constructor(
     readonly ownName: string,
@@ -108,7 +108,7 @@ class SrvSearch {
   /** Adds the members listed for an SRV service. Resolves to an error message if there are none. */
   async add(service: string, scheme: SrvScheme, domain: string): Promise<string | undefined> {
     const before = this.members.length;
-    let why = '';
+    let reason = '';
     try {
       const records = await srvRecords(service, domain, this.lookups.dns);
       // Resolve in parallel, so that timeouts do not add up.
@@ -118,20 +118,20 @@ class SrvSearch {
       }));
       for (const { url, address } of await Promise.all(found)) {
         const ownUrl = address.ok ? this.ownUrls.get(address.value) : undefined;
-        if (!address.ok && !address.why.endsWith(noSuchHost)) this.unanswered ??= address.why;
-        if (!address.ok) why = address.why;
-        else if (ownUrl === undefined) this.members.push(`${this.#nextNumber()}=${url}`);
+        if (!address.ok && !address.why.endsWith(noSuchHost)) this.transientError ??= address.why;
+        if (!address.ok) reason = address.why;
+        else if (ownUrl === undefined) this.members.push(`${this.#generateName()}=${url}`);
         else if (ownUrl.startsWith(`${scheme}:`)) this.members.push(`${this.ownName}=${url}`);
-        else why = `bootstrap at ${url} from DNS for ${service} has scheme mismatch with expected peer ${ownUrl}`;
+        else reason = `bootstrap at ${url} from DNS for ${service} has scheme mismatch with expected peer ${ownUrl}`;
       }
     } catch (cause) {
-      why = faultText(cause);
+      reason = errorText(cause);
     }
-    return this.members.length > before ? undefined : `error querying DNS SRV records for _${service} ${why}`;
+    return this.members.length > before ? undefined : `error querying DNS SRV records for _${service} ${reason}`;
   }
 
-  #nextNumber(): string {
-    const number = String(this.#numbered++);
-    return number === this.ownName ? this.#nextNumber() : number;
+  #generateName(): string {
+    const number = String(this.#nextName++);
+    return number === this.ownName ? this.#generateName() : number;
   }
 }

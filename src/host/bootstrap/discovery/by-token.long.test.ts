@@ -29,13 +29,13 @@ async function setSize(discovery: TokenDiscovery, size: number): Promise<void> {
 const start = (name: string, discovery: TokenDiscovery): Promise<EmbeddedMember> =>
   startMember({ name, discovery, listenPeerUrls: `unix://${dir}/${name}`, member: { heartbeatMs: 20 } });
 
-const refused = (member: Promise<EmbeddedMember>, why: string) =>
-  rejects(member, { message: `failed to join discovery cluster (${why})` });
+const expectRejected = (member: Promise<EmbeddedMember>, reason: string) =>
+  rejects(member, { message: `failed to join discovery cluster (${reason})` });
 
 test('three members find each other, and there is no place for a fourth', async (t) => {
   await using service = await startMember();
   const discovery = { token: 'three', endpoints: [service.clientUrl] };
-  await refused(start('a', discovery), 'discovery: size key not found');
+  await expectRejected(start('a', discovery), 'discovery: size key not found');
   await setSize(discovery, 3);
   const members = await Promise.all(['a', 'b', 'c'].map((name) => start(name, discovery)));
   using client = new Channel({ endpoints: members.map(({ clientUrl }) => clientUrl) });
@@ -45,7 +45,7 @@ test('three members find each other, and there is no place for a fourth', async 
     `b unix://${dir}/b`,
     `c unix://${dir}/c`,
   ]);
-  await refused(start('d', discovery), 'discovery: cluster is full');
+  await expectRejected(start('d', discovery), 'discovery: cluster is full');
   const [first, ...others] = members;
   await first?.close();
   // It is still a member, but must not vote without its data. Disable the one-second peer timeout, which a busy machine
@@ -69,12 +69,12 @@ test('a cluster with certificates and users', async () => {
   await client.call(authService.userAdd, { name: 'root', password: 'secret' });
   await client.call(authService.userGrantRole, { user: 'root', role: 'root' });
   await client.call(authService.authEnable, {});
-  await refused(
+  await expectRejected(
     start('e', { ...root, password: 'guess' }),
     'etcdserver: authentication failed, invalid user ID or password',
   );
-  const gone = { ...root, endpoints: ['127.0.0.1:1'], dialTimeoutMs: 1 };
-  await refused(start('e', gone), 'context deadline exceeded');
+  const unreachable = { ...root, endpoints: ['127.0.0.1:1'], dialTimeoutMs: 1 };
+  await expectRejected(start('e', unreachable), 'context deadline exceeded');
   await using alone = await start('e', root);
   equal((await fetch(`${alone.clientUrl}/health`)).status, 200);
 });
@@ -82,17 +82,17 @@ test('a cluster with certificates and users', async () => {
 test('a certificate for another name, and an endpoint that is none', async () => {
   await using service = await startMember({ tls: ofServer });
   const access = { endpoints: [service.clientUrl], tls: { ca: testCa.cert } };
-  const why = async (dialTimeoutMs: number): Promise<string> => {
+  const errorWith = async (dialTimeoutMs: number): Promise<string> => {
     using elsewhere = new Channel({ ...access, serverName: 'elsewhere', dialTimeoutMs });
     const { message } = await elsewhere.call(clusterService.memberList, {}).then(
       () => fail(),
       (cause: Error) => cause,
     );
     // On a busy machine, the server may need longer to show its certificate.
-    return /no answer|deadline exceeded/.test(message) ? why(2 * dialTimeoutMs) : message;
+    return /no answer|deadline exceeded/.test(message) ? errorWith(2 * dialTimeoutMs) : message;
   };
-  match(await why(500), /certificate is valid for .*, not elsewhere \(MemberList\)$/);
-  await refused(
+  match(await errorWith(500), /certificate is valid for .*, not elsewhere \(MemberList\)$/);
+  await expectRejected(
     start('f', { token: 'x', endpoints: ['no url'] }),
     'invalid endpoint "no url": it must have the form "host:port"',
   );

@@ -4,7 +4,7 @@
  */
 import type { Logger } from '../../../base/logger.js';
 import { registrantOf } from '../../../cluster/discovery.js';
-import type { OwnMember } from './by-srv.js';
+import type { LocalPeer } from './by-srv.js';
 import { joinCluster, type LogEvent, RegistryJoin } from './joining.js';
 import { type RegistryAccess, RegistryClient } from './registry-client.js';
 
@@ -14,7 +14,7 @@ export interface TokenDiscovery extends RegistryAccess {
 }
 
 /** Resolves to the members as `name=url,name=url`. Rejects with `DiscoveryFailed`. */
-export async function membersByToken(discovery: TokenDiscovery, own: OwnMember, log: Logger): Promise<string> {
+export async function membersByToken(discovery: TokenDiscovery, own: LocalPeer, log: Logger): Promise<string> {
   const { token, endpoints } = discovery;
   const fields = { 'discovery-token': token, 'discovery-endpoints': endpoints.join() };
   const logEvent: LogEvent = (level, msg, more) => log[level](msg, { ...fields, ...more });
@@ -22,7 +22,7 @@ export async function membersByToken(discovery: TokenDiscovery, own: OwnMember, 
   const join = async () => {
     using registry = new RegistryClient(token, discovery, log);
     await registry.login();
-    return await new RegistryJoin(registrantOf(own.name, own.advertisePeerUrls, token), registry, logEvent).joined();
+    return await new RegistryJoin(registrantOf(own.name, own.advertisePeerUrls, token), registry, logEvent).join();
   };
   return joinCluster(join, logEvent);
 }

@@ -15,7 +15,7 @@ class Directory {
   #waiting: (() => void)[] = [];
   /** Scripted responses, served before the normal ones. */
   readonly scripted: { status: number; body: string }[] = [];
-  readonly #server = createServer((asked, response) => void this.#serve(asked, response));
+  readonly #server = createServer((request, response) => void this.#serve(request, response));
 
   async start(size?: string): Promise<string> {
     if (size !== undefined) this.put('_config/size', size);
@@ -29,42 +29,42 @@ class Directory {
     return true;
   }
 
-  async #serve(asked: IncomingMessage, response: ServerResponse): Promise<void> {
-    const form = new URLSearchParams(Buffer.concat(await asked.toArray()).toString());
-    const url = new URL(asked.url ?? '', 'http://a');
+  async #serve(request: IncomingMessage, response: ServerResponse): Promise<void> {
+    const form = new URLSearchParams(Buffer.concat(await request.toArray()).toString());
+    const url = new URL(request.url ?? '', 'http://a');
     const name = url.pathname.replace(/^\/v2\/keys\/token\/?/, '');
-    const answer = (status: number, body: object) => {
+    const respond = (status: number, body: object) => {
       response.writeHead(status, { 'X-Etcd-Index': String(this.#index) });
       response.end(JSON.stringify(body));
     };
     const next = this.scripted.shift();
     if (next !== undefined) {
       response.writeHead(next.status).end(next.body);
-    } else if (asked.method === 'PUT') {
-      if (this.put(name, form.get('value') ?? '')) answer(201, { node: {} });
-      else answer(412, { errorCode: 105, message: 'Key already exists', cause: name, index: this.#index });
+    } else if (request.method === 'PUT') {
+      if (this.put(name, form.get('value') ?? '')) respond(201, { node: {} });
+      else respond(412, { errorCode: 105, message: 'Key already exists', cause: name, index: this.#index });
     } else if (url.searchParams.has('wait')) {
       if (Number(url.searchParams.get('waitIndex')) > this.#index)
         await new Promise<void>((resolve) => this.#waiting.push(resolve));
-      answer(200, { node: {} });
+      respond(200, { node: {} });
     } else if (name === '') {
       const nodes = [...this.#nodes].filter(([key]) => !key.startsWith('_'));
-      answer(200, {
+      respond(200, {
         node: { dir: true, nodes: nodes.map(([key, node]) => ({ key: `/token/${key}`, ...node })).reverse() },
       });
     } else {
       const node = this.#nodes.get(name);
       if (node === undefined)
-        answer(404, { errorCode: 100, message: 'Key not found', cause: name, index: this.#index });
-      else answer(200, { node });
+        respond(404, { errorCode: 100, message: 'Key not found', cause: name, index: this.#index });
+      else respond(200, { node });
     }
   }
 }
 
 const join = (url: string, name: string, port: number) =>
   membersByUrl({ url }, { name, advertisePeerUrls: [`http://127.0.0.1:${port}`] }, silentLogger);
-const refused = (joining: Promise<string>, why: string) =>
-  rejects(joining, { message: `failed to join discovery cluster (${why})` });
+const expectRejected = (joining: Promise<string>, reason: string) =>
+  rejects(joining, { message: `failed to join discovery cluster (${reason})` });
 
 test('three members and a proxy find the cluster, and a fourth member is told that it is full', async () => {
   const url = await new Directory().start('3');
@@ -77,11 +77,11 @@ test('three members and a proxy find the cluster, and a fourth member is told th
 });
 
 test('mistakes in the directory, and answers of something else', async () => {
-  await refused(join(await new Directory().start(), 'a', 1), 'discovery: size key not found');
-  await refused(join(await new Directory().start('many'), 'a', 1), 'discovery: size key is bad');
+  await expectRejected(join(await new Directory().start(), 'a', 1), 'discovery: size key not found');
+  await expectRejected(join(await new Directory().start('many'), 'a', 1), 'discovery: size key is bad');
   await rejects(clusterAtUrl({ url: await new Directory().start('many') }, silentLogger), DiscoveryFailed);
-  await refused(join(await new Directory().start('0'), 'a', 1), 'discovery: size key is bad');
-  for (const [status, body, why] of [
+  await expectRejected(join(await new Directory().start('0'), 'a', 1), 'discovery: size key is bad');
+  for (const [status, body, reason] of [
     [200, '<html>', 'discovery: bad discovery endpoint'],
     [404, '404 page not found', 'discovery: bad discovery endpoint (status 404)'],
     [
@@ -93,14 +93,14 @@ test('mistakes in the directory, and answers of something else', async () => {
     const directory = new Directory();
     const url = await directory.start('1');
     directory.scripted.push({ status, body });
-    await refused(join(url, 'a', 1), why);
+    await expectRejected(join(url, 'a', 1), reason);
   }
   const directory = new Directory();
   const twins = await directory.start('2');
   const { id, urls } = registrantOf('a', ['http://127.0.0.1:1'], twins);
   directory.put(id, urls);
-  await refused(join(twins, 'a', 2), 'discovery: found duplicate name "a"');
-  await refused(join(twins, 'b', 1), 'discovery: found duplicate id: another member has the same peer URLs');
+  await expectRejected(join(twins, 'a', 2), 'discovery: found duplicate name "a"');
+  await expectRejected(join(twins, 'b', 1), 'discovery: found duplicate id: another member has the same peer URLs');
 });
 
 test('redirects are followed, also to register', async () => {
@@ -108,7 +108,7 @@ test('redirects are followed, also to register', async () => {
   const moved = createServer(({ url }, response) => response.writeHead(301, { location: origin + url }).end());
   equal(await join(`http://127.0.0.1:${await listen(moved)}${pathname}`, 'a', 1), 'a=http://127.0.0.1:1');
   const circle = createServer(({ url }, response) => response.writeHead(301, { location: url }).end());
-  await refused(
+  await expectRejected(
     join(`http://127.0.0.1:${await listen(circle)}/a`, 'a', 1),
     'discovery: bad discovery endpoint (status 301)',
   );

@@ -2,22 +2,22 @@
 
 import type { Logger } from '../../../base/logger.js';
 import { withoutPassword } from '../../../base/redact.js';
-import { hasFoundedAlone, isSound, registrantOf, sizeOf } from '../../../cluster/discovery.js';
-import type { OwnMember } from './by-srv.js';
-import { DiscoveryFailed, joinCluster, type LogEvent, RegistryJoin, retryUntilAnswered } from './joining.js';
-import { RegistryRefusal } from './registry.js';
+import { hasFoundedAlone, isValid, registrantOf, sizeOf } from '../../../cluster/discovery.js';
+import type { LocalPeer } from './by-srv.js';
+import { DiscoveryFailed, joinCluster, type LogEvent, RegistryJoin, withRetries } from './joining.js';
+import { RegistryError } from './registry.js';
 import { type UrlDiscovery, UrlRegistry } from './url-registry.js';
 
 /** Resolves to the members as `name=url,name=url`. Rejects with `DiscoveryFailed`. */
-export async function membersByUrl(discovery: UrlDiscovery, own: OwnMember, log: Logger): Promise<string> {
+export async function membersByUrl(discovery: UrlDiscovery, own: LocalPeer, log: Logger): Promise<string> {
   const { url } = discovery;
   const logEvent: LogEvent = (level, msg, more) => log[level](msg, { 'discovery-url': withoutPassword(url), ...more });
   const join = async () => {
     const registry = new UrlRegistry(discovery, log);
     const registrant = registrantOf(own.name, own.advertisePeerUrls, url);
-    if (hasFoundedAlone(registrant, await retryUntilAnswered(() => registry.read(), logEvent)))
+    if (hasFoundedAlone(registrant, await withRetries(() => registry.read(), logEvent)))
       throw new Error('discovery: found duplicate id: this member has used the URL before, and its data is missing');
-    return new RegistryJoin(registrant, registry, logEvent).joined();
+    return new RegistryJoin(registrant, registry, logEvent).join();
   };
   return joinCluster(join, logEvent);
 }
@@ -29,7 +29,7 @@ export async function clusterAtUrl(discovery: UrlDiscovery, log: Logger): Promis
   try {
     const registry = new UrlRegistry(discovery, log);
     let cluster: string | undefined;
-    while (cluster === undefined) cluster = await retryUntilAnswered(() => wholeCluster(registry), logEvent);
+    while (cluster === undefined) cluster = await withRetries(() => completeCluster(registry), logEvent);
     return cluster;
   } catch (cause) {
     throw new DiscoveryFailed(cause);
@@ -37,12 +37,12 @@ export async function clusterAtUrl(discovery: UrlDiscovery, log: Logger): Promis
 }
 
 /** If members are missing, waits for a change and resolves to undefined. */
-async function wholeCluster(registry: UrlRegistry): Promise<string | undefined> {
+async function completeCluster(registry: UrlRegistry): Promise<string | undefined> {
   const { size: text, registrants, revision } = await registry.read();
   const size = sizeOf(text);
-  if (!size.ok) throw new RegistryRefusal(`discovery: ${size.why}`);
-  const members = registrants.filter(isSound).slice(0, size.value);
+  if (!size.ok) throw new RegistryError(`discovery: ${size.why}`);
+  const members = registrants.filter(isValid).slice(0, size.value);
   if (members.length === size.value) return members.map(({ urls }) => urls).join();
-  await registry.changed(revision);
+  await registry.waitForChange(revision);
   return undefined;
 }

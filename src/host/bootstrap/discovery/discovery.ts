@@ -1,14 +1,14 @@
 /** Discovers the members of a cluster through a token or DNS, when no flag lists them. */
 import type { Logger } from '../../../base/logger.js';
 import type { SecureDialing } from '../../../net/tls/secure-dialing.js';
-import { membersBySrv, type OwnMember, type SrvDiscovery } from './by-srv.js';
+import { type LocalPeer, membersBySrv, type SrvDiscovery } from './by-srv.js';
 import { membersByToken, type TokenDiscovery } from './by-token.js';
 import { membersByUrl } from './by-url.js';
 import type { UrlDiscovery } from './url-registry.js';
 
 export type Discovery = SrvDiscovery | TokenDiscovery | UrlDiscovery;
 
-export interface DiscoveryContext extends OwnMember {
+export interface DiscoveryContext extends LocalPeer {
   readonly state: 'new' | 'existing';
   readonly log: Logger;
   /** Used to dial the discovered members. */

@@ -3,11 +3,11 @@
  * unresponsive registry are retried indefinitely.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { faultText } from '../../../base/fault.js';
+import { errorText } from '../../../base/fault.js';
 import { printDuration } from '../../../base/go-text.js';
 import type { Fields } from '../../../base/logger.js';
-import { clusterIsFull, isSound, nextStep, type Registrant, retryMsOf, type Step } from '../../../cluster/discovery.js';
-import { type JoinableRegistry, RegistryRefusal } from './registry.js';
+import { clusterIsFull, isValid, nextStep, type Registrant, retryMsOf, type Step } from '../../../cluster/discovery.js';
+import { type JoinableRegistry, RegistryError } from './registry.js';
 
 /** Discovery failed, so this member cannot join. The message matches etcd's. */
 export class DiscoveryFailed extends Error {
@@ -16,9 +16,9 @@ export class DiscoveryFailed extends Error {
   readonly isFull: boolean;
 
   constructor(cause: unknown) {
-    const why = faultText(cause);
-    super(`failed to join discovery cluster (${why})`, { cause });
-    this.isFull = why === clusterIsFull;
+    const reason = errorText(cause);
+    super(`failed to join discovery cluster (${reason})`, { cause });
+    this.isFull = reason === clusterIsFull;
   }
 }
 
@@ -31,21 +31,21 @@ export async function joinCluster(join: () => Promise<string>, logEvent: LogEven
     logEvent('info', 'discovery joined cluster successfully', { cluster });
     return cluster;
   } catch (cause) {
-    logEvent('error', 'discovery failed to join cluster', { error: faultText(cause) });
+    logEvent('error', 'discovery failed to join cluster', { error: errorText(cause) });
     throw new DiscoveryFailed(cause);
   }
 }
 
 /** Retries `attempt` until it succeeds or fails permanently. */
-export async function retryUntilAnswered<T>(attempt: () => Promise<T>, logEvent: LogEvent): Promise<T> {
+export async function withRetries<T>(attempt: () => Promise<T>, logEvent: LogEvent): Promise<T> {
   for (let failures = 1; ; failures++) {
     try {
       return await attempt();
     } catch (cause) {
-      if (cause instanceof RegistryRefusal) throw cause;
+      if (cause instanceof RegistryError) throw cause;
       const backoffMs = retryMsOf(failures);
       logEvent('warn', 'retry connecting to discovery service', {
-        reason: faultText(cause),
+        reason: errorText(cause),
         backoff: printDuration(backoffMs),
       });
       await sleep(backoffMs);
@@ -56,7 +56,7 @@ export async function retryUntilAnswered<T>(attempt: () => Promise<T>, logEvent:
 export class RegistryJoin {
   #hasRegistered = false;
   /** The entries that have been logged. */
-  readonly #told = new Set<string>();
+  readonly #logged = new Set<string>();
 
   constructor(
     readonly own: Registrant,
@@ -64,17 +64,17 @@ export class RegistryJoin {
     readonly logEvent: LogEvent,
   ) {}
 
-  async joined(): Promise<string> {
+  async join(): Promise<string> {
     for (;;) {
-      const step = await retryUntilAnswered(() => this.#takeStep(), this.logEvent);
+      const step = await withRetries(() => this.#takeStep(), this.logEvent);
       if (step.kind === 'joined') return step.initialCluster;
-      if (step.kind === 'refused') throw new Error(step.why);
+      if (step.kind === 'rejected') throw new Error(step.reason);
     }
   }
 
   async #takeStep(): Promise<Step> {
     const registry = await this.registry.read();
-    for (const registrant of registry.registrants) this.#tellOf(registrant);
+    for (const registrant of registry.registrants) this.#logOnce(registrant);
     const step = nextStep(this.own, this.#hasRegistered, registry);
     if (step.kind === 'register') {
       await this.registry.register(this.own);
@@ -83,17 +83,17 @@ export class RegistryJoin {
     } else if (step.kind === 'wait') {
       const { size, found } = step;
       this.logEvent('info', 'waiting for peers from discovery service', { clusterSize: size, 'found-peers': found });
-      await this.registry.changed(registry.revision);
+      await this.registry.waitForChange(registry.revision);
     }
     return step;
   }
 
-  #tellOf(registrant: Registrant): void {
+  #logOnce(registrant: Registrant): void {
     const fields = this.#fieldsOf(registrant);
     const entry = Object.values(fields).join(' ');
-    if (this.#told.has(entry)) return;
-    this.#told.add(entry);
-    if (isSound(registrant)) this.logEvent('info', 'found peer from discovery service', fields);
+    if (this.#logged.has(entry)) return;
+    this.#logged.add(entry);
+    if (isValid(registrant)) this.logEvent('info', 'found peer from discovery service', fields);
     else this.logEvent('warn', 'invalid peer info returned from discovery service', fields);
   }
 

@@ -7,7 +7,7 @@ import { EtcdError } from '../../../client/errors.js';
 import { nextChange } from '../../../client/next-change.js';
 import { type Registrant, type RegistryKeys, registryKeys } from '../../../cluster/discovery.js';
 import { kvService } from '../../../gen/api.js';
-import { type JoinableRegistry, type RegistryAtRevision, RegistryRefusal } from './registry.js';
+import { type JoinableRegistry, type RegistryAtRevision, RegistryError } from './registry.js';
 
 /** Connection settings for the discovery cluster. */
 export interface RegistryAccess
@@ -27,17 +27,17 @@ export interface RegistryAccess
 }
 
 /** Rethrows an error with the server's own message, for logs and the command line. */
-function plainly(cause: unknown): never {
+function rethrow(cause: unknown): never {
   if (!(cause instanceof EtcdError)) throw cause;
   // Retrying with the same password cannot succeed.
-  throw cause.is('authFailed') ? new RegistryRefusal(cause.text, { cause }) : new Error(cause.text, { cause });
+  throw cause.is('authFailed') ? new RegistryError(cause.text, { cause }) : new Error(cause.text, { cause });
 }
 
 export class RegistryClient implements JoinableRegistry {
   readonly keys: RegistryKeys;
   readonly #channel: Channel;
   readonly #dialTimeoutMs: number;
-  readonly #span: { readonly key: Bytes; readonly rangeEnd: Bytes };
+  readonly #keyRange: { readonly key: Bytes; readonly rangeEnd: Bytes };
 
   /** Throws if the options are invalid. All methods reject if the cluster is unreachable or returns an error. */
   constructor(token: string, access: RegistryAccess, log: Logger) {
@@ -46,7 +46,7 @@ export class RegistryClient implements JoinableRegistry {
     this.#dialTimeoutMs = access.dialTimeoutMs ?? channelDefaults.dialTimeoutMs;
     const { members } = this.keys;
     // The range covers the prefix `members/`, because `0` is the character after `/`.
-    this.#span = { key: utf8(members), rangeEnd: utf8(members.replace(/\/$/, '0')) };
+    this.#keyRange = { key: utf8(members), rangeEnd: utf8(members.replace(/\/$/, '0')) };
   }
 
   get members(): string {
@@ -54,12 +54,12 @@ export class RegistryClient implements JoinableRegistry {
   }
 
   async login(): Promise<void> {
-    await this.#channel.logIn(this.#dialTimeoutMs).catch(plainly);
+    await this.#channel.logIn(this.#dialTimeoutMs).catch(rethrow);
   }
 
   async read(): Promise<RegistryAtRevision> {
     const size = await this.#range({ key: utf8(this.keys.size) });
-    const { kvs, header } = await this.#range(this.#span);
+    const { kvs, header } = await this.#range(this.#keyRange);
     return {
       size: size.kvs[0] && text(size.kvs[0].value),
       registrants: kvs
@@ -78,8 +78,8 @@ export class RegistryClient implements JoinableRegistry {
   }
 
   /** Resolves when a member may have registered, or changed its entry, since the given revision. */
-  async changed(since: number): Promise<void> {
-    await nextChange(this.#channel, this.#span, since).catch(plainly);
+  async waitForChange(since: number): Promise<void> {
+    await nextChange(this.#channel, this.#keyRange, since).catch(rethrow);
   }
 
   [Symbol.dispose](): void {
@@ -87,10 +87,10 @@ export class RegistryClient implements JoinableRegistry {
   }
 
   async #put(key: string, value: string): Promise<void> {
-    await this.#channel.call(kvService.put, { key: utf8(key), value: utf8(value) }).catch(plainly);
+    await this.#channel.call(kvService.put, { key: utf8(key), value: utf8(value) }).catch(rethrow);
   }
 
-  #range(span: { readonly key: Bytes; readonly rangeEnd?: Bytes }) {
-    return this.#channel.call(kvService.range, span).catch(plainly);
+  #range(range: { readonly key: Bytes; readonly rangeEnd?: Bytes }) {
+    return this.#channel.call(kvService.range, range).catch(rethrow);
   }
 }

@@ -12,10 +12,10 @@ export interface JoinableRegistry {
   read(): Promise<RegistryAtRevision>;
   register(own: Registrant): Promise<void>;
   /** Resolves when a member has registered, or has changed its entry, since the given revision. */
-  changed(since: number): Promise<void>;
+  waitForChange(since: number): Promise<void>;
 }
 
 /** A permanent error from the registry. It is not retried. */
-export class RegistryRefusal extends Error {
-  override readonly name = 'RegistryRefusal';
+export class RegistryError extends Error {
+  override readonly name = 'RegistryError';
 }

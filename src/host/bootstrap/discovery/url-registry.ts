@@ -9,10 +9,10 @@ import { parseJson, scalarText } from '../../../base/json.js';
 import type { Logger } from '../../../base/logger.js';
 import { withoutPassword } from '../../../base/redact.js';
 import type { Registrant } from '../../../cluster/discovery.js';
-import { type HttpReply, type HttpRequest, request } from '../../../net/http-client.js';
+import { type HttpClientResponse, type HttpRequest, request } from '../../../net/http-client.js';
 import { type ProxyServer, parseProxy } from '../../../net/proxy-rules.js';
 import { SecureDialing } from '../../../net/tls/secure-dialing.js';
-import { type JoinableRegistry, type RegistryAtRevision, RegistryRefusal } from './registry.js';
+import { type JoinableRegistry, type RegistryAtRevision, RegistryError } from './registry.js';
 
 export interface UrlDiscovery {
   /** The token's directory: `http://10.0.0.9:2379/v2/keys/discovery/TOKEN`, or `https://discovery.example/TOKEN`. */
@@ -49,7 +49,7 @@ export class UrlRegistry implements JoinableRegistry {
     const proxyUrl =
       proxy === '' ? undefined : webUrl(proxy.includes('://') ? proxy : `http://${proxy}`, 'proxy address');
     if (proxyUrl?.protocol === 'https:')
-      throw new RegistryRefusal(`invalid proxy address ${quote(withoutPassword(proxy))}: use http`);
+      throw new RegistryError(`invalid proxy address ${quote(withoutPassword(proxy))}: use http`);
     this.#proxy = (proxyUrl && parseProxy(proxyUrl.href, 'http')) ?? 'none';
     this.#timeoutMs = requestTimeoutMs;
     this.#dialing = new SecureDialing({}, log);
@@ -74,43 +74,44 @@ export class UrlRegistry implements JoinableRegistry {
    * earlier start of this member.
    */
   async register({ id, urls }: Registrant): Promise<void> {
-    const answer = await this.#ask(`/${id}?prevExist=false`, {
+    const response = await this.#request(`/${id}?prevExist=false`, {
       method: 'PUT',
       headers: { 'Content-Type': 'application/x-www-form-urlencoded' },
       body: new URLSearchParams({ value: urls }).toString(),
       timeoutMs: this.#timeoutMs,
     });
-    if (answer.status >= 300 && codeOf(answer) !== codes.exists) refuse(answer);
+    if (response.status >= 300 && codeOf(response) !== codes.exists) throwError(response);
   }
 
-  async changed(since: number): Promise<void> {
-    const answer = await this.#ask(`?wait=true&recursive=true&waitIndex=${since + 1}`, { method: 'GET' });
-    if (answer.status >= 300 && codeOf(answer) !== codes.outdatedIndex) refuse(answer);
+  async waitForChange(since: number): Promise<void> {
+    const response = await this.#request(`?wait=true&recursive=true&waitIndex=${since + 1}`, { method: 'GET' });
+    if (response.status >= 300 && codeOf(response) !== codes.outdatedIndex) throwError(response);
   }
 
   /** `node` is undefined if the key does not exist. */
   async #get(path: string): Promise<{ readonly node: Node | undefined; readonly index: string }> {
-    const answer = await this.#ask(path, { method: 'GET', timeoutMs: this.#timeoutMs });
-    const index = String(answer.headers['x-etcd-index'] ?? '0');
-    if (codeOf(answer) === codes.keyNotFound) return { node: undefined, index };
-    const read = tableOf(parseJson(answer.body));
-    if (answer.status >= 300) refuse(answer);
-    if (read.node === undefined) throw new RegistryRefusal('discovery: bad discovery endpoint');
-    return { node: nodeOf(read.node), index: /^\d+$/.test(index) ? index : '0' };
+    const response = await this.#request(path, { method: 'GET', timeoutMs: this.#timeoutMs });
+    const index = String(response.headers['x-etcd-index'] ?? '0');
+    if (codeOf(response) === codes.keyNotFound) return { node: undefined, index };
+    const json = objectOf(parseJson(response.body));
+    if (response.status >= 300) throwError(response);
+    if (json.node === undefined) throw new RegistryError('discovery: bad discovery endpoint');
+    return { node: nodeOf(json.node), index: /^\d+$/.test(index) ? index : '0' };
   }
 
   /** Sends a request. Rejects with a retryable error if the service does not respond or reports a server error. */
-  async #ask(path: string, more: Omit<HttpRequest, 'path' | 'dialing'>): Promise<HttpReply> {
+  async #request(path: string, options: Omit<HttpRequest, 'path' | 'dialing'>): Promise<HttpClientResponse> {
     let url = new URL(this.#url);
-    const [below = '', query = ''] = path.split('?');
-    url.pathname += below;
+    const [subpath = '', query = ''] = path.split('?');
+    url.pathname += subpath;
     url.search = query;
     const route = { proxy: this.#proxy, dialing: this.#dialing };
     for (let redirects = 0; ; redirects++) {
-      const answer = await request(url.origin, { ...route, path: url.pathname + url.search, ...more });
-      const { status, headers } = answer;
+      const response = await request(url.origin, { ...route, path: url.pathname + url.search, ...options });
+      const { status, headers } = response;
       if (status >= 500) throw new Error(`${withoutPassword(url.href)} returned status ${status}`);
-      if (status < 300 || status >= 400 || headers.location === undefined || redirects === redirectsMax) return answer;
+      if (status < 300 || status >= 400 || headers.location === undefined || redirects === redirectsMax)
+        return response;
       // As in etcd, every kind of redirect keeps the method and the body.
       url = webUrl(new URL(headers.location, url).href, 'redirect');
     }
@@ -120,16 +121,16 @@ export class UrlRegistry implements JoinableRegistry {
 function webUrl(text: string, what: string): URL {
   const url = URL.canParse(text) ? new URL(text) : undefined;
   if (url?.protocol !== 'http:' && url?.protocol !== 'https:')
-    throw new RegistryRefusal(`invalid ${what} ${quote(withoutPassword(text))}`);
+    throw new RegistryError(`invalid ${what} ${quote(withoutPassword(text))}`);
   return url;
 }
 
-const tableOf = (value: unknown): Readonly<Record<string, unknown>> =>
+const objectOf = (value: unknown): Readonly<Record<string, unknown>> =>
   typeof value === 'object' && value !== null ? { ...value } : {};
 
 /** Only a directory and its children are read. */
 export function nodeOf(value: unknown, isChild = false): Node {
-  const { key, value: text, createdIndex, nodes } = tableOf(value);
+  const { key, value: text, createdIndex, nodes } = objectOf(value);
   return {
     key: scalarText(key),
     value: scalarText(text),
@@ -138,13 +139,13 @@ export function nodeOf(value: unknown, isChild = false): Node {
   };
 }
 
-const codeOf = ({ body }: HttpReply): unknown => tableOf(parseJson(body)).errorCode;
+const codeOf = ({ body }: HttpClientResponse): unknown => objectOf(parseJson(body)).errorCode;
 
 /** Formats an error of the v2 API as Go's client does. */
-export function refuse({ status, body }: HttpReply): never {
-  const { errorCode, message, cause, index } = tableOf(parseJson(body));
-  if (errorCode === undefined) throw new RegistryRefusal(`discovery: bad discovery endpoint (status ${status})`);
-  throw new RegistryRefusal(
+export function throwError({ status, body }: HttpClientResponse): never {
+  const { errorCode, message, cause, index } = objectOf(parseJson(body));
+  if (errorCode === undefined) throw new RegistryError(`discovery: bad discovery endpoint (status ${status})`);
+  throw new RegistryError(
     `${scalarText(errorCode)}: ${scalarText(message)} (${scalarText(cause)}) [${scalarText(index)}]`,
   );
 }

@@ -1,5 +1,5 @@
 /** The client that changes the membership: a connection to the leader's client port, as a user with the role root. */
-import { faultText } from '../../../base/fault.js';
+import { errorText } from '../../../base/fault.js';
 import type { ClusterId, MemberId } from '../../../base/ids.js';
 import { Channel } from '../../../client/channel/channel.js';
 import { EtcdError } from '../../../client/errors.js';
@@ -30,9 +30,9 @@ export interface AdminClient extends Disposable {
 export class NotAuthorized extends Error {
   override readonly name = 'NotAuthorized';
 
-  constructor(why: string) {
+  constructor(reason: string) {
     super(
-      `this member is not authorized to change the cluster membership (${why}): give it a user with the root role, ` +
+      `this member is not authorized to change the cluster membership (${reason}): give it a user with the root role, ` +
         'using --replace-user and --replace-password-file, or --replace-cert-file and --replace-key-file',
     );
   }
@@ -40,10 +40,10 @@ export class NotAuthorized extends Error {
 
 /** Wraps authentication and permission errors in `NotAuthorized`. Returns other errors unchanged. */
 export function asAuthError(cause: unknown): unknown {
-  const isRefused =
+  const isDenied =
     cause instanceof EtcdError &&
     cause.is('userEmpty', 'userNotFound', 'authFailed', 'noPasswordUser', 'permissionDenied');
-  return isRefused ? new NotAuthorized(cause.text) : cause;
+  return isDenied ? new NotAuthorized(cause.text) : cause;
 }
 
 /**
@@ -74,13 +74,13 @@ function loginOf({ user, passwordFile }: Credentials) {
   try {
     return passwordFile === undefined ? {} : { user, password: readPassword(passwordFile) };
   } catch (cause) {
-    throw new NotAuthorized(faultText(cause));
+    throw new NotAuthorized(errorText(cause));
   }
 }
 
 async function leaderAmong(channel: Channel, endpoints: readonly string[], clusterId: ClusterId): Promise<string> {
   let follower: string | undefined;
-  const leading = endpoints.map(async (endpoint) => {
+  const attempts = endpoints.map(async (endpoint) => {
     const { header, leader } = await channel.call(maintenanceService.status, {}, { endpoint });
     // A URL such as `http://localhost:2379` may reach a different server from this machine.
     if (header?.clusterId !== clusterId) throw new Error(`${endpoint} belongs to another cluster`);
@@ -88,7 +88,7 @@ async function leaderAmong(channel: Channel, endpoints: readonly string[], clust
     if (leader !== 0n) follower = endpoint;
     throw new Error(`${endpoint} has no leader`);
   });
-  return Promise.any(leading).catch(({ errors }: AggregateError) => {
+  return Promise.any(attempts).catch(({ errors }: AggregateError) => {
     if (follower !== undefined) return follower;
     throw errors.find((cause) => asAuthError(cause) instanceof NotAuthorized) ?? errors[0];
   });

@@ -64,7 +64,7 @@ class Cluster implements AdminClient {
     const entered = await replacement.join({
       own: as,
       cluster: current(),
-      loggedId,
+      walMemberId: loggedId,
       learnersMax: this.learnersMax,
       readReplica: this.readReplica,
       learnersMaxOf: async () => this.learnersMaxOfOthers(),
@@ -94,13 +94,13 @@ test('a replica never takes the place of a voter', async () => {
 
 test('a replica adds itself only once every member has room for it and one more learner', async () => {
   const cluster = Object.assign(new Cluster(), { readReplica: true, learnersMax: 2 });
-  const answers = [undefined, 1, 2].flatMap((limit) => [limit, limit, limit]);
+  const limits = [undefined, 1, 2].flatMap((limit) => [limit, limit, limit]);
   cluster.learnersMaxOfOthers = () => {
     equal(cluster.members.length, 3);
-    return answers.shift();
+    return limits.shift();
   };
   await cluster.run(memberOf('r', 4));
-  deepEqual([answers.length, cluster.members.length], [0, 4]);
+  deepEqual([limits.length, cluster.members.length], [0, 4]);
 });
 
 test('a lost learner is removed only once enough voters run to add it again', async () => {
@@ -121,7 +121,7 @@ test('a lost learner does not wait for a voter that has lost its data too', asyn
   const cluster = new Cluster();
   const learner = { ...memberOf('d', 4), isLearner: true };
   cluster.members = [...cluster.members, learner];
-  cluster.states = { a: cluster.running, b: cluster.running, c: { kind: 'empty', founds: undefined } };
+  cluster.states = { a: cluster.running, b: cluster.running, c: { kind: 'empty', plannedId: undefined } };
   let calls = 0;
   cluster.after = () => (++calls > 20 ? Promise.reject(EtcdError.of('permissionDenied')) : Promise.resolve());
   ok((await cluster.run(learner)) > 10n);
@@ -188,13 +188,13 @@ for (const limit of [1, undefined])
     cluster.learnersMax = 2;
     await cluster.add(['http://d:2380']);
     cluster.states = { b: { kind: 'running', cluster: { id: clusterId, members: [own] }, isCurrent: false } };
-    let asked = 0;
+    let calls = 0;
     cluster.learnersMaxOfOthers = () => {
       ok(cluster.members.includes(own), 'the old member is still there');
-      return ++asked < 5 ? limit : 2;
+      return ++calls < 5 ? limit : 2;
     };
     await cluster.run();
-    ok(asked >= 5 && !cluster.members.includes(own));
+    ok(calls >= 5 && !cluster.members.includes(own));
   });
 
 test('beside a learner and members that report no limit, one of three voters returns as a voter', async () => {
@@ -213,10 +213,10 @@ test('voters that do not run keep nobody from being replaced beside a learner', 
   const cluster = new Cluster();
   cluster.learnersMax = 2;
   await cluster.add(['http://d:2380']);
-  let asked = 0;
-  cluster.learnersMaxOfOthers = () => (++asked < 10 ? undefined : 2);
+  let calls = 0;
+  cluster.learnersMaxOfOthers = () => (++calls < 10 ? undefined : 2);
   await cluster.run();
-  ok(asked < 10 && !cluster.members.includes(own));
+  ok(calls < 10 && !cluster.members.includes(own));
 });
 
 test('refusals change nothing', async () => {
@@ -232,7 +232,7 @@ test('refusals change nothing', async () => {
       own,
       /is not authorized to change the cluster membership .*permission denied/,
     ],
-    [{ after: failing('noLeader'), states: { b: { kind: 'empty', founds: undefined } } }, own, /without a and b/],
+    [{ after: failing('noLeader'), states: { b: { kind: 'empty', plannedId: undefined } } }, own, /without a and b/],
   ];
   for (const [fields, as, text] of cases) {
     const cluster = Object.assign(new Cluster(), fields);

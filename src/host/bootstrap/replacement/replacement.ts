@@ -14,27 +14,27 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isBug } from '../../../base/check.js';
 import type { ServerCounters } from '../../../base/counters.js';
-import { faultText } from '../../../base/fault.js';
+import { errorText } from '../../../base/fault.js';
 import { idToHex, type MemberId } from '../../../base/ids.js';
 import type { Logger } from '../../../base/logger.js';
 import { EtcdError } from '../../../client/errors.js';
-import { entryOf, hasRun, lostMajority, type PeerState, sharesUrl } from '../../../cluster/first-start.js';
+import { findOwn, hasRun, lostMajority, type PeerState, sharesUrl } from '../../../cluster/first-start.js';
 import type { RunningCluster } from '../../../cluster/joining.js';
 import type { Member } from '../../../cluster/member.js';
 import { quorumOf } from '../../../cluster/readiness.js';
-import { replicaLimitFault } from '../../../cluster/replica-limit.js';
+import { checkReplicaLimit } from '../../../cluster/replica-limit.js';
 import { type AdminClient, asAuthError, NotAuthorized } from './admin-client.js';
 
 const retryMs = 500;
 /** A repeated error is logged once per this many attempts. */
-const quietAttempts = 20;
+const attemptsPerLog = 20;
 /**
  * How long this member keeps answering polls. It exceeds the retry interval, so that another member without data also
  * gets an answer.
  */
-const lastAnswersMs = 3000;
+const lingerMs = 3000;
 
-export interface ReplacementParts {
+export interface ReplacementDeps {
   readonly log: Logger;
   connect(cluster: RunningCluster, own: Member | undefined): Promise<AdminClient>;
   readonly counters: Pick<ServerCounters, 'replacing' | 'replacements'>;
@@ -48,7 +48,7 @@ export interface JoinRequest {
   /** The cluster as reported by one of its members. The member list may be stale. */
   readonly cluster: RunningCluster;
   /** The member ID in the log, if an earlier start created a log that is still empty. */
-  readonly loggedId: MemberId | undefined;
+  readonly walMemberId: MemberId | undefined;
   readonly learnersMax: number;
   /** `--replica`. */
   readonly readReplica?: boolean | undefined;
@@ -65,21 +65,21 @@ export interface JoinResult {
 type Role = 'learner' | 'voter';
 
 /** A permanent failure, which is not retried. */
-class Refused extends Error {}
+class FatalError extends Error {}
 
 /** Throws unless this member can be added as a learner beside `others`. */
 function checkCanAdd({ own, learnersMax }: JoinRequest, others: readonly Member[]): void {
   if (learnersMax < 1)
-    throw new Refused('this member must join as a learner, but --max-learners is 0; nothing was changed');
+    throw new FatalError('this member must join as a learner, but --max-learners is 0; nothing was changed');
   const sharing = others.find((member) => sharesUrl(member, own));
   if (sharing !== undefined)
-    throw new Refused(`${describe(sharing)} has one of this member's peer URLs too; nothing was changed`);
+    throw new FatalError(`${describe(sharing)} has one of this member's peer URLs too; nothing was changed`);
   const learners = others.filter(({ isLearner }) => isLearner);
   if (learners.length < learnersMax) return;
-  throw new Error(`the cluster has reached --max-learners: ${makingRoom(learners)}`);
+  throw new Error(`the cluster has reached --max-learners: ${limitAdvice(learners)}`);
 }
 
-const makingRoom = (learners: readonly Member[]): string =>
+const limitAdvice = (learners: readonly Member[]): string =>
   `set --max-learners to ${learners.length + 1} or more on all members, or promote or remove ${learners.map(describe).join(' or ')} unless it is a replica`;
 
 /** A new replica stays a learner, so it must leave room for one more, with which a voter can be replaced. */
@@ -88,15 +88,15 @@ async function checkReplicaFits(request: JoinRequest, members: readonly Member[]
     members.map(async (member) => [member, await request.learnersMaxOf(member)] as const),
   );
   const limits = [[request.own, request.learnersMax] as const, ...reported];
-  const fault = replicaLimitFault(limits.map(([member, learnersMax]) => ({ ...member, learnersMax })));
-  if (fault !== undefined) throw new Error(fault);
+  const error = checkReplicaLimit(limits.map(([member, learnersMax]) => ({ ...member, learnersMax })));
+  if (error !== undefined) throw new Error(error);
 }
 
 /**
  * Each member checks its own limit when it applies the addition of a learner, so this member's limit proves nothing about
  * the others. If one of them does not say, this member joins as a voter, provided that the quorum does not grow by that.
  */
-async function checkedRole(request: JoinRequest, others: readonly Member[]): Promise<Role> {
+async function chooseRole(request: JoinRequest, others: readonly Member[]): Promise<Role> {
   const learners = others.filter(({ isLearner }) => isLearner);
   if (learners.length === 0) return 'learner';
   const limitOf = async (other: Member): Promise<number | undefined> => {
@@ -107,7 +107,7 @@ async function checkedRole(request: JoinRequest, others: readonly Member[]): Pro
   const limits = await Promise.all(others.map(limitOf));
   const low = others.find((_, i) => (limits[i] ?? Number.POSITIVE_INFINITY) <= learners.length);
   if (low !== undefined)
-    throw new Error(`${describe(low)} has --max-learners=${limits[others.indexOf(low)]}: ${makingRoom(learners)}`);
+    throw new Error(`${describe(low)} has --max-learners=${limits[others.indexOf(low)]}: ${limitAdvice(learners)}`);
   const unknown = others[limits.indexOf(undefined)];
   if (unknown === undefined) return 'learner';
   const voters = others.length - learners.length;
@@ -122,42 +122,42 @@ async function checkedRole(request: JoinRequest, others: readonly Member[]): Pro
  * Removing a learner needs only a quorum, but adding one needs as many running voters as adding a voter does. A voter that
  * has lost its data too is not waited for, because it may need this learner's place to return.
  */
-async function checkEnoughVotersRun({ stateOf }: JoinRequest, others: readonly Member[]): Promise<void> {
+async function checkRunningVoters({ stateOf }: JoinRequest, others: readonly Member[]): Promise<void> {
   const voters = others.filter(({ isLearner }) => !isLearner);
   const states = await Promise.all(voters.map(stateOf));
-  const away = voters.filter((_, i) => typeof states[i] === 'string');
-  if (voters.length > 1 && voters.length - away.length < quorumOf(voters.length + 1))
-    throw new Error(`the cluster adds no member while ${away.map(describe).join(' or ')} is away`);
+  const down = voters.filter((_, i) => typeof states[i] === 'string');
+  if (voters.length > 1 && voters.length - down.length < quorumOf(voters.length + 1))
+    throw new Error(`the cluster adds no member while ${down.map(describe).join(' or ')} is away`);
 }
 
 const describe = ({ id, name, peerUrls }: Member): string => `member ${idToHex(id)} (${name}, ${peerUrls.join(', ')})`;
 
 export class Replacement {
-  readonly #parts: ReplacementParts;
+  readonly #deps: ReplacementDeps;
   #added: MemberId | undefined;
   /** Set once the old member is being removed. */
   #role: Role | undefined;
   #failure = { error: '', attempts: 0 };
 
-  constructor(parts: ReplacementParts) {
-    this.#parts = parts;
+  constructor(deps: ReplacementDeps) {
+    this.#deps = deps;
   }
 
   /** Resolves when the cluster has an unused entry for this member. Waits while it has no quorum. */
   async join(request: JoinRequest): Promise<JoinResult> {
     let { cluster } = request;
-    this.#parts.counters.replacing = 1;
+    this.#deps.counters.replacing = 1;
     for (; ; await this.#pause(retryMs)) {
       try {
-        using changes = await this.#parts.connect(cluster, entryOf(request.own, cluster.members, true));
+        using admin = await this.#deps.connect(cluster, findOwn(request.own, cluster.members, true));
         for (;;) {
-          cluster = { id: cluster.id, members: await changes.list() };
-          const own = await this.#step(changes, { ...request, cluster });
+          cluster = { id: cluster.id, members: await admin.list() };
+          const own = await this.#step(admin, { ...request, cluster });
           if (own !== undefined) return { cluster, own };
         }
       } catch (thrown) {
         const cause = asAuthError(thrown);
-        if (isBug(cause) || cause instanceof NotAuthorized || cause instanceof Refused) throw cause;
+        if (isBug(cause) || cause instanceof NotAuthorized || cause instanceof FatalError) throw cause;
         cluster = await this.#refreshMembers({ ...request, cluster });
         this.#report('cannot change the cluster membership yet; trying again', cause);
       }
@@ -165,46 +165,46 @@ export class Replacement {
   }
 
   /** Makes one change, or returns this member's entry if none is needed. */
-  async #step(changes: AdminClient, request: JoinRequest): Promise<Member | undefined> {
-    const { own, cluster, loggedId, stateOf } = request;
-    const { log } = this.#parts;
-    const old = entryOf(own, cluster.members, true);
+  async #step(admin: AdminClient, request: JoinRequest): Promise<Member | undefined> {
+    const { own, cluster, walMemberId: loggedId, stateOf } = request;
+    const { log } = this.#deps;
+    const old = findOwn(own, cluster.members, true);
     if (old === undefined) {
       // Raft allows one membership change at a time, so a doomed request could block another learner's promotion.
       checkCanAdd(request, cluster.members);
       // After a removal, the other members' limits have been checked already.
       if (this.#role === undefined && request.readReplica === true) await checkReplicaFits(request, cluster.members);
-      const role = this.#role ?? (await checkedRole(request, cluster.members));
-      this.#added = await changes.add(own.peerUrls, role === 'learner');
+      const role = this.#role ?? (await chooseRole(request, cluster.members));
+      this.#added = await admin.add(own.peerUrls, role === 'learner');
       log.info(`added this member to its cluster as a ${role}`, { 'local-member-id': idToHex(this.#added) });
       return undefined;
     }
     if (request.readReplica === true && !old.isLearner)
-      throw new Refused(
+      throw new FatalError(
         `${describe(old)} is a voter: start it without --replica, or remove it first; nothing was changed`,
       );
     // The leader remembers what a learner has acknowledged, so reuse an entry only if it is known never to have run.
     if (old.isLearner ? old.id === this.#added || old.id === loggedId : !hasRun(old)) return old;
-    const shown = describe(old);
+    const label = describe(old);
     if (old.name !== '' && old.name !== own.name)
-      throw new Refused(`${shown} has this member's peer URL, but is not named ${own.name}; nothing was changed`);
+      throw new FatalError(`${label} has this member's peer URL, but is not named ${own.name}; nothing was changed`);
     const state = await stateOf(old);
     if (typeof state !== 'string' && state.kind === 'running')
-      throw new Refused(`${shown} is still running, so this server duplicates its name or URL; nothing was changed`);
+      throw new FatalError(`${label} is still running, so this server duplicates its name or URL; nothing was changed`);
     const others = cluster.members.filter((member) => member !== old);
     checkCanAdd(request, others);
-    const role = await checkedRole(request, others);
-    if (old.isLearner) await checkEnoughVotersRun(request, others);
+    const role = await chooseRole(request, others);
+    if (old.isLearner) await checkRunningVoters(request, others);
     this.#role = role;
-    await changes.remove(old.id);
+    await admin.remove(old.id);
     log.info('removed the member that has lost its data', { 'removed-member-id': idToHex(old.id) });
-    this.#parts.counters.replacements++;
+    this.#deps.counters.replacements++;
     return undefined;
   }
 
   /** Returns a fresher list of members if there is one. Throws if the members with data can never form a quorum. */
   async #refreshMembers({ own, cluster, stateOf }: JoinRequest): Promise<RunningCluster> {
-    const old = entryOf(own, cluster.members, true);
+    const old = findOwn(own, cluster.members, true);
     const others = cluster.members.filter((member) => member !== old);
     const states = (await Promise.all(others.map(stateOf))).map((state) =>
       typeof state === 'string' ? undefined : state,
@@ -212,8 +212,8 @@ export class Replacement {
     const empty = others.filter((_, i) => states[i]?.kind === 'empty');
     const lost = lostMajority(cluster.members, [old ?? own, ...empty]);
     if (lost !== undefined) {
-      await this.#pause(lastAnswersMs);
-      throw new Refused(
+      await this.#pause(lingerMs);
+      throw new FatalError(
         `cannot replace this member: without ${lost.map(({ name }) => name).join(' and ')}, whose data is lost, the ` +
           'cluster has no quorum, and acknowledged writes may be missing; nothing was changed. Restore a backup, or ' +
           'start a member that has data with --force-new-cluster: see docs/how-to/recovery.md',
@@ -221,8 +221,8 @@ export class Replacement {
     }
     const lists = states.flatMap((state) => (state?.kind === 'running' ? [state.cluster] : []));
     // Rotate through the lists, so that one stale member cannot hide the others.
-    const ofOurs = lists.filter(({ id }) => id === cluster.id);
-    return ofOurs[this.#failure.attempts % ofOurs.length] ?? cluster;
+    const sameCluster = lists.filter(({ id }) => id === cluster.id);
+    return sameCluster[this.#failure.attempts % sameCluster.length] ?? cluster;
   }
 
   /**
@@ -230,7 +230,7 @@ export class Replacement {
    * logged, because the learner does no harm and an operator can promote it.
    */
   async promote(id: MemberId, current: () => RunningCluster, signal: AbortSignal): Promise<void> {
-    const { counters } = this.#parts;
+    const { counters } = this.#deps;
     counters.replacing = 1;
     while (!signal.aborted && !(await this.#tryToPromote(id, current(), signal))) await this.#pause(retryMs, signal);
     counters.replacing = 0;
@@ -240,11 +240,11 @@ export class Replacement {
     const own = cluster.members.find((member) => member.id === id);
     if (own?.isLearner !== true) return true;
     try {
-      using changes = await this.#parts.connect(cluster, own);
+      using admin = await this.#deps.connect(cluster, own);
       // Promoting a member that is stopping would add an unavailable voter.
       if (signal.aborted) return true;
-      await changes.promote(id);
-      this.#parts.log.info('promoted this member, which has caught up', { 'local-member-id': idToHex(id) });
+      await admin.promote(id);
+      this.#deps.log.info('promoted this member, which has caught up', { 'local-member-id': idToHex(id) });
       return true;
     } catch (cause) {
       if (isBug(cause)) throw cause;
@@ -255,13 +255,13 @@ export class Replacement {
   }
 
   #report(message: string, cause: unknown): void {
-    const error = faultText(cause);
+    const error = errorText(cause);
     const attempts = this.#failure.attempts + 1;
-    if (error !== this.#failure.error || attempts % quietAttempts === 0) this.#parts.log.warn(message, { error });
+    if (error !== this.#failure.error || attempts % attemptsPerLog === 0) this.#deps.log.warn(message, { error });
     this.#failure = { error, attempts };
   }
 
   #pause(ms: number, signal?: AbortSignal): Promise<void> {
-    return this.#parts.pause?.(ms, signal) ?? sleep(ms, undefined, { signal }).catch(() => {});
+    return this.#deps.pause?.(ms, signal) ?? sleep(ms, undefined, { signal }).catch(() => {});
   }
 }

@@ -52,8 +52,8 @@ export class FrameReader {
     const [first, second] = [bytes[at] as number, bytes[at + 1] as number];
     const short = second & ~maskBit;
     const extraBytes = short < shortLengths ? 0 : short === shortLengths ? 2 : 8;
-    const fault = this.#faultOf(first, second);
-    if (fault !== undefined) return this.#close(closeCode.protocolError, fault);
+    const reason = this.#validate(first, second);
+    if (reason !== undefined) return this.#close(closeCode.protocolError, reason);
     const content = at + 2 + extraBytes + maskBytes;
     if (end < content) return 0;
     const length = extraBytes === 0 ? short : bigEndian(bytes, at + 2, extraBytes);
@@ -67,7 +67,7 @@ export class FrameReader {
   }
 
   /** Gorilla's names of the problems, which etcd sends as the reason. */
-  #faultOf(first: number, second: number): string | undefined {
+  #validate(first: number, second: number): string | undefined {
     const code = first & 0xf;
     const isControl = code >= opcode.close;
     if ((first & reservedBits) !== 0) return 'RSV set';

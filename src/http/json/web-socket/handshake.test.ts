@@ -1,7 +1,7 @@
 // Proves: the handshake is that of RFC 6455, and tokens are found wherever browsers can put them.
 import { equal } from 'node:assert/strict';
 import { test } from 'node:test';
-import { asksForWebSocket, authorizationOf, handshakeHeaders, handshakeRefusal } from './handshake.js';
+import { authorizationOf, checkHandshake, handshakeHeaders, isWebSocketUpgrade } from './handshake.js';
 
 // The example of section 1.3.
 const headers = {
@@ -13,18 +13,18 @@ const headers = {
 const head = { method: 'GET', path: '/v3/watch', query: '', host: '', headers, secure: false };
 
 test('accepts the example of the RFC', () => {
-  equal(asksForWebSocket(headers), true);
-  equal(handshakeRefusal(head), undefined);
+  equal(isWebSocketUpgrade(headers), true);
+  equal(checkHandshake(head), undefined);
   equal(handshakeHeaders(headers)['Sec-WebSocket-Accept'], 's3pPLMBiTxaQ9kYGzzhZRbK+xOo=');
 });
 
 test('refuses other methods, versions and keys', () => {
-  equal(handshakeRefusal({ ...head, method: 'POST' })?.status, 405);
-  equal(handshakeRefusal({ ...head, headers: { ...headers, 'sec-websocket-version': '8' } })?.status, 400);
+  equal(checkHandshake({ ...head, method: 'POST' })?.status, 405);
+  equal(checkHandshake({ ...head, headers: { ...headers, 'sec-websocket-version': '8' } })?.status, 400);
   for (const key of [undefined, '', 'short', `${headers['sec-websocket-key']}\r\n`])
-    equal(handshakeRefusal({ ...head, headers: { ...headers, 'sec-websocket-key': key } })?.status, 400);
-  equal(asksForWebSocket({ ...headers, upgrade: 'h2c' }), false);
-  equal(asksForWebSocket({ upgrade: 'websocket' }), false);
+    equal(checkHandshake({ ...head, headers: { ...headers, 'sec-websocket-key': key } })?.status, 400);
+  equal(isWebSocketUpgrade({ ...headers, upgrade: 'h2c' }), false);
+  equal(isWebSocketUpgrade({ upgrade: 'websocket' }), false);
 });
 
 test('finds the token', () => {

@@ -13,17 +13,17 @@ const suffix = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11';
 const validKey = /^[A-Za-z0-9+/]{22}==$/;
 const version = { 'Sec-Websocket-Version': '13' };
 
-const lists = (header: string | undefined, token: string) =>
+const hasToken = (header: string | undefined, token: string) =>
   (header ?? '').split(',').some((each) => each.trim().toLowerCase() === token);
 
-export function asksForWebSocket({ connection, upgrade }: Headers): boolean {
-  return lists(connection, 'upgrade') && lists(upgrade, 'websocket');
+export function isWebSocketUpgrade({ connection, upgrade }: Headers): boolean {
+  return hasToken(connection, 'upgrade') && hasToken(upgrade, 'websocket');
 }
 
 /** Why the request cannot become a WebSocket; undefined if it can. */
-export function handshakeRefusal({ method, headers }: HttpHead): HttpResponse | undefined {
+export function checkHandshake({ method, headers }: HttpHead): HttpResponse | undefined {
   if (method !== 'GET') return errorResponse(405, 'Method Not Allowed', version);
-  const isValid = lists(headers['sec-websocket-version'], '13') && validKey.test(headers['sec-websocket-key'] ?? '');
+  const isValid = hasToken(headers['sec-websocket-version'], '13') && validKey.test(headers['sec-websocket-key'] ?? '');
   return isValid ? undefined : errorResponse(400, 'Bad Request', version);
 }
 

@@ -7,23 +7,23 @@
 import { type Bytes, noBytes, utf8 } from '../../../base/bytes.js';
 import { Exchange, type Receiver, type Serve } from '../../exchange.js';
 import { closeCode, FrameReader, type FrameSink, frameOf, opcode } from './frames.js';
-import { authorizationOf, handshakeHeaders, handshakeRefusal } from './handshake.js';
+import { authorizationOf, checkHandshake, handshakeHeaders } from './handshake.js';
 
 const lineEnd = 0x0a;
 
 export function overWebSocket(exchange: Exchange, serve: Serve): Receiver {
-  const refusal = handshakeRefusal(exchange.head);
-  if (refusal !== undefined) return { received: () => exchange.answer(refusal) };
+  const error = checkHandshake(exchange.head);
+  if (error !== undefined) return { received: () => exchange.respond(error) };
   exchange.begin(101, handshakeHeaders(exchange.head.headers));
   return new WebSocketReceiver(exchange, serve);
 }
 
 class WebSocketReceiver implements Receiver, FrameSink {
-  readonly lasts = true;
+  readonly isLongLived = true;
   readonly #frames: FrameReader;
   readonly #exchange: MessageExchange;
   readonly #inner: Receiver;
-  #isAsked = false;
+  #hasRequest = false;
 
   constructor(exchange: Exchange, serve: Serve) {
     this.#frames = new FrameReader(this, exchange.bodyBytesMax);
@@ -39,7 +39,7 @@ class WebSocketReceiver implements Receiver, FrameSink {
 
   /** The gateway ends calls that wait. A client that has not sent its request yet could keep the server from stopping. */
   stopping(): void {
-    if (!this.#isAsked) this.closed(closeCode.goingAway, '');
+    if (!this.#hasRequest) this.closed(closeCode.goingAway, '');
   }
 
   drained(): void {
@@ -47,16 +47,16 @@ class WebSocketReceiver implements Receiver, FrameSink {
     this.#inner.drained?.();
   }
 
-  gone(byServer?: boolean): void {
-    this.#inner.gone?.(byServer);
+  canceled(byServer?: boolean): void {
+    this.#inner.canceled?.(byServer);
   }
 
   message(bytes: Bytes, start: number, end: number): void {
     if (this.#exchange.ended) return;
-    this.#isAsked = true;
+    this.#hasRequest = true;
     this.#inner.data?.(bytes, start, end);
     // A request of one message is complete. In etcd, it would wait until the client closes the connection.
-    if (this.#inner.lasts !== true) this.#inner.received?.();
+    if (this.#inner.isLongLived !== true) this.#inner.received?.();
   }
 
   ping(payload: Bytes): void {
@@ -66,7 +66,7 @@ class WebSocketReceiver implements Receiver, FrameSink {
   closed(code: number, reason: string): void {
     const wasEnded = this.#exchange.ended;
     this.#exchange.close(code, reason);
-    if (!wasEnded) this.#inner.gone?.();
+    if (!wasEnded) this.#inner.canceled?.();
   }
 }
 

@@ -13,18 +13,18 @@ export const strayOffset = 0x80;
 /** Numbers from `first` to `last`: code points, bytes or symbols. */
 export type Range = readonly [first: number, last: number];
 
-const lastLetter = 0x10ffff;
+const runeMax = 0x10ffff;
 /** Code point ranges, grouped by UTF-8 length. Surrogates have no encoding. */
 const sameLength: readonly Range[] = [
   [0, 0x7f],
   [0x80, 0x7ff],
   [0x800, 0xd7ff],
   [0xe000, 0xffff],
-  [0x10000, lastLetter],
+  [0x10000, runeMax],
 ];
 
 /** The length of the multi-byte character at `at`, or 0 if the byte there is stray. */
-export function letterBytes(key: Bytes, at: number): number {
+export function runeBytes(key: Bytes, at: number): number {
   const first = key[at] as number;
   const length = first < 0xc2 || first > 0xf4 ? 0 : first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
   // The second byte rules out overlong forms, surrogates, and code points above U+10FFFF.
@@ -36,14 +36,14 @@ export function letterBytes(key: Bytes, at: number): number {
 }
 
 /** The code points that are in none of the ranges. */
-export function otherLetters(ranges: readonly Range[]): Range[] {
+export function complementOf(ranges: readonly Range[]): Range[] {
   const others: Range[] = [];
   let next = 0;
   for (const [first, last] of ranges.toSorted(([a], [b]) => a - b)) {
     if (first > next) others.push([next, first - 1]);
     next = Math.max(next, last + 1);
   }
-  return next > lastLetter ? others : [...others, [next, lastLetter]];
+  return next > runeMax ? others : [...others, [next, runeMax]];
 }
 
 /** The encodings of a range of code points. Each is a sequence, with a range for each of its bytes. */

@@ -8,24 +8,24 @@ import { literalPattern, patternOf } from './pattern.js';
 
 function compiled(text: string) {
   const found = patternOf(text);
-  if (!found.ok) throw new Error(`${text}: ${found.fault}`);
+  if (!found.ok) throw new Error(`${text}: ${found.error}`);
   return found.pattern;
 }
 
 const noPause = { left: Number.POSITIVE_INFINITY };
-const isIn = (pattern: string, key: string) => compiled(pattern).isIn(utf8(key), noPause);
+const isIn = (pattern: string, key: string) => compiled(pattern).matches(utf8(key), noPause);
 
 test('any pattern finds the same as in JavaScript', () => {
   forSeeds(2000, (random) => {
     const text = somePattern(random, 3);
     const found = patternOf(text);
     // Deeply nested repetitions can exceed the size limit.
-    if (!found.ok) return equal(found.fault, 'it is too long');
+    if (!found.ok) return equal(found.error, 'it is too long');
     // In Node 26, `$` misses a match that ends with a surrogate pair.
     const theirs = new RegExp(text.replaceAll('$', '(?![^])'), 'u');
     for (let i = 0; i < 20; i++) {
       const key = Array.from({ length: random.below(7) }, () => random.pick([...'aabb/é1-€😀\n\x05'])).join('');
-      equal(found.pattern.isIn(utf8(key), noPause), theirs.test(key), `/${text}/ in '${key}'`);
+      equal(found.pattern.matches(utf8(key), noPause), theirs.test(key), `/${text}/ in '${key}'`);
     }
   });
 });
@@ -62,18 +62,18 @@ test('a search that pauses within a key finds the same, also if that key is gone
     const keys = Array.from({ length: 4 }, () => Array.from({ length: 30 }, () => random.pick([...'aabbc'])).join(''));
     for (const key of keys) {
       const isLeft = random.below(3) === 0;
-      let found = pattern.isIn(utf8(key), { left: 1 });
-      while (found === undefined && !isLeft) found = pattern.isIn(utf8(key), { left: 1 });
+      let found = pattern.matches(utf8(key), { left: 1 });
+      while (found === undefined && !isLeft) found = pattern.matches(utf8(key), { left: 1 });
       equal(found ?? /a[ab]{5}c/.test(key), /a[ab]{5}c/.test(key));
     }
   });
 });
 
 test('keys that are not text can be searched', () => {
-  equal(compiled('\\xff\\x00$').isIn(Uint8Array.of(1, 0xff, 0), noPause), true);
+  equal(compiled('\\xff\\x00$').matches(Uint8Array.of(1, 0xff, 0), noPause), true);
   const found = literalPattern(Uint8Array.of(0xff, 0x2e));
-  equal(found.ok && found.pattern.isIn(Uint8Array.of(1, 0xff, 0x2e, 2), noPause), true);
-  equal(found.ok && found.pattern.isIn(Uint8Array.of(1, 0xff, 2), noPause), false);
+  equal(found.ok && found.pattern.matches(Uint8Array.of(1, 0xff, 0x2e, 2), noPause), true);
+  equal(found.ok && found.pattern.matches(Uint8Array.of(1, 0xff, 2), noPause), false);
 });
 
 test('a byte that is no part of a letter counts as one letter, and ranges of bytes are bytes', () => {
@@ -94,20 +94,20 @@ test('a byte that is no part of a letter counts as one letter, and ranges of byt
     ['[[:^alpha:]]', '41', false],
     ['\\012', '0a', true],
   ];
-  for (const [text, hex, wanted] of cases)
-    equal(compiled(text).isIn(Uint8Array.from(Buffer.from(hex, 'hex')), noPause), wanted, `/${text}/ in ${hex}`);
+  for (const [text, hex, expected] of cases)
+    equal(compiled(text).matches(Uint8Array.from(Buffer.from(hex, 'hex')), noPause), expected, `/${text}/ in ${hex}`);
 });
 
 test('a long key is read in several turns, even if it leads to no new state', () => {
   const [pattern, key] = [compiled('€b$'), utf8(`${'€'.repeat(100_000)}b`)];
   let turns = 1;
-  while (pattern.isIn(key, { left: 500 }) === undefined) turns++;
+  while (pattern.matches(key, { left: 500 }) === undefined) turns++;
   ok(turns > 5, `${turns} turns`);
-  equal(pattern.isIn(key, noPause), true);
+  equal(pattern.matches(key, noPause), true);
 });
 
 test('a pattern that is not a supported escape says why', () => {
-  const faults: readonly (readonly [string, RegExp])[] = [
+  const invalid: readonly (readonly [string, RegExp])[] = [
     ['(a', /unmatched \(/],
     ['a)', /unmatched \)/],
     ['*', /nothing before \*/],
@@ -130,8 +130,8 @@ test('a pattern that is not a supported escape says why', () => {
     ['\\xzz', /not a byte/],
     ['((a{999}){999}){999}', /too long/],
   ];
-  for (const [text, fault] of faults) {
+  for (const [text, error] of invalid) {
     const found = patternOf(text);
-    match(found.ok ? 'no fault' : found.fault, fault, text);
+    match(found.ok ? 'no fault' : found.error, error, text);
   }
 });

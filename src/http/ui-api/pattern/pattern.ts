@@ -6,16 +6,16 @@
  * `StepBudget`, and can pause in the middle of a key.
  */
 import { type Bytes, equalBytes } from '../../../base/bytes.js';
-import { letterBytes, strayOffset, symbolCount } from './letters.js';
-import { foundStep, type Program, programOf, type Step } from './program.js';
+import { runeBytes, strayOffset, symbolCount } from './letters.js';
+import { matchStep, type Program, programOf, type Step } from './program.js';
 import { literal, readPattern } from './syntax.js';
 
 interface State {
   readonly steps: readonly number[];
   readonly next: (State | undefined)[];
-  readonly isFound: boolean;
+  readonly isMatch: boolean;
   /** Whether the pattern matches if the key ends here. */
-  readonly isFoundAtEnd: boolean;
+  readonly isMatchAtEnd: boolean;
 }
 
 /** The size limit of the state cache. Beyond it, states are discarded and rebuilt as needed. */
@@ -34,13 +34,13 @@ interface ResumePoint {
   readonly key: Bytes;
   readonly at: number;
   /** The end offset of the last multi-byte character. */
-  readonly letterEnd: number;
+  readonly runeEnd: number;
   readonly state: State;
 }
 
 export type CompileResult =
   | { readonly ok: true; readonly pattern: Pattern }
-  | { readonly ok: false; readonly fault: string };
+  | { readonly ok: false; readonly error: string };
 
 /** Compiles a regular expression, or returns the error. */
 export function patternOf(text: string): CompileResult {
@@ -56,51 +56,51 @@ export function literalPattern(text: Bytes): CompileResult {
   return program === undefined ? tooLong : { ok: true, pattern: new Pattern(program) };
 }
 
-const tooLong = { ok: false, fault: 'it is too long' } as const;
+const tooLong = { ok: false, error: 'it is too long' } as const;
 
 class Pattern {
   readonly #program: Program;
   readonly #states = new Map<string, State>();
-  #begin: State;
+  #start: State;
   /** Where the last search paused. */
   #paused: ResumePoint | undefined;
 
   constructor(program: Program) {
     this.#program = program;
-    this.#begin = this.#beginning();
+    this.#start = this.#startState();
   }
 
   /**
    * Whether the pattern matches `key`. Returns undefined if the budget runs out; another call with the same key then
    * resumes.
    */
-  isIn(key: Bytes, effort: StepBudget): boolean | undefined {
+  matches(key: Bytes, budget: StepBudget): boolean | undefined {
     const paused = this.#paused;
     this.#paused = undefined;
     const isSame = paused !== undefined && equalBytes(paused.key, key);
-    let state = isSame ? paused.state : this.#begin;
-    let letterEnd = isSame ? paused.letterEnd : 0;
-    for (let at = isSame ? paused.at : 0; at < key.length && !state.isFound; at++) {
+    let state = isSame ? paused.state : this.#start;
+    let runeEnd = isSame ? paused.runeEnd : 0;
+    for (let at = isSame ? paused.at : 0; at < key.length && !state.isMatch; at++) {
       const byte = key[at] as number;
-      if (byte >= 0x80 && at >= letterEnd) letterEnd = at + letterBytes(key, at);
-      const symbol = byte >= 0x80 && at >= letterEnd ? byte + strayOffset : byte;
+      if (byte >= 0x80 && at >= runeEnd) runeEnd = at + runeBytes(key, at);
+      const symbol = byte >= 0x80 && at >= runeEnd ? byte + strayOffset : byte;
       const next = state.next[symbol];
       if (next === undefined || at % bytesPerStep === bytesPerStep - 1) {
-        if (effort.left <= 0) {
-          this.#paused = { key: isSame ? paused.key : key.slice(), at, letterEnd, state };
+        if (budget.left <= 0) {
+          this.#paused = { key: isSame ? paused.key : key.slice(), at, runeEnd, state };
           return undefined;
         }
-        effort.left -= next === undefined ? this.#program.steps.length : 1;
+        budget.left -= next === undefined ? this.#program.steps.length : 1;
       }
-      state = next ?? this.#after(state, symbol);
+      state = next ?? this.#transition(state, symbol);
     }
-    return state.isFound || state.isFoundAtEnd;
+    return state.isMatch || state.isMatchAtEnd;
   }
 
-  #after(state: State, symbol: number): State {
+  #transition(state: State, symbol: number): State {
     if (this.#states.size >= statesMax) {
       this.#states.clear();
-      this.#begin = this.#beginning();
+      this.#start = this.#startState();
     }
     const { steps, first } = this.#program;
     // The pattern may also begin at the next byte.
@@ -109,21 +109,21 @@ class Pattern {
       const step = steps[at];
       if (step?.kind === 'bytes' && step.set[symbol] === 1) entered.push(step.next);
     }
-    const reached = this.#reached(entered, []);
+    const reached = this.#closure(entered, []);
     const name = reached.join();
-    const next = this.#states.get(name) ?? stateOf(reached, this.#reached(reached, ['end']));
+    const next = this.#states.get(name) ?? stateOf(reached, this.#closure(reached, ['end']));
     this.#states.set(name, next);
     state.next[symbol] = next;
     return next;
   }
 
-  #beginning(): State {
+  #startState(): State {
     const { first } = this.#program;
-    return stateOf(this.#reached([first], ['start']), this.#reached([first], ['start', 'end']));
+    return stateOf(this.#closure([first], ['start']), this.#closure([first], ['start', 'end']));
   }
 
   /** The epsilon closure of `entered`, reduced to the steps that expect a byte or the end of the key. */
-  #reached(entered: readonly number[], places: readonly Step['kind'][]): readonly number[] {
+  #closure(entered: readonly number[], anchors: readonly Step['kind'][]): readonly number[] {
     const seen = new Set<number>();
     const waiting: number[] = [];
     const open = [...entered];
@@ -132,7 +132,7 @@ class Pattern {
       if (step === undefined || seen.has(at)) continue;
       seen.add(at);
       if (step.kind === 'either') open.push(step.next, step.other);
-      else if ('next' in step && places.includes(step.kind)) open.push(step.next);
+      else if ('next' in step && anchors.includes(step.kind)) open.push(step.next);
       else waiting.push(at);
     }
     return waiting.sort((a, b) => a - b);
@@ -142,8 +142,8 @@ class Pattern {
 const stateOf = (steps: readonly number[], atEnd: readonly number[]): State => ({
   steps,
   next: new Array<State | undefined>(symbolCount).fill(undefined),
-  isFound: steps.includes(foundStep),
-  isFoundAtEnd: atEnd.includes(foundStep),
+  isMatch: steps.includes(matchStep),
+  isMatchAtEnd: atEnd.includes(matchStep),
 });
 
 export type { Pattern };

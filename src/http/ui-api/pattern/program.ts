@@ -22,13 +22,13 @@ export interface Program {
 const stepsMax = 1000;
 
 /** The index of the accepting step. */
-export const foundStep = 0;
+export const matchStep = 0;
 
 /** Compiles a syntax tree. Returns undefined if the pattern is too long. */
 export function programOf(node: Node): Program | undefined {
   if (stepsOf(node) > stepsMax) return undefined;
   const steps: Step[] = [{ kind: 'found' }];
-  return { first: add(steps, node, foundStep), steps };
+  return { first: add(steps, node, matchStep), steps };
 }
 
 function stepsOf(node: Node): number {
@@ -37,7 +37,7 @@ function stepsOf(node: Node): number {
     case 'either':
       return node.parts.reduce((sum, part) => sum + stepsOf(part) + 1, 0);
     case 'repeat':
-      return (stepsOf(node.part) + 1) * Math.max(1, Number.isFinite(node.most) ? node.most : node.least + 1);
+      return (stepsOf(node.part) + 1) * Math.max(1, Number.isFinite(node.max) ? node.max : node.min + 1);
     default:
       return 1;
   }
@@ -62,16 +62,16 @@ function add(steps: Step[], node: Node, next: number): number {
   }
 }
 
-function addRepeated(steps: Step[], { part, least, most }: Extract<Node, { kind: 'repeat' }>, next: number): number {
+function addRepeated(steps: Step[], { part, min, max }: Extract<Node, { kind: 'repeat' }>, next: number): number {
   let first = next;
-  if (most === Number.POSITIVE_INFINITY) {
+  if (max === Number.POSITIVE_INFINITY) {
     const loop = { kind: 'either' as const, next: 0, other: next };
     first = steps.push(loop) - 1;
     loop.next = add(steps, part, first);
   } else {
-    for (let more = least; more < most; more++)
+    for (let more = min; more < max; more++)
       first = steps.push({ kind: 'either', next: add(steps, part, first), other: next }) - 1;
   }
-  for (let i = 0; i < least; i++) first = add(steps, part, first);
+  for (let i = 0; i < min; i++) first = add(steps, part, first);
   return first;
 }

@@ -8,7 +8,7 @@
  *     a|b  (ab)  (?:ab)  ^  $              alternation, a group, the beginning and the end of the key
  */
 import { type Bytes, utf8 } from '../../../base/bytes.js';
-import { encodingsOf, otherLetters, type Range, strayOffset, symbolCount } from './letters.js';
+import { complementOf, encodingsOf, type Range, strayOffset, symbolCount } from './letters.js';
 
 /** 1 for each symbol in the set. */
 export type ByteSet = Uint8Array;
@@ -16,12 +16,12 @@ export type ByteSet = Uint8Array;
 export type Node =
   | { readonly kind: 'bytes'; readonly set: ByteSet }
   | { readonly kind: 'row' | 'either'; readonly parts: readonly Node[] }
-  | { readonly kind: 'repeat'; readonly part: Node; readonly least: number; readonly most: number }
+  | { readonly kind: 'repeat'; readonly part: Node; readonly min: number; readonly max: number }
   | { readonly kind: 'start' | 'end' };
 
-export type ParseResult = { readonly ok: true; readonly node: Node } | { readonly ok: false; readonly fault: string };
+export type ParseResult = { readonly ok: true; readonly node: Node } | { readonly ok: false; readonly error: string };
 
-const row = (parts: readonly Node[]): Node => ({ kind: 'row', parts });
+const concat = (parts: readonly Node[]): Node => ({ kind: 'row', parts });
 const either = (parts: readonly Node[]): Node => ({ kind: 'either', parts });
 
 function symbols(ranges: readonly Range[]): Node {
@@ -35,7 +35,7 @@ const anywhere = (bytes: Range): Range[] => [bytes, [bytes[0] + strayOffset, byt
 const strays: Range = [0x80 + strayOffset, symbolCount - 1];
 
 export const literal = (text: Bytes): Node =>
-  row(Array.from(text, (byte) => symbols(byte < 0x80 ? [[byte, byte]] : anywhere([byte, byte]))));
+  concat(Array.from(text, (byte) => symbols(byte < 0x80 ? [[byte, byte]] : anywhere([byte, byte]))));
 
 /** A character class, written as an escape or in brackets. */
 interface Class {
@@ -45,22 +45,22 @@ interface Class {
   readonly bytes: readonly Range[];
 }
 
-const allBut = (letters: readonly Range[]): Class => ({ letters: otherLetters(letters), bytes: [strays] });
+const negated = (letters: readonly Range[]): Class => ({ letters: complementOf(letters), bytes: [strays] });
 
 function nodeOf({ letters, bytes }: Class): Node {
   const encodings = letters.flatMap(encodingsOf);
   const single = symbols([...encodings.filter(({ length }) => length === 1).flat(), ...bytes]);
-  const longer = encodings.filter(({ length }) => length > 1).map((each) => row(each.map((one) => symbols([one]))));
+  const longer = encodings.filter(({ length }) => length > 1).map((each) => concat(each.map((one) => symbols([one]))));
   // Stray bytes have their own symbols, so "any non-ASCII character" need not list the valid encodings.
   const isAnyLonger = letters.some(([first, last]) => first <= 0x80 && last === 0x10ffff);
   return longer.length === 0 ? single : either([single, ...(isAnyLonger ? anyLonger : longer)]);
 }
 
-const further = symbols([[0x80, 0xbf]]);
+const tailByte = symbols([[0x80, 0xbf]]);
 const anyLonger = [
-  row([symbols([[0xc0, 0xdf]]), further]),
-  row([symbols([[0xe0, 0xef]]), further, further]),
-  row([symbols([[0xf0, 0xff]]), further, further, further]),
+  concat([symbols([[0xc0, 0xdf]]), tailByte]),
+  concat([symbols([[0xe0, 0xef]]), tailByte, tailByte]),
+  concat([symbols([[0xf0, 0xff]]), tailByte, tailByte, tailByte]),
 ];
 
 /** Reads each pair of characters as the bounds of a range. */
@@ -89,7 +89,7 @@ const namedClasses = new Map(
 const controls = new Map(Object.entries({ t: 0x09, n: 0x0a, v: 0x0b, f: 0x0c, r: 0x0d, 0: 0 }));
 
 function classOf(ends: string, isNot: boolean): Class {
-  return isNot ? allBut(rangesIn(ends)) : { letters: rangesIn(ends), bytes: [] };
+  return isNot ? negated(rangesIn(ends)) : { letters: rangesIn(ends), bytes: [] };
 }
 
 /** A character or a non-ASCII byte. Either can be a bound of a range. */
@@ -111,14 +111,14 @@ const charactersMax = 4096;
 const countMax = 1000;
 
 /** A syntax error. It never escapes this file. */
-class Fault extends Error {}
+class ParseError extends Error {}
 
 export function readPattern(text: string): ParseResult {
   try {
     const reader = new PatternReader(text);
-    return { ok: true, node: reader.whole() };
+    return { ok: true, node: reader.parse() };
   } catch (cause) {
-    if (cause instanceof Fault) return { ok: false, fault: cause.message };
+    if (cause instanceof ParseError) return { ok: false, error: cause.message };
     throw cause;
   }
 }
@@ -132,61 +132,61 @@ class PatternReader {
     this.#text = text;
   }
 
-  whole(): Node {
+  parse(): Node {
     const node = this.#alternatives();
-    if (this.#next() !== undefined) throw new Fault('unmatched )');
+    if (this.#next() !== undefined) throw new ParseError('unmatched )');
     return node;
   }
 
   #next = (): string | undefined => this.#text[this.#at];
 
-  #took(letter: string): boolean {
+  #accept(letter: string): boolean {
     if (this.#next() !== letter) return false;
     this.#at++;
     return true;
   }
 
   /** Consumes the match of a sticky expression at the current position. */
-  #tookAll(expression: RegExp): RegExpExecArray | undefined {
+  #acceptMatch(expression: RegExp): RegExpExecArray | undefined {
     expression.lastIndex = this.#at;
     const found = expression.exec(this.#text) ?? undefined;
     this.#at += found?.[0].length ?? 0;
     return found;
   }
 
-  #take(wanted: string): string {
-    if (this.#at > charactersMax) throw new Fault('it is too long');
-    const letter = this.#tookAll(/./suy)?.[0];
-    if (letter === undefined) throw new Fault(`it ends unexpectedly: expected ${wanted}`);
+  #take(expected: string): string {
+    if (this.#at > charactersMax) throw new ParseError('it is too long');
+    const letter = this.#acceptMatch(/./suy)?.[0];
+    if (letter === undefined) throw new ParseError(`it ends unexpectedly: expected ${expected}`);
     return letter;
   }
 
   #alternatives(): Node {
-    const parts = [this.#row()];
-    while (this.#took('|')) parts.push(this.#row());
+    const parts = [this.#concat()];
+    while (this.#accept('|')) parts.push(this.#concat());
     return parts.length === 1 ? (parts[0] as Node) : either(parts);
   }
 
-  #row(): Node {
+  #concat(): Node {
     const parts: Node[] = [];
     for (let next = this.#next(); next !== undefined && next !== '|' && next !== ')'; next = this.#next()) {
       const start = this.#at;
       if (this.#count() !== undefined)
-        throw new Fault(`there is nothing before ${this.#text.slice(start, this.#at)} to repeat`);
-      const part = this.#one();
+        throw new ParseError(`there is nothing before ${this.#text.slice(start, this.#at)} to repeat`);
+      const part = this.#atom();
       const count = this.#count();
       parts.push(count === undefined ? part : { kind: 'repeat', part, ...count });
     }
-    return row(parts);
+    return concat(parts);
   }
 
-  #one(): Node {
+  #atom(): Node {
     const letter = this.#take('a letter');
     switch (letter) {
       case '(':
         return this.#group();
       case '[':
-        return nodeOf(this.#choice());
+        return nodeOf(this.#bracketClass());
       case '.':
         return nodeOf(classOf('\n\n', true));
       case '^':
@@ -203,10 +203,10 @@ class PatternReader {
   }
 
   #group(): Node {
-    if (this.#took('?') && !this.#took(':')) throw new Fault('(? is only supported as (?:');
-    if (++this.#depth > groupDepthMax) throw new Fault(`it has more than ${groupDepthMax} nested groups`);
+    if (this.#accept('?') && !this.#accept(':')) throw new ParseError('(? is only supported as (?:');
+    if (++this.#depth > groupDepthMax) throw new ParseError(`it has more than ${groupDepthMax} nested groups`);
     const inside = this.#alternatives();
-    if (!this.#took(')')) throw new Fault('unmatched (');
+    if (!this.#accept(')')) throw new ParseError('unmatched (');
     this.#depth--;
     return inside;
   }
@@ -217,47 +217,47 @@ class PatternReader {
     if (ends !== undefined) return classOf(ends, !shortClasses.has(letter));
     if (letter === 'x') {
       const hex = this.#take('a hexadecimal digit') + this.#take('a hexadecimal digit');
-      if (!/^[\da-f]{2}$/i.test(hex)) throw new Fault(`\\x${hex} is not a byte`);
+      if (!/^[\da-f]{2}$/i.test(hex)) throw new ParseError(`\\x${hex} is not a byte`);
       const code = Number.parseInt(hex, 16);
       return { code, isByte: code >= 0x80 };
     }
-    const octal = letter === '0' ? this.#tookAll(/[0-7]{1,2}/y)?.[0] : undefined;
+    const octal = letter === '0' ? this.#acceptMatch(/[0-7]{1,2}/y)?.[0] : undefined;
     const code = octal === undefined ? controls.get(letter) : Number.parseInt(octal, 8);
     if (code !== undefined) return { code, isByte: false };
-    if (/[a-z\d]/i.test(letter)) throw new Fault(`\\${letter} is not a supported escape`);
+    if (/[a-z\d]/i.test(letter)) throw new ParseError(`\\${letter} is not a supported escape`);
     return singleOf(letter);
   }
 
   /** Parses a bracketed class, such as `[a-z_]` or `[^/]`. */
-  #choice(): Class {
-    const isNot = this.#took('^');
-    const parts = [this.#chosen()];
-    while (!this.#took(']')) parts.push(this.#chosen());
+  #bracketClass(): Class {
+    const isNot = this.#accept('^');
+    const parts = [this.#classItem()];
+    while (!this.#accept(']')) parts.push(this.#classItem());
     const [letters, bytes] = [parts.flatMap((part) => part.letters), parts.flatMap((part) => part.bytes)];
     if (!isNot) return { letters, bytes };
-    if (bytes.length === 0) return allBut(letters);
-    const others = otherLetters(letters);
+    if (bytes.length === 0) return negated(letters);
+    const others = complementOf(letters);
     if (bytes.every((range) => range === strays)) return { letters: others, bytes: [] };
     // A class that contains raw bytes matches single bytes only.
     if (letters.some(([, last]) => last >= 0x80))
-      throw new Fault('[^ ] cannot have both bytes and non-ASCII characters');
+      throw new ParseError('[^ ] cannot have both bytes and non-ASCII characters');
     const otherAscii = others.map(([first, last]): Range => [first, Math.min(last, 0x7f)]);
-    const otherBytes = otherLetters([[0, 0x7f], ...bytes, [symbolCount, 0x10ffff]]);
+    const otherBytes = complementOf([[0, 0x7f], ...bytes, [symbolCount, 0x10ffff]]);
     return { letters: otherAscii, bytes: otherBytes };
   }
 
   /** Parses one character, range or class inside brackets. */
-  #chosen(): Class {
+  #classItem(): Class {
     const start = this.#at;
-    const [whole, not, name = ''] = this.#tookAll(/\[:(\^?)(.*?):\]/sy) ?? [];
-    if (whole !== undefined) {
+    const [all, not, name = ''] = this.#acceptMatch(/\[:(\^?)(.*?):\]/sy) ?? [];
+    if (all !== undefined) {
       const ends = namedClasses.get(name);
-      if (ends === undefined) throw new Fault(`${whole} is not a supported character class`);
+      if (ends === undefined) throw new ParseError(`${all} is not a supported character class`);
       return classOf(ends, not === '^');
     }
     const first = this.#rangeEnd();
     if (!('code' in first)) return first;
-    const last = this.#tookAll(/-(?!\])/y) === undefined ? first : this.#rangeEnd();
+    const last = this.#acceptMatch(/-(?!\])/y) === undefined ? first : this.#rangeEnd();
     return rangeOf(first, last, this.#text.slice(start, this.#at));
   }
 
@@ -267,22 +267,22 @@ class PatternReader {
   }
 
   /** Parses `*`, `+`, `?` or a count in braces. As in Go, other braces are literals. */
-  #count(): { readonly least: number; readonly most: number } | undefined {
-    const [whole, sign, from, comma, to] = this.#tookAll(/(?:([*+?])|\{(0|[1-9]\d*)(,(0|[1-9]\d*)?)?\})\??/y) ?? [];
-    if (whole === undefined) return undefined;
-    if (sign !== undefined) return { least: sign === '+' ? 1 : 0, most: sign === '?' ? 1 : Number.POSITIVE_INFINITY };
-    const least = Number(from);
-    if (Math.max(least, Number(to ?? 0)) > countMax) throw new Fault('it is too long');
-    const most = comma === undefined ? least : Number(to ?? Number.POSITIVE_INFINITY);
-    if (most < least) throw new Fault(`${whole} has a maximum below its minimum`);
-    return { least, most };
+  #count(): { readonly min: number; readonly max: number } | undefined {
+    const [all, sign, from, comma, to] = this.#acceptMatch(/(?:([*+?])|\{(0|[1-9]\d*)(,(0|[1-9]\d*)?)?\})\??/y) ?? [];
+    if (all === undefined) return undefined;
+    if (sign !== undefined) return { min: sign === '+' ? 1 : 0, max: sign === '?' ? 1 : Number.POSITIVE_INFINITY };
+    const min = Number(from);
+    if (Math.max(min, Number(to ?? 0)) > countMax) throw new ParseError('it is too long');
+    const max = comma === undefined ? min : Number(to ?? Number.POSITIVE_INFINITY);
+    if (max < min) throw new ParseError(`${all} has a maximum below its minimum`);
+    return { min, max };
   }
 }
 
-/** Builds the class for a range. `written` is its source text, for error messages. */
-function rangeOf(first: Single, last: Single | Class, written: string): Class {
+/** Builds the class for a range. `source` is its source text, for error messages. */
+function rangeOf(first: Single, last: Single | Class, source: string): Class {
   if (!('code' in last) || last.code < first.code || (first.code >= 0x80 && first.isByte !== last.isByte))
-    throw new Fault(`${written} is not a range`);
+    throw new ParseError(`${source} is not a range`);
   if (!last.isByte) return { letters: [[first.code, last.code]], bytes: [] };
   return {
     letters: first.isByte ? [] : [[first.code, 0x7f]],

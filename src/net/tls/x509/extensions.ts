@@ -32,25 +32,25 @@ export function readExtensions(list: DerReader): Extensions {
     const [id, isCritical] = [extension.objectId(), extension.flag()];
     if (seen.has(id)) throw new Error(`x509: certificate contains duplicate extension with OID ${quote(id)}`);
     seen.add(id);
-    const { name, read, isNeverCritical } = known[id] ?? { name: 'extension', read: unknown };
+    const { name, read, isNeverCritical } = parsers[id] ?? { name: 'extension', read: readUnknown };
     if (isCritical && isNeverCritical) throw new Error(`x509: ${name} incorrectly marked critical`);
     Object.assign(extensions, read(extension.enter(tag.octetString, name), isCritical));
   }
   return extensions;
 }
 
-interface Known {
+interface ExtensionParser {
   readonly name: string;
   read(value: DerReader, isCritical: boolean): Extensions;
   readonly isNeverCritical?: true;
 }
 
-const unknown: Known['read'] = (_, isCritical) => (isCritical ? { hasUnknownCritical: true } : {});
+const readUnknown: ExtensionParser['read'] = (_, isCritical) => (isCritical ? { hasUnknownCritical: true } : {});
 const hex = (value: DerReader, expected: number): string => value.next(expected).content.toString('hex');
 /** The ids of policies may have numbers of any size, so they are kept in hex. */
 const policyId = (value: DerReader): string => hex(value, tag.objectId);
 
-const known: Readonly<Record<string, Known>> = {
+const parsers: Readonly<Record<string, ExtensionParser>> = {
   '2.5.29.14': {
     name: 'subject key identifier',
     isNeverCritical: true,
@@ -68,7 +68,7 @@ const known: Readonly<Record<string, Known>> = {
     read(value, isCritical) {
       const id = value.peekEncoded().toString('latin1');
       const names = readAlternativeNames(value);
-      return { alternativeNames: { ...names, id }, ...(names.known === 0 && unknown(value, isCritical)) };
+      return { alternativeNames: { ...names, id }, ...(names.knownCount === 0 && readUnknown(value, isCritical)) };
     },
   },
   '2.5.29.19': {
@@ -85,7 +85,7 @@ const known: Readonly<Record<string, Known>> = {
     name: 'name constraints',
     read(value, isCritical) {
       const nameConstraints = readNameConstraints(value);
-      return { nameConstraints, ...(!nameConstraints.isUnderstood && unknown(value, isCritical)) };
+      return { nameConstraints, ...(!nameConstraints.isUnderstood && readUnknown(value, isCritical)) };
     },
   },
   '2.5.29.31': {

@@ -9,23 +9,23 @@ export function addressText(bytes: Buffer): string {
 }
 
 /** Returns Go's error, or undefined if the certificate is valid for the name or address. */
-export function hostFault({ alternativeNames, subject }: Certificate, host: string): string | undefined {
+export function checkHostname({ alternativeNames, subject }: Certificate, host: string): string | undefined {
   const address = host.replace(/^\[(.+)\]$/, '$1').replace(/%.*/, '');
   if (parseIp(address) !== undefined) {
     const valid = alternativeNames?.addresses.map(addressText) ?? [];
     if (valid.includes(canonicalHost(address))) return undefined;
-    if (valid.length > 0) return validForOthers(valid, 'IP SANs', address);
+    if (valid.length > 0) return mismatchText(valid, 'IP SANs', address);
     return `x509: cannot validate certificate for ${address} because it doesn't contain any IP SANs`;
   }
   const valid = alternativeNames?.domains ?? [];
   if (valid.some((pattern) => matches(pattern, host))) return undefined;
-  if (valid.length > 0) return validForOthers(valid, 'names', host);
+  if (valid.length > 0) return mismatchText(valid, 'names', host);
   return alternativeNames === undefined && matches(subject.commonName, host)
     ? 'x509: certificate relies on legacy Common Name field, use SANs instead'
     : `x509: certificate is not valid for any names, but wanted to match ${host}`;
 }
 
-function validForOthers(valid: readonly string[], kind: string, host: string): string {
+function mismatchText(valid: readonly string[], kind: string, host: string): string {
   if (valid.length >= 100) return `x509: certificate is valid for ${valid.length} ${kind}, but none matched ${host}`;
   // Sanitize the names, because they are untrusted and may be printed to a terminal.
   return `x509: certificate is valid for ${valid.join(', ').replace(/[^ -~]/g, '?')}, not ${host}`;
@@ -36,9 +36,9 @@ const isHostName = (name: string): boolean => name.split('.').every((label) => /
 
 /** Matches a host against a pattern. A wildcard covers only the first label. Invalid host names must match exactly. */
 function matches(anyCase: string, host: string): boolean {
-  const [pattern, wanted] = [lowerCase(anyCase), lowerCase(host)];
-  const name = wanted.replace(/\.$/, '');
+  const [pattern, target] = [lowerCase(anyCase), lowerCase(host)];
+  const name = target.replace(/\.$/, '');
   if (!isHostName(name) || !isHostName(pattern.replace(/^\*\./, '')))
-    return pattern === wanted && pattern !== '' && pattern !== '.';
+    return pattern === target && pattern !== '' && pattern !== '.';
   return pattern === name || pattern === name.replace(/^[^.]+/, '*');
 }

@@ -23,7 +23,7 @@ export function readNameConstraints(reader: DerReader): NameConstraints {
   const [permitted, excluded, count] = [generalNames(first), generalNames(second), first.length + second.length];
   if (!reader.isEmpty || !both.isEmpty || count === 0) throw reader.malformed();
   if (!areConstraints(permitted) || !areConstraints(excluded)) throw reader.malformed();
-  return { permitted, excluded, isUnderstood: permitted.known + excluded.known === count };
+  return { permitted, excluded, isUnderstood: permitted.knownCount + excluded.knownCount === count };
 }
 
 function areConstraints({ domains, emails, uris, addresses }: GeneralNames): boolean {
@@ -44,9 +44,12 @@ function isNetwork(network: Buffer): boolean {
 }
 
 /** Returns Go's text for the first name that breaks the constraints, or undefined. */
-export function constraintFault(names: GeneralNames, { permitted, excluded }: NameConstraints): string | undefined {
-  if (permitted.known + excluded.known === 0) return undefined;
-  const faultOf = <T>(kind: Kind<T>) => {
+export function checkNameConstraints(
+  names: GeneralNames,
+  { permitted, excluded }: NameConstraints,
+): string | undefined {
+  if (permitted.knownCount + excluded.knownCount === 0) return undefined;
+  const checkKind = <T>(kind: Kind<T>) => {
     const [allowed, forbidden] = [kind.of(permitted), kind.of(excluded)];
     for (const name of kind.of(names)) {
       const shown = `${kind.title} ${quote(kind.text(name))}`;
@@ -58,7 +61,7 @@ export function constraintFault(names: GeneralNames, { permitted, excluded }: Na
     }
     return undefined;
   };
-  return faultOf(address) ?? faultOf(domain) ?? faultOf(uri) ?? faultOf(email);
+  return checkKind(address) ?? checkKind(domain) ?? checkKind(uri) ?? checkKind(email);
 }
 
 interface Kind<T> {
@@ -112,9 +115,9 @@ const email: Kind<string> = {
   text: String,
   isComparable: (name) => mailboxOf(name) !== undefined,
   matches(name, constraint, isExclusion) {
-    const [given, wanted] = [mailboxOf(name), mailboxOf(constraint)];
-    if (wanted === undefined) return isWithin(given?.domain ?? '', constraint, isExclusion);
-    return given?.local === wanted.local && given.domain === wanted.domain;
+    const [actual, expected] = [mailboxOf(name), mailboxOf(constraint)];
+    if (expected === undefined) return isWithin(actual?.domain ?? '', constraint, isExclusion);
+    return actual?.local === expected.local && actual.domain === expected.domain;
   },
 };
 

@@ -48,7 +48,7 @@ export interface GeneralNames {
   readonly uris: readonly string[];
   readonly addresses: readonly Buffer[];
   /** How many of the names are of these four kinds. Go ignores the others. */
-  readonly known: number;
+  readonly knownCount: number;
 }
 
 export function generalNames(elements: readonly Element[]): GeneralNames {
@@ -58,7 +58,7 @@ export function generalNames(elements: readonly Element[]): GeneralNames {
   const all = [...emails, ...domains, ...uris];
   const wrong = all.find((text) => !ascii.test(text));
   if (wrong !== undefined) throw new Error(`x509: the name ${quote(wrong)} is not in ASCII`);
-  return { domains, emails, uris, addresses, known: all.length + addresses.length };
+  return { domains, emails, uris, addresses, knownCount: all.length + addresses.length };
 }
 
 export function readAlternativeNames(reader: DerReader): GeneralNames {

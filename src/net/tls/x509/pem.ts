@@ -13,7 +13,7 @@ export interface PemBlock {
 export interface PemFile {
   readonly blocks: readonly PemBlock[];
   /** False if a block is cut off or damaged, for example because the file is being written. */
-  readonly isWhole: boolean;
+  readonly isComplete: boolean;
 }
 
 /**
@@ -29,7 +29,7 @@ export function readPem(file: Uint8Array): PemFile {
     .replace(/\r\n?|(?:\\r)?\\n/g, '\n')
     .split(blockStart);
   const blocks = parts.flatMap((part) => blockIn(part) ?? []);
-  return { blocks, isWhole: blocks.length === parts.length };
+  return { blocks, isComplete: blocks.length === parts.length };
 }
 
 function blockIn(part: string): PemBlock | undefined {

@@ -51,7 +51,7 @@ export class PublicKey {
   }
 
   /** Why this key cannot be used to verify signatures, or undefined if it can. */
-  get fault(): string | undefined {
+  get error(): string | undefined {
     if (this.type === undefined) return 'unsupported key type: use RSA, ECDSA or Ed25519';
     if (this.type === 'RSA' && this.rsaBits < rsaBitsMin)
       return `${this.rsaBits}-bit RSA keys are insecure: at least ${rsaBitsMin} bits are required`;
@@ -59,12 +59,12 @@ export class PublicKey {
   }
 
   /** Verifies a signature with this key. Returns the error, or undefined if the signature is valid. */
-  signatureFault({ algorithm, signed, value }: Signature): string | undefined {
+  checkSignature({ algorithm, signed, value }: Signature): string | undefined {
     if (algorithm === undefined) return 'x509: cannot verify signature: algorithm unimplemented';
     const { type, hash, saltLength } = algorithm;
     if (hash === 'MD5' || hash === 'SHA1')
       return `x509: cannot verify signature: insecure algorithm ${type === 'RSA' ? `${hash}-RSA` : `ECDSA-${hash}`}`;
-    if (this.fault !== undefined) return `x509: ${this.fault}`;
+    if (this.error !== undefined) return `x509: ${this.error}`;
     const failure = type === 'RSA' ? 'crypto/rsa: verification error' : `x509: ${type} verification failure`;
     if (type !== this.type) return failure;
     try {

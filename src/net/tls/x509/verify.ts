@@ -8,7 +8,7 @@
  * `tests/differential/certificates.test.js` compares the verdicts with Go's.
  */
 import { quote } from '../../../base/go-text.js';
-import { constraintFault } from './name-constraints.js';
+import { checkNameConstraints } from './name-constraints.js';
 import type { Certificate } from './parse.js';
 import { hasValidPolicies } from './policies.js';
 
@@ -44,7 +44,7 @@ export interface VerifyOptions {
   readonly nowMs: number;
 }
 
-export interface ChainFault {
+export interface ChainError {
   readonly kind: 'unknownCa' | 'expired' | 'invalid';
   /** The error, in Go's wording. */
   readonly error: string;
@@ -55,24 +55,24 @@ const anyPurpose = '2.5.29.37.0';
 /** Limits the work that untrusted certificates can cause. */
 const issuersTriedMax = 100;
 
-const invalid = (what: string): ChainFault => ({ kind: 'invalid', error: `x509: ${what}` });
+const invalid = (text: string): ChainError => ({ kind: 'invalid', error: `x509: ${text}` });
 
 /** Verifies the leaf's chain, but not its host names. Returns undefined if it is valid. */
-export function chainFault(leaf: Certificate, options: VerifyOptions): ChainFault | undefined {
-  const own = ownFault(leaf, options.nowMs);
-  if (own !== undefined) return own;
-  if (options.trusted.has(leaf)) return pathFault([leaf], options);
+export function verifyChain(leaf: Certificate, options: VerifyOptions): ChainError | undefined {
+  const leafError = checkCertificate(leaf, options.nowMs);
+  if (leafError !== undefined) return leafError;
+  if (options.trusted.has(leaf)) return checkPath([leaf], options);
   const search = new PathSearch(options);
   search.extend(leaf, [leaf]);
-  const faults = search.paths.map((path) => pathFault(path, options));
-  return faults.includes(undefined) ? undefined : (faults[0] ?? search.fault);
+  const errors = search.paths.map((path) => checkPath(path, options));
+  return errors.includes(undefined) ? undefined : (errors[0] ?? search.lastError);
 }
 
 class PathSearch {
   /** The paths found so far, each from the leaf to a trusted certificate. */
   readonly paths: (readonly Certificate[])[] = [];
   /** Why the last attempt has failed. */
-  fault: ChainFault = { kind: 'unknownCa', error: unknownCa };
+  lastError: ChainError = { kind: 'unknownCa', error: unknownCa };
   #tried = 0;
 
   constructor(readonly options: VerifyOptions) {}
@@ -86,17 +86,17 @@ class PathSearch {
     ];
     for (const { issuer, isTrusted } of candidates) {
       if (++this.#tried > issuersTriedMax) {
-        this.fault = invalid('signature check attempts limit reached while verifying certificate chain');
+        this.lastError = invalid('signature check attempts limit reached while verifying certificate chain');
         return;
       }
       if (path.some((each) => isSameEntity(each, issuer))) continue;
-      const unsigned = signingFault(child, issuer);
-      if (unsigned !== undefined) {
-        if (this.fault.error === unknownCa) this.fault = unknownBecause(unsigned, issuer);
+      const signatureError = checkSignedBy(child, issuer);
+      if (signatureError !== undefined) {
+        if (this.lastError.error === unknownCa) this.lastError = unknownCaError(signatureError, issuer);
         continue;
       }
-      const fault = ownFault(issuer, nowMs) ?? caFault(issuer, path.length - 1, isTrusted);
-      if (fault !== undefined) this.fault = fault;
+      const error = checkCertificate(issuer, nowMs) ?? checkCa(issuer, path.length - 1, isTrusted);
+      if (error !== undefined) this.lastError = error;
       else if (isTrusted) this.paths.push([...path, issuer]);
       else this.extend(issuer, [...path, issuer]);
     }
@@ -105,9 +105,9 @@ class PathSearch {
 
 const unknownCa = 'x509: certificate signed by unknown authority';
 
-function unknownBecause(why: string, { subject, serial }: Certificate): ChainFault {
+function unknownCaError(reason: string, { subject, serial }: Certificate): ChainError {
   const candidate = `candidate authority certificate ${quote(subject.commonName || `serial:${serial}`)}`;
-  const error = `${unknownCa} (possibly because of ${quote(why)} while trying to verify ${candidate})`;
+  const error = `${unknownCa} (possibly because of ${quote(reason)} while trying to verify ${candidate})`;
   return { kind: 'unknownCa', error };
 }
 
@@ -117,15 +117,15 @@ const isSameEntity = (a: Certificate, b: Certificate): boolean =>
   a.key.encoded.equals(b.key.encoded) &&
   a.alternativeNames?.id === b.alternativeNames?.id;
 
-function signingFault(child: Certificate, issuer: Certificate): string | undefined {
+function checkSignedBy(child: Certificate, issuer: Certificate): string | undefined {
   // Certificates before X.509 v3 have no basic constraints, so they count as CAs.
   const isCa = issuer.basicConstraints?.isCa ?? issuer.version < 3;
-  if (isCa && issuer.mayNotSignCertificates !== true) return issuer.key.signatureFault(child.signature);
+  if (isCa && issuer.mayNotSignCertificates !== true) return issuer.key.checkSignature(child.signature);
   return 'x509: invalid signature: parent certificate cannot sign this kind of certificate';
 }
 
 /** Checks the rules that apply to each certificate in a path, including the trust anchor. */
-function ownFault(certificate: Certificate, nowMs: number): ChainFault | undefined {
+function checkCertificate(certificate: Certificate, nowMs: number): ChainError | undefined {
   const { hasUnknownCritical, notBeforeMs, notAfterMs } = certificate;
   if (hasUnknownCritical) return invalid('unhandled critical extension');
   if (nowMs >= notBeforeMs && nowMs <= notAfterMs) return undefined;
@@ -135,7 +135,7 @@ function ownFault(certificate: Certificate, nowMs: number): ChainFault | undefin
   return { kind: 'expired', error };
 }
 
-function caFault(issuer: Certificate, intermediatesBelow: number, isTrusted: boolean): ChainFault | undefined {
+function checkCa(issuer: Certificate, intermediatesBelow: number, isTrusted: boolean): ChainError | undefined {
   const { isCa = false, intermediatesMax = intermediatesBelow } = issuer.basicConstraints ?? {};
   if (!isTrusted && !isCa) return invalid('certificate is not authorized to sign other certificates');
   if (intermediatesBelow > intermediatesMax) return invalid('too many intermediates for path length constraint');
@@ -143,7 +143,7 @@ function caFault(issuer: Certificate, intermediatesBelow: number, isTrusted: boo
 }
 
 /** The rules for a path as a whole. */
-function pathFault(path: readonly Certificate[], { purpose }: VerifyOptions): ChainFault | undefined {
+function checkPath(path: readonly Certificate[], { purpose }: VerifyOptions): ChainError | undefined {
   if (!hasValidPolicies(path)) return invalid('no valid chains built: 1 candidate chains with invalid policies');
   const serves = ({ purposes = [] }: Certificate) =>
     purposes.length === 0 || purposes.includes(anyPurpose) || purposes.includes(purposeIds[purpose]);
@@ -151,9 +151,9 @@ function pathFault(path: readonly Certificate[], { purpose }: VerifyOptions): Ch
   for (const [at, { nameConstraints }] of path.entries()) {
     if (nameConstraints === undefined) continue;
     for (const { alternativeNames } of path.slice(0, at)) {
-      const fault = alternativeNames && constraintFault(alternativeNames, nameConstraints);
-      if (fault !== undefined)
-        return invalid(`a root or intermediate certificate is not authorized to sign for this name: ${fault}`);
+      const error = alternativeNames && checkNameConstraints(alternativeNames, nameConstraints);
+      if (error !== undefined)
+        return invalid(`a root or intermediate certificate is not authorized to sign for this name: ${error}`);
     }
   }
   return undefined;

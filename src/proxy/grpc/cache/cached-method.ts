@@ -7,13 +7,13 @@ import type { SettledCallback } from '../forwarded-call.js';
 import { tokenOf } from '../identity.js';
 import type { Namespace } from '../namespace.js';
 import { Span } from '../span.js';
-import type { Answer, Entry, RangeCache } from './range-cache.js';
+import type { Entry, RangeCache, RawResponse } from './range-cache.js';
 import { type KvPath, touchedSpans } from './touched-spans.js';
 
 const range = '/etcdserverpb.KV/Range' satisfies KvPath;
 const request = new RangeRequest();
 
-export interface CacheParts {
+export interface CacheDeps {
   readonly cache: RangeCache;
   readonly namespace: Namespace | undefined;
 }
@@ -25,23 +25,23 @@ export class CachedMethod implements Method {
   readonly #namespace: Namespace | undefined;
   readonly #inner: Method;
   /** The pending cache entry of each forwarded read. */
-  readonly #asked = new WeakMap<Call, Entry>();
+  readonly #pending = new WeakMap<Call, Entry>();
 
   /** `forwarding` creates the method that forwards calls to the cluster. */
-  constructor(path: KvPath, { cache, namespace }: CacheParts, forwarding: (settled: SettledCallback) => Method) {
+  constructor(path: KvPath, { cache, namespace }: CacheDeps, forwarding: (settled: SettledCallback) => Method) {
     this.#path = path;
     this.#cache = cache;
     this.#namespace = namespace;
-    this.#inner = forwarding((call, asked, answer) => this.#settled(call, asked, answer));
+    this.#inner = forwarding((call, sent, response) => this.#settled(call, sent, response));
   }
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {
     const isRead = this.#path === range && request.decode(bytes, start, end) === decodeFailure.none;
     if (isRead && request.serializable) {
       const name = `${tokenOf(call)}\n${latin1(bytes, start, end)}`;
-      const known = this.#cache.find(name, call.receivedMs);
-      if (known !== undefined) return call.reply(known);
-      this.#asked.set(call, this.#cache.ask(name, this.#spanOf(request), call.receivedMs));
+      const cached = this.#cache.find(name, call.receivedMs);
+      if (cached !== undefined) return call.reply(cached);
+      this.#pending.set(call, this.#cache.addPending(name, this.#spanOf(request), call.receivedMs));
     }
     this.#inner.message(call, bytes, start, end);
   }
@@ -53,11 +53,11 @@ export class CachedMethod implements Method {
     return new Span(sent.key, sent.rangeEnd);
   }
 
-  #settled(call: Call, asked: Bytes, answer: Answer | undefined): void {
-    const entry = this.#asked.get(call);
-    if (entry !== undefined) return this.#cache.answered(entry, answer);
+  #settled(call: Call, sent: Bytes, response: RawResponse | undefined): void {
+    const entry = this.#pending.get(call);
+    if (entry !== undefined) return this.#cache.fill(entry, response);
     if (this.#cache.size === 0) return;
-    for (const span of touchedSpans(this.#path, asked)) this.#cache.invalidate(span);
+    for (const span of touchedSpans(this.#path, sent)) this.#cache.invalidate(span);
   }
 
   canceled(call: Call): void {

@@ -14,7 +14,7 @@ const spans = [
   ['ab', 'bc'],
 ].map(([key = '', end = '']) => new Span(utf8(key), utf8(end)));
 
-const answerOf = (bytes: Uint8Array) => ({ bytes, source: { open: true } });
+const responseOf = (bytes: Uint8Array) => ({ bytes, source: { open: true } });
 
 test('answers are returned while they are true', () => {
   let hits = 0;
@@ -22,7 +22,7 @@ test('answers are returned while they are true', () => {
     const cache = new RangeCache();
     /** The number of writes that have touched each span, and the same when its answer was asked for. */
     const writes = spans.map(() => 0);
-    const asked = new Map<Entry, { readonly at: number; readonly writes: number }>();
+    const pending = new Map<Entry, { readonly at: number; readonly writes: number }>();
     let nowMs = 0;
     for (let i = 0; i < 300; i++) {
       nowMs += random.below(30);
@@ -31,19 +31,19 @@ test('answers are returned while they are true', () => {
       if (random.oneIn(4)) {
         cache.invalidate(span);
         for (const [other, touched] of spans.entries())
-          if (touched.touches(span)) writes[other] = (writes[other] ?? 0) + 1;
+          if (touched.overlaps(span)) writes[other] = (writes[other] ?? 0) + 1;
       } else if (random.oneIn(2)) {
         const known = cache.find(span.name, nowMs);
-        if (known === undefined) asked.set(cache.ask(span.name, span, nowMs), { at, writes: writes[at] ?? 0 });
+        if (known === undefined) pending.set(cache.addPending(span.name, span, nowMs), { at, writes: writes[at] ?? 0 });
         else {
           hits++;
           equal(known[0], (writes[at] ?? 0) & 0xff);
         }
       } else {
-        const [entry] = asked.keys();
+        const [entry] = pending.keys();
         if (entry === undefined) continue;
-        cache.answered(entry, answerOf(Uint8Array.of(asked.get(entry)?.writes ?? 0)));
-        asked.delete(entry);
+        cache.fill(entry, responseOf(Uint8Array.of(pending.get(entry)?.writes ?? 0)));
+        pending.delete(entry);
       }
     }
   });
@@ -53,20 +53,20 @@ test('answers are returned while they are true', () => {
 test('an answer is returned for a second, and only small ones are kept', () => {
   const cache = new RangeCache();
   const [span] = spans as [Span];
-  cache.answered(cache.ask('q', span, 0), answerOf(Uint8Array.of(1)));
+  cache.fill(cache.addPending('q', span, 0), responseOf(Uint8Array.of(1)));
   ok(cache.find('q', 1_000));
   equal(cache.find('q', 1_001), undefined);
-  cache.answered(cache.ask('q', span, 0), answerOf(new Uint8Array(100_000)));
+  cache.fill(cache.addPending('q', span, 0), responseOf(new Uint8Array(100_000)));
   equal(cache.size, 0);
-  for (let i = 0; i < 5_000; i++) cache.answered(cache.ask(`${i}`, span, 0), answerOf(Uint8Array.of(1)));
+  for (let i = 0; i < 5_000; i++) cache.fill(cache.addPending(`${i}`, span, 0), responseOf(Uint8Array.of(1)));
   equal(cache.size, 2_048);
 });
 
 test('an answer ends with the connection that brought it', () => {
   const cache = new RangeCache();
-  const answer = answerOf(Uint8Array.of(1));
-  cache.answered(cache.ask('q', spans[0] as Span, 0), answer);
+  const response = responseOf(Uint8Array.of(1));
+  cache.fill(cache.addPending('q', spans[0] as Span, 0), response);
   ok(cache.find('q', 0));
-  answer.source.open = false;
+  response.source.open = false;
   equal(cache.find('q', 0), undefined);
 });

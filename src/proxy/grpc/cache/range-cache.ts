@@ -11,11 +11,11 @@ import { SpanIndex } from '../span-index.js';
 
 const entriesMax = 2048;
 /** Larger responses cost more to cache than to fetch again. */
-const answerBytesMax = 16_384;
-const freshMs = 1_000;
+const responseBytesMax = 16_384;
+const ttlMs = 1_000;
 
 /** A response from the cluster. */
-export interface Answer {
+export interface RawResponse {
   readonly bytes: Bytes;
   /** The connection that delivered the response. */
   readonly source: { readonly open: boolean };
@@ -25,8 +25,8 @@ export interface Entry {
   readonly name: string;
   readonly span: Span;
   /** Undefined while the request is in flight. */
-  answer: Answer | undefined;
-  askedMs: number;
+  response: RawResponse | undefined;
+  requestedMs: number;
 }
 
 export class RangeCache {
@@ -43,21 +43,21 @@ export class RangeCache {
   /** Looks up a cached response. `name` identifies both the user and the request. */
   find(name: string, nowMs: number): Bytes | undefined {
     const entry = this.#entries.get(name);
-    if (entry?.answer?.source.open !== true || nowMs - entry.askedMs > freshMs) {
+    if (entry?.response?.source.open !== true || nowMs - entry.requestedMs > ttlMs) {
       this.misses++;
       return undefined;
     }
     this.hits++;
     this.#entries.delete(name);
     this.#entries.set(name, entry);
-    return entry.answer.bytes;
+    return entry.response.bytes;
   }
 
   /** Adds a pending entry for a request that is being forwarded. */
-  ask(name: string, span: Span, nowMs: number): Entry {
-    const known = this.#entries.get(name);
-    if (known !== undefined) this.#drop(known);
-    const entry: Entry = { name, span, answer: undefined, askedMs: nowMs };
+  addPending(name: string, span: Span, nowMs: number): Entry {
+    const existing = this.#entries.get(name);
+    if (existing !== undefined) this.#drop(existing);
+    const entry: Entry = { name, span, response: undefined, requestedMs: nowMs };
     this.#entries.set(name, entry);
     this.#bySpan.add(entry);
     if (this.#entries.size > entriesMax)
@@ -65,17 +65,17 @@ export class RangeCache {
     return entry;
   }
 
-  answered(entry: Entry, answer: Answer | undefined): void {
+  fill(entry: Entry, response: RawResponse | undefined): void {
     if (this.#entries.get(entry.name) !== entry) return;
-    if (answer === undefined || answer.bytes.length > answerBytesMax) this.#drop(entry);
-    else entry.answer = { bytes: answer.bytes.slice(), source: answer.source };
+    if (response === undefined || response.bytes.length > responseBytesMax) this.#drop(entry);
+    else entry.response = { bytes: response.bytes.slice(), source: response.source };
   }
 
   /** Drops the entries that overlap `span`. */
   invalidate(span: Span): void {
     if (this.#entries.size === 0) return;
     if (span.isOneKey) for (const entry of this.#bySpan.containing(span.key)) this.#drop(entry);
-    else for (const entry of this.#entries.values()) if (entry.span.touches(span)) this.#drop(entry);
+    else for (const entry of this.#entries.values()) if (entry.span.overlaps(span)) this.#drop(entry);
   }
 
   clear(): void {

@@ -6,7 +6,7 @@ import { type RenewalWaiter, Renewer } from '../../../client/lease/renewer.js';
 import { LeaseKeepAliveResponse } from '../../../gen/api.js';
 import type { Call, Method } from '../../../wire/grpc/service.js';
 import { LeaseKeepAliveRequest } from '../../../wire/messages/lease-keep-alive.js';
-import { decodeFailure, streamRefusal } from '../../../wire/proto/failure.js';
+import { decodeFailure, streamDecodeError } from '../../../wire/proto/failure.js';
 import { encode } from '../../../wire/proto/table-codec.js';
 import { ByToken, type Shared } from '../by-token.js';
 import { tokenOf } from '../identity.js';
@@ -46,7 +46,7 @@ class KeepAliveClient implements RenewalWaiter {
     shared.clients++;
   }
 
-  get hasLeft(): boolean {
+  get isCanceled(): boolean {
     return this.#call.ended;
   }
 
@@ -72,7 +72,7 @@ class KeepAliveClient implements RenewalWaiter {
 
   #forward(): void {
     const atMs = performance.now();
-    for (const [id, requests] of this.hasLeft ? [] : this.#due) {
+    for (const [id, requests] of this.isCanceled ? [] : this.#due) {
       requests.sent.push({ atMs, count: requests.unsent });
       requests.unsent = 0;
       this.#shared.renew(id, this);
@@ -87,7 +87,8 @@ class KeepAliveClient implements RenewalWaiter {
     const bytes = encode(LeaseKeepAliveResponse, response);
     for (; sent[0] !== undefined && sent[0].atMs <= sentMs; sent.shift()) {
       this.#waiting -= sent[0].count;
-      for (let left = sent[0].count; left > 0 && !this.hasLeft; left--) this.#call.send(bytes, 0, bytes.length, true);
+      for (let left = sent[0].count; left > 0 && !this.isCanceled; left--)
+        this.#call.send(bytes, 0, bytes.length, true);
     }
     if (unsent > 0) this.#schedule(response.ID, requests);
     else if (sent.length === 0) this.#requests.delete(response.ID);
@@ -124,7 +125,7 @@ class KeepAliveClient implements RenewalWaiter {
   }
 }
 
-export class JoiningKeepAliveMethod implements Method {
+export class KeepAliveProxy implements Method {
   readonly kind = 'bidi';
   readonly isLongLived = true;
   readonly #shared: ByToken<SharedRenewals>;
@@ -143,7 +144,7 @@ export class JoiningKeepAliveMethod implements Method {
     if (!(client instanceof KeepAliveClient)) return;
     const failure = this.#request.decode(bytes, start, end);
     if (failure === decodeFailure.none) return client.renew(this.#request.id);
-    const { code, text } = streamRefusal(failure);
+    const { code, text } = streamDecodeError(failure);
     client.fail(code, text);
   }
 

@@ -10,8 +10,8 @@ import type { Span } from '../span.js';
 export class WatchAdmission {
   readonly #caller: Caller;
   /** Checks in flight and those queued behind them, keyed by request. */
-  readonly #asked = new Map<string, Promise<unknown>>();
-  readonly #next = new Map<string, Promise<ResponseHeader | undefined>>();
+  readonly #inFlight = new Map<string, Promise<unknown>>();
+  readonly #queued = new Map<string, Promise<ResponseHeader | undefined>>();
 
   constructor(caller: Caller) {
     this.#caller = caller;
@@ -21,26 +21,26 @@ export class WatchAdmission {
    * Rejects with `EtcdError` if the client may not read these keys. With `isRecent`, the revision is fetched after this
    * call starts.
    */
-  ask(span: Span, isRecent: boolean): Promise<ResponseHeader | undefined> {
+  check(span: Span, isRecent: boolean): Promise<ResponseHeader | undefined> {
     const name = `${isRecent} ${span.name}`;
-    let answer = this.#next.get(name);
-    if (answer === undefined) {
-      answer = this.#askAfter(this.#asked.get(name), name, span, isRecent);
-      this.#next.set(name, answer);
+    let result = this.#queued.get(name);
+    if (result === undefined) {
+      result = this.#checkAfter(this.#inFlight.get(name), name, span, isRecent);
+      this.#queued.set(name, result);
     }
-    return answer;
+    return result;
   }
 
-  async #askAfter(before: Promise<unknown> | undefined, name: string, { key, rangeEnd }: Span, isRecent: boolean) {
+  async #checkAfter(before: Promise<unknown> | undefined, name: string, { key, rangeEnd }: Span, isRecent: boolean) {
     await before?.catch(() => {});
-    this.#next.delete(name);
+    this.#queued.delete(name);
     const request = { key, rangeEnd, countOnly: true, limit: 1, serializable: !isRecent };
-    const asked = this.#caller.call(kvService.range, request);
-    this.#asked.set(name, asked);
+    const pending = this.#caller.call(kvService.range, request);
+    this.#inFlight.set(name, pending);
     try {
-      return (await asked).header;
+      return (await pending).header;
     } finally {
-      if (this.#asked.get(name) === asked) this.#asked.delete(name);
+      if (this.#inFlight.get(name) === pending) this.#inFlight.delete(name);
     }
   }
 }

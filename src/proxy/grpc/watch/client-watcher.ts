@@ -17,14 +17,14 @@ import type { ClientWatches } from './client-watches.js';
 import type { Feed } from './feed.js';
 
 /** Which events a watch gets. Watchers share a feed only if they agree in all of this. */
-export interface Interest {
+export interface WatchSelector {
   readonly span: Span;
   readonly noPut: boolean;
   readonly noDelete: boolean;
   readonly prevKv: boolean;
 }
 
-export interface WatchSpec extends Interest {
+export interface WatchSpec extends WatchSelector {
   readonly id: Int64;
   /** 0 for a watch from now on. */
   readonly startRevision: number;
@@ -60,7 +60,7 @@ export class ClientWatcher {
     next: number,
   ) {
     this.position = { next, events: 0 };
-    this.requestedMs = client.joined.scheduler.deps.nowMs();
+    this.requestedMs = client.group.scheduler.deps.nowMs();
   }
 
   /** The first revision that it still needs. */
@@ -79,15 +79,15 @@ export class ClientWatcher {
   }
 }
 
-export const nameOf = ({ span, noPut, noDelete, prevKv }: Interest): string =>
+export const nameOf = ({ span, noPut, noDelete, prevKv }: WatchSelector): string =>
   `${Number(noPut)}${Number(noDelete)}${Number(prevKv)} ${span.name}`;
 
-export const filtersOf = ({ noPut, noDelete }: Pick<Interest, 'noPut' | 'noDelete'>) => [
+export const filtersOf = ({ noPut, noDelete }: Pick<WatchSelector, 'noPut' | 'noDelete'>) => [
   ...(noPut ? [WatchCreateRequestFilterType.NOPUT] : []),
   ...(noDelete ? [WatchCreateRequestFilterType.NODELETE] : []),
 ];
 
-export function createRequestOf(interest: Interest) {
-  const { key, rangeEnd } = interest.span;
-  return { key, rangeEnd, prevKv: interest.prevKv, filters: filtersOf(interest) };
+export function createRequestOf(selector: WatchSelector) {
+  const { key, rangeEnd } = selector.span;
+  return { key, rangeEnd, prevKv: selector.prevKv, filters: filtersOf(selector) };
 }

@@ -14,7 +14,7 @@ import { errors } from '../../../wire/errors.js';
 import { decode, encode } from '../../../wire/proto/table-codec.js';
 import { filtersOf } from './client-watcher.js';
 import { respond, testedMethod } from './fixtures/tested-method.js';
-import type { JoiningWatchMethod } from './watch-method.js';
+import type { WatchProxy } from './watch-method.js';
 
 const revision = 9;
 const header = { clusterId: 0n, memberId: 0n, revision, raftTerm: 1 };
@@ -216,7 +216,7 @@ test('an id may be any number of 64 bits', async () => {
 
 const prefix = (name: string) => ({ key: utf8(`${name}/`), rangeEnd: utf8(`${name}0`) });
 
-async function watching(method: JoiningWatchMethod, ...requests: Init<WatchRequest>['createRequest'][]) {
+async function watching(method: WatchProxy, ...requests: Init<WatchRequest>['createRequest'][]) {
   const client = new RecordingCall(method);
   for (const createRequest of requests) client.write(encode(WatchRequest, { createRequest }));
   await turn();

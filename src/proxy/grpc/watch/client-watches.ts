@@ -11,7 +11,7 @@ import { Span } from '../span.js';
 import { ClientWatcher, type WatchSpec } from './client-watcher.js';
 import { type EventBatch, fragmentBytes } from './event-batch.js';
 import { Fifo } from './fifo.js';
-import type { JoinedWatches } from './joined-watches.js';
+import type { WatchGroup } from './joined-watches.js';
 import { Outbox } from './outbox.js';
 import { Replay } from './replay.js';
 import { stalledMs } from './scheduler.js';
@@ -45,10 +45,10 @@ export class ClientWatches {
 
   constructor(
     readonly call: Call,
-    readonly joined: JoinedWatches,
+    readonly group: WatchGroup,
   ) {
-    this.outbox = new Outbox(call, joined.scheduler.budget);
-    joined.clients.add(this);
+    this.outbox = new Outbox(call, group.scheduler.budget);
+    group.clients.add(this);
   }
 
   // Requests
@@ -60,28 +60,28 @@ export class ClientWatches {
     const span = new Span(request.key.slice(), request.rangeEnd.slice());
     const spec = { id, span, startRevision, noPut, noDelete, prevKv, progressNotify, fragment };
     const admitted = (header: ResponseHeader | undefined) => {
-      const ready = () => this.#ready(step, () => this.#begin(spec, header));
+      const ready = () => this.#ready(step, () => this.#startWatcher(spec, header));
       // A watch from now on starts no earlier than its feed, so that it needs no replay.
-      if (startRevision === 0 && !span.isEmpty && !this.isClosed) this.joined.afterStart(spec, ready);
+      if (startRevision === 0 && !span.isEmpty && !this.isClosed) this.group.afterStart(spec, ready);
       else ready();
     };
     const denied = (cause: unknown) => this.#ready(step, () => this.#denied(cause));
-    this.joined.admission.ask(span, startRevision === 0).then(admitted, denied);
+    this.group.admission.check(span, startRevision === 0).then(admitted, denied);
   }
 
   /** Starts a watcher that has passed the permission check. `admitted` has the revision of that check. */
-  #begin(spec: WatchSpec, admitted: ResponseHeader | undefined): void {
-    const cachedFrom = spec.startRevision === 0 ? (this.joined.feedOf(spec)?.from ?? 0) : 0;
+  #startWatcher(spec: WatchSpec, admitted: ResponseHeader | undefined): void {
+    const cachedFrom = spec.startRevision === 0 ? (this.group.feedOf(spec)?.from ?? 0) : 0;
     const revision = Math.max(admitted?.revision ?? 0, cachedFrom - 1);
     const header = admitted && { ...admitted, revision };
-    this.joined.header = header;
+    this.group.header = header;
     if (spec.span.isEmpty) return this.#reject(errors.watchRangeEmpty.text);
     const id = this.#idFor(spec.id);
     if (id === undefined) return this.#reject(errors.watchIdDuplicate.text);
     const watcher = new ClientWatcher(this, { ...spec, id }, spec.startRevision || revision + 1);
     this.watchers.set(id, watcher);
     this.outbox.control({ header, watchId: id, created: true });
-    this.joined.place(watcher);
+    this.group.place(watcher);
   }
 
   #denied(cause: unknown): void {
@@ -92,14 +92,14 @@ export class ClientWatches {
   }
 
   /** Assigns a watch ID. Returns undefined if the requested ID is in use. */
-  #idFor(wanted: Int64): Int64 | undefined {
-    if (wanted !== 0) return this.watchers.has(wanted) ? undefined : wanted;
+  #idFor(requested: Int64): Int64 | undefined {
+    if (requested !== 0) return this.watchers.has(requested) ? undefined : requested;
     while (this.watchers.has(this.#nextId)) this.#nextId++;
     return this.#nextId++;
   }
 
   #reject(cancelReason: string): void {
-    const header = this.joined.header ?? {};
+    const header = this.group.header ?? {};
     this.outbox.control({ header, watchId: noWatch, created: true, canceled: true, cancelReason });
   }
 
@@ -110,10 +110,10 @@ export class ClientWatches {
     });
   }
 
-  askProgress(): void {
+  requestProgress(): void {
     this.#ready(this.#step(), () => {
-      if (this.watchers.size > 0) this.joined.progress.add(this);
-      if (this.replay?.isEmpty === false) this.replay.stream.askProgress();
+      if (this.watchers.size > 0) this.group.progress.add(this);
+      if (this.replay?.isEmpty === false) this.replay.stream.requestProgress();
     });
   }
 
@@ -141,7 +141,7 @@ export class ClientWatches {
       this.#sendDue();
     }
     this.#isPumping = false;
-    this.joined.scheduler.pumped(this);
+    this.group.scheduler.pumped(this);
   }
 
   #sendDue(): void {
@@ -165,7 +165,7 @@ export class ClientWatches {
     if (feed === undefined || next < feed.from) return this.#missedCache(watcher);
     const bytesMax = spec.fragment ? fragmentBytes : responseLimits.bytes;
     const cached = feed.since(next, watcher.isResuming ? responseLimits.revisions : 1);
-    const batches = fitting(cached, next, bytesMax);
+    const batches = batchesThatFit(cached, next, bytesMax);
     const parts = spec.fragment && batches.length === 1 ? batches[0]?.fragments(bytesMax) : undefined;
     if (parts !== undefined) for (const part of parts) this.outbox.add(watcher, [part], part !== parts.at(-1));
     else if (batches.length > 0) this.outbox.add(watcher, batches, false);
@@ -179,27 +179,27 @@ export class ClientWatches {
     const [oldest] = watcher.feed?.since(watcher.next, 1) ?? [];
     this.replay ??= new Replay(this);
     if (oldest?.hasLargeEvents) this.replay.wantsFragments = true;
-    this.joined.replay(watcher);
+    this.group.replay(watcher);
   }
 
   /** Called when a watcher's feed has events for it. */
   fellBehind(watcher: ClientWatcher): void {
     watcher.state = 'behind';
     this.#behind.push(watcher);
-    this.joined.scheduler.wake(this);
+    this.group.scheduler.wake(this);
   }
 
   startReplay(watcher: ClientWatcher): void {
     this.replay ??= new Replay(this);
     this.replay.add(watcher);
-    this.joined.scheduler.replays.add(this.replay);
+    this.group.scheduler.replays.add(this.replay);
     this.pump();
   }
 
   /** Sends a progress notification, if the watcher wants one and it is true. */
   notify({ spec, next }: ClientWatcher, revision: number): void {
     if (spec.progressNotify && next === revision + 1 && this.outbox.isIdle)
-      this.outbox.control({ header: { ...this.joined.header, revision }, watchId: spec.id });
+      this.outbox.control({ header: { ...this.group.header, revision }, watchId: spec.id });
   }
 
   /** Responds to a progress request, if all watchers are at this revision. */
@@ -208,16 +208,19 @@ export class ClientWatches {
     if (this.watchers.size === 0) return true;
     if (!this.outbox.isIdle) return false;
     for (const { next } of this.watchers.values()) if (next !== revision + 1) return false;
-    this.outbox.control({ header: { ...this.joined.header, revision }, watchId: noWatch });
+    this.outbox.control({ header: { ...this.group.header, revision }, watchId: noWatch });
     return true;
   }
 
-  canceled(watcher: ClientWatcher, why: { readonly cancelReason?: string; readonly compactRevision?: number }): void {
+  canceled(
+    watcher: ClientWatcher,
+    details: { readonly cancelReason?: string; readonly compactRevision?: number },
+  ): void {
     // Its response cannot be completed. The client learns the reason when it resumes.
     if (this.outbox.awaited === watcher) return this.interrupt('a watch has ended while its events were being sent');
     this.watchers.delete(watcher.spec.id);
-    this.joined.detach(watcher, 'ended');
-    this.outbox.control({ header: this.joined.header ?? {}, watchId: watcher.spec.id, canceled: true, ...why });
+    this.group.detach(watcher, 'ended');
+    this.outbox.control({ header: this.group.header ?? {}, watchId: watcher.spec.id, canceled: true, ...details });
   }
 
   /**
@@ -235,9 +238,9 @@ export class ClientWatches {
     for (const watcher of movedBack) {
       if (watcher.state !== 'live' && watcher.state !== 'behind') continue;
       this.fellBehind(watcher);
-      if (watcher === awaited) this.joined.replay(watcher);
+      if (watcher === awaited) this.group.replay(watcher);
     }
-    this.joined.scheduler.pumped(this);
+    this.group.scheduler.pumped(this);
   }
 
   // The end
@@ -254,7 +257,7 @@ export class ClientWatches {
   fail({ code, text }: { readonly code: GrpcCode; readonly text: string }): void {
     const { isInMessage } = this.outbox;
     this.close();
-    if (isInMessage) this.call.refuse?.();
+    if (isInMessage) this.call.refuseStream?.();
     if (!this.call.ended) this.call.fail(code, text);
   }
 
@@ -263,14 +266,14 @@ export class ClientWatches {
     this.#steps = [];
     this.outbox.discard();
     this.replay?.close();
-    for (const watcher of this.watchers.values()) this.joined.detach(watcher, 'ended');
+    for (const watcher of this.watchers.values()) this.group.detach(watcher, 'ended');
     this.watchers.clear();
-    this.joined.leave(this);
+    this.group.leave(this);
   }
 }
 
 /** The events from revision `next` on, of the first batches that fit into one response, and of at least one. */
-function fitting(batches: readonly EventBatch[], next: number, bytesMax: number): EventBatch[] {
+function batchesThatFit(batches: readonly EventBatch[], next: number, bytesMax: number): EventBatch[] {
   const taken: EventBatch[] = [];
   let revisions = 0;
   let bytes = 0;

@@ -6,9 +6,9 @@
  */
 import type { StreamWatch } from '../../../client/watch/stream.js';
 import type { WatchResponse } from '../../../gen/api.js';
-import { type ClientWatcher, createRequestOf, type Interest } from './client-watcher.js';
+import { type ClientWatcher, createRequestOf, type WatchSelector } from './client-watcher.js';
 import type { EventBatch, UpstreamResponse } from './event-batch.js';
-import type { JoinedWatches } from './joined-watches.js';
+import type { WatchGroup } from './joined-watches.js';
 
 export class Feed implements StreamWatch {
   /** Includes the watchers whose replays are about to join. */
@@ -25,8 +25,8 @@ export class Feed implements StreamWatch {
   readonly #batches: EventBatch[] = [];
 
   constructor(
-    readonly joined: JoinedWatches,
-    readonly interest: Interest,
+    readonly group: WatchGroup,
+    readonly selector: WatchSelector,
   ) {}
 
   get hasStarted(): boolean {
@@ -39,20 +39,20 @@ export class Feed implements StreamWatch {
   }
 
   get resumesAt() {
-    return { key: this.interest.span.key, revision: this.next || Number.MAX_SAFE_INTEGER };
+    return { key: this.selector.span.key, revision: this.next || Number.MAX_SAFE_INTEGER };
   }
 
   request(watchId: number) {
     // It resumes one revision early, because a member reports no progress until it has reached the start revision.
     const startRevision = this.hasStarted ? Math.max(1, this.next - 1) : 0;
-    return { ...createRequestOf(this.interest), startRevision, progressNotify: true, watchId };
+    return { ...createRequestOf(this.selector), startRevision, progressNotify: true, watchId };
   }
 
   created({ header }: WatchResponse): void {
     this.isConfirmed = true;
     if (this.hasStarted) return;
     // etcd may have started the watch before the revision that it confirms it with, but never after.
-    this.joined.started(this, (header?.revision ?? 0) + 1);
+    this.group.started(this, (header?.revision ?? 0) + 1);
   }
 
   /** A feed that resumes is created before its stream's first progress request. */
@@ -61,8 +61,8 @@ export class Feed implements StreamWatch {
   }
 
   receive({ header, batch: received }: UpstreamResponse): void {
-    const { scheduler } = this.joined;
-    this.joined.header = header;
+    const { scheduler } = this.group;
+    this.group.header = header;
     if (received === undefined) {
       this.progressed(header?.revision ?? 0);
       for (const watcher of this.watchers) if (watcher.state === 'live') watcher.client.notify(watcher, this.next - 1);
@@ -99,7 +99,7 @@ export class Feed implements StreamWatch {
   /** Called when its stream ends. Drops the cache, because the next stream may reach a restored cluster. */
   lost(): void {
     this.isConfirmed = false;
-    for (const batch of this.#batches.splice(0)) this.joined.scheduler.budget.uncache(batch);
+    for (const batch of this.#batches.splice(0)) this.group.scheduler.budget.uncache(batch);
     this.from = this.next;
   }
 }

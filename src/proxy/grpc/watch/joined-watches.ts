@@ -24,7 +24,7 @@ import { statusText } from '../../../wire/errors.js';
 import type { Shared } from '../by-token.js';
 import { requiresLogin } from '../identity.js';
 import { WatchAdmission } from './admission.js';
-import { type ClientWatcher, type Interest, nameOf } from './client-watcher.js';
+import { type ClientWatcher, nameOf, type WatchSelector } from './client-watcher.js';
 import type { ClientWatches } from './client-watches.js';
 import { Feed } from './feed.js';
 import { ProgressRequests } from './progress-requests.js';
@@ -36,7 +36,7 @@ const freeingMsMax = 250;
 /** How long a watcher waits for the room of other tokens' watches, which may not belong to its user. */
 const foreignWaitMsMax = 5_000;
 
-export class JoinedWatches implements Shared {
+export class WatchGroup implements Shared {
   readonly admission: WatchAdmission;
   readonly progress: ProgressRequests;
   readonly clients = new Set<ClientWatches>();
@@ -56,7 +56,7 @@ export class JoinedWatches implements Shared {
   ) {
     const { nowMs } = scheduler.deps;
     this.admission = new WatchAdmission(callers.shared);
-    this.progress = new ProgressRequests(() => this.#stream.askProgress(), nowMs);
+    this.progress = new ProgressRequests(() => this.#stream.requestProgress(), nowMs);
     this.#stream = new ResumingStream(callers.shared, {
       nowMs,
       rejected: (feed, cause) => this.#feedRejected(feed, cause),
@@ -136,20 +136,20 @@ export class JoinedWatches implements Shared {
 
   // Feeds
 
-  feedOf(interest: Interest): Feed | undefined {
-    return this.feeds.get(nameOf(interest));
+  feedOf(selector: WatchSelector): Feed | undefined {
+    return this.feeds.get(nameOf(selector));
   }
 
-  /** Calls `act` once the feed of this interest has started, or has been rejected. */
-  afterStart(interest: Interest, act: () => void): void {
-    const feed = this.feedOf(interest) ?? this.#openFeed(interest);
-    if (feed.hasStarted) act();
-    else feed.awaitingStart.push(act);
+  /** Calls `callback` once the feed of this interest has started, or has been rejected. */
+  afterStart(selector: WatchSelector, callback: () => void): void {
+    const feed = this.feedOf(selector) ?? this.#openFeed(selector);
+    if (feed.hasStarted) callback();
+    else feed.awaitingStart.push(callback);
   }
 
-  #openFeed(interest: Interest): Feed {
-    const feed = new Feed(this, interest);
-    this.feeds.set(nameOf(interest), feed);
+  #openFeed(selector: WatchSelector): Feed {
+    const feed = new Feed(this, selector);
+    this.feeds.set(nameOf(selector), feed);
     this.#stream.add(feed);
     return feed;
   }
@@ -164,19 +164,19 @@ export class JoinedWatches implements Shared {
     for (const watcher of [...feed.watchers]) {
       if (watcher.state === 'live') watcher.served();
       else if (watcher.state === 'behind') watcher.client.fellBehind(watcher);
-      else if (watcher.state === 'replaying' && !this.join(watcher)) watcher.client.replay?.stream.askProgress();
+      else if (watcher.state === 'replaying' && !this.join(watcher)) watcher.client.replay?.stream.requestProgress();
     }
-    for (const act of feed.awaitingStart.splice(0)) act();
+    for (const callback of feed.awaitingStart.splice(0)) callback();
     this.scheduler.deliver();
   }
 
   /** Its watchers must have been detached. */
   closeFeed(feed: Feed): void {
-    this.feeds.delete(nameOf(feed.interest));
+    this.feeds.delete(nameOf(feed.selector));
     this.scheduler.idleFeeds.delete(feed);
     this.#stream.delete(feed);
     feed.lost();
-    for (const act of feed.awaitingStart.splice(0)) act();
+    for (const callback of feed.awaitingStart.splice(0)) callback();
   }
 
   // Failures
@@ -222,16 +222,16 @@ export class JoinedWatches implements Shared {
     const joining = [...feed.watchers].filter(({ state }) => state === 'replaying');
     const served = this.#takeWatchers(feed);
     // Replays that have caught up make room for their feed, if it would serve more than one watcher.
-    const name = nameOf(feed.interest);
-    const isWanted = () =>
+    const name = nameOf(feed.selector);
+    const isShared = () =>
       [...this.waiting, ...this.#replaying()].filter(({ spec }) => nameOf(spec) === name).length > 1;
-    if (isOverQuota && joining.length > 0 && isWanted())
+    if (isOverQuota && joining.length > 0 && isShared())
       for (const watcher of joining) if (watcher.state === 'replaying') this.#wait(watcher);
     for (const watcher of served) {
       if (watcher.state !== 'waiting') continue;
-      const isSpared = cause instanceof WatchCompactedError && watcher.next >= cause.revision;
+      const isUnaffected = cause instanceof WatchCompactedError && watcher.next >= cause.revision;
       // A watcher that is behind gets the member's decision on its own position.
-      if (live.has(watcher) && !isSpared) this.rejected(watcher, cause, isNew);
+      if (live.has(watcher) && !isUnaffected) this.rejected(watcher, cause, isNew);
       else this.place(watcher);
     }
   }
@@ -239,7 +239,7 @@ export class JoinedWatches implements Shared {
   /** Called when the member rejects the watcher's upstream watch. With `isNew`, that was at its creation. */
   rejected(watcher: ClientWatcher, cause: EtcdError, isNew: boolean): void {
     const { client } = watcher;
-    if (cause.is('quotaExceeded') && this.#expectsRoom(watcher)) this.#wait(watcher);
+    if (cause.is('quotaExceeded') && this.#expectsCapacity(watcher)) this.#wait(watcher);
     // The client resumes the watch, and meets the limit as it would at a member.
     else if (cause.is('quotaExceeded') && watcher.wasServed) client.interrupt('a quota has refused to resume a watch');
     // The watch was admitted earlier, so the token has become invalid. Only the client can log in again.
@@ -256,7 +256,7 @@ export class JoinedWatches implements Shared {
    * Whether the quota may be full only because of upstream watches that are about to be closed or shared. That depends on
    * what has existed since the request, however late its rejection is read.
    */
-  #expectsRoom(watcher: ClientWatcher): boolean {
+  #expectsCapacity(watcher: ClientWatcher): boolean {
     const { scheduler } = this;
     const nowMs = scheduler.deps.nowMs();
     const sinceMs = watcher.requestedMs - freeingMsMax;
@@ -265,8 +265,8 @@ export class JoinedWatches implements Shared {
     watcher.rejectedMs ??= nowMs;
     if (this.#freedMs > sinceMs || this.#canShare([watcher])) return true;
     if (nowMs - watcher.rejectedMs >= foreignWaitMsMax) return false;
-    const tokens = new Set([...scheduler.replays].map(({ client }) => client.joined));
-    return scheduler.freedMs > sinceMs || [...tokens].some((joined) => joined.#canShare([]));
+    const tokens = new Set([...scheduler.replays].map(({ client }) => client.group));
+    return scheduler.freedMs > sinceMs || [...tokens].some((group) => group.#canShare([]));
   }
 
   /** Whether a replay has the interest of a feed, of another replay, or of one of `others`. */

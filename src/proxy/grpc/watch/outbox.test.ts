@@ -108,7 +108,7 @@ class Member implements Caller {
 }
 
 /** A JSON call: it takes each message whole. */
-class WholeCall extends RecordingCall {
+class BufferingCall extends RecordingCall {
   override send(message: Bytes, start = 0, end = message.length): void {
     super.send(message, start, end);
     this.writable = end - start < 1000;
@@ -142,7 +142,7 @@ class PacedCall extends RecordingCall {
     this.writable = this.queuedBytes < 1 << 16;
   }
 
-  refuse(): void {
+  refuseStream(): void {
     this.ended = this.wasReset = true;
   }
 
@@ -170,10 +170,10 @@ class PacedCall extends RecordingCall {
   }
 }
 
-function equalEvents(got: readonly Init<Event>[], wanted: readonly Init<Event>[], message = 'the events differ'): void {
+function equalEvents(got: readonly Init<Event>[], want: readonly Init<Event>[], message = 'the events differ'): void {
   const outline = (events: readonly Init<Event>[]) => events.map(({ kv }) => `${kv?.modRevision}:${kv?.value?.length}`);
-  deepEqual(outline(got), outline(wanted), message);
-  equal(Buffer.compare(encode(WatchResponse, { events: got }), encode(WatchResponse, { events: wanted })), 0, message);
+  deepEqual(outline(got), outline(want), message);
+  equal(Buffer.compare(encode(WatchResponse, { events: got }), encode(WatchResponse, { events: want })), 0, message);
 }
 
 test('clients that stall at random get their events under a small budget, while the member fails', async () => {
@@ -300,9 +300,9 @@ test('a JSON client that stalls is ended only if the budget is exceeded, and onl
     for (let step = 0; step < 30; step++, pass(100)) member.step();
     return client;
   };
-  const first = await run(new WholeCall(method));
+  const first = await run(new BufferingCall(method));
   equal(first.ended, false);
-  const second = await run(new WholeCall(method));
+  const second = await run(new BufferingCall(method));
   equal(first.ended, false);
   pass(5000);
   deepEqual([first.status?.code, second.sent.length, second.ended], [grpcCode.unavailable, 2, false]);
@@ -381,7 +381,7 @@ test('replays in fragments pass on complete revisions of any size, while the mem
 
 test('clients that pause keep their events and their JSON streams while another replay is starved', async () => {
   const { member, method, pass, resume, run } = withLargeHistory();
-  const json = new WholeCall(method);
+  const json = new BufferingCall(method);
   json.write(encode(WatchRequest, { createRequest: { key: utf8('a'), startRevision: 2 } }));
   const live = await resume('b', 0);
   run(5);
@@ -449,7 +449,7 @@ test('when memory is short, a replay keeps only the first revision of a response
   const member = new Member(new Random(1), () => 1000);
   for (let revision = 0; revision < 5; revision++) member.write('a', 2_200_000);
   const { method, pass } = testedMethod(member, 20_000_000);
-  const clients = Array.from({ length: 4 }, () => new WholeCall(method));
+  const clients = Array.from({ length: 4 }, () => new BufferingCall(method));
   const createRequest = { key: utf8('a'), startRevision: 2 };
   for (const client of clients) client.write(encode(WatchRequest, { createRequest }));
   await turn();
@@ -472,7 +472,7 @@ async function besideJsonClients(count: number) {
   member.write('a', 1_000_000);
   const { method } = testedMethod(member, 4_000_000);
   const createRequest = { key: utf8('a'), startRevision: 2 };
-  for (let at = 0; at < 8; at++) new WholeCall(method).write(encode(WatchRequest, { createRequest }));
+  for (let at = 0; at < 8; at++) new BufferingCall(method).write(encode(WatchRequest, { createRequest }));
   const clients = Array.from({ length: count }, () => new PacedCall(method).watch(createRequest));
   await turn();
   for (let step = 0; step < 3; step++) member.step();

@@ -92,7 +92,7 @@ export class Outbox {
   }
 
   get isGrpc(): boolean {
-    return this.#call.refuse !== undefined;
+    return this.#call.refuseStream !== undefined;
   }
 
   /** A JSON call takes a message whole, and holds it until its client has read it. */
@@ -146,10 +146,10 @@ export class Outbox {
   refill(batch: EventBatch): EventBatch | undefined {
     const message = this.#incomplete;
     if (message === undefined || batch.count === 0) return batch;
-    const [wanted, others] = batch.split(message.missing);
-    const taken = others.bytes.length > fragmentBytes ? wanted.copy() : wanted;
-    const lackingBytes = message.sizeBytes - message.offset - sizeOf([...message.batches, taken]);
-    if (Math.sign(lackingBytes) !== Math.sign(message.missing - taken.count)) return undefined;
+    const [missing, others] = batch.split(message.missing);
+    const taken = others.bytes.length > fragmentBytes ? missing.copy() : missing;
+    const missingBytes = message.sizeBytes - message.offset - sizeOf([...message.batches, taken]);
+    if (Math.sign(missingBytes) !== Math.sign(message.missing - taken.count)) return undefined;
     this.#budget.hold(taken, this.isGrpc);
     message.batches.push(taken);
     message.missing -= taken.count;

@@ -18,7 +18,7 @@ const retryMs = 200;
 export class ProgressRequests {
   readonly #send: () => void;
   readonly #nowMs: () => number;
-  readonly #asked = new Set<ProgressListener>();
+  readonly #inFlight = new Set<ProgressListener>();
   readonly #queued = new Set<ProgressListener>();
   #isInFlight = false;
   #sentMs: number;
@@ -31,33 +31,33 @@ export class ProgressRequests {
 
   add(listener: ProgressListener): void {
     this.#queued.add(listener);
-    if (!this.#isInFlight) this.#ask();
+    if (!this.#isInFlight) this.#request();
   }
 
   delete(listener: ProgressListener): void {
-    this.#asked.delete(listener);
+    this.#inFlight.delete(listener);
     this.#queued.delete(listener);
   }
 
   responded(revision: number): void {
     this.#isInFlight = false;
-    for (const listener of this.#asked) if (listener.progressed(revision)) this.#asked.delete(listener);
-    if (this.#queued.size > 0) this.#ask();
+    for (const listener of this.#inFlight) if (listener.progressed(revision)) this.#inFlight.delete(listener);
+    if (this.#queued.size > 0) this.#request();
   }
 
   /** Takes a response on a stream that only this listener uses. */
-  respondedApart(listener: ProgressListener, revision: number): void {
-    const isWaiting = this.#asked.has(listener) || this.#queued.has(listener);
+  respondedOnReplay(listener: ProgressListener, revision: number): void {
+    const isWaiting = this.#inFlight.has(listener) || this.#queued.has(listener);
     if (isWaiting && listener.progressed(revision)) this.delete(listener);
   }
 
   tick(nowMs: number): void {
-    const isAwaited = this.#asked.size + this.#queued.size > 0;
-    if (nowMs - this.#sentMs >= (isAwaited ? retryMs : progressEveryMs)) this.#ask();
+    const isAwaited = this.#inFlight.size + this.#queued.size > 0;
+    if (nowMs - this.#sentMs >= (isAwaited ? retryMs : progressEveryMs)) this.#request();
   }
 
-  #ask(): void {
-    for (const listener of this.#queued) this.#asked.add(listener);
+  #request(): void {
+    for (const listener of this.#queued) this.#inFlight.add(listener);
     this.#queued.clear();
     this.#isInFlight = true;
     this.#sentMs = this.#nowMs();

@@ -44,7 +44,7 @@ class ReplayWatch implements StreamWatch {
     const { spec, client } = this.watcher;
     const { next, events } = client.outbox.resumesAt(this.watcher);
     this.repeated = events;
-    this.isLate = this.replay.stream.hasAskedProgress;
+    this.isLate = this.replay.stream.hasRequestedProgress;
     const { progressNotify } = spec;
     const fragment = spec.fragment || this.replay.wantsFragments || client.outbox.needsFragments(this.watcher);
     return { ...createRequestOf(spec), startRevision: next, progressNotify, fragment, watchId };
@@ -70,17 +70,17 @@ export class Replay {
   /** The stream is paused only between responses, because one that is arriving keeps the others on the connection waiting. */
   #isUnread = false;
   /** When it last heard from the member, or was not waiting for it. */
-  #heardMs = 0;
+  #activeMs = 0;
   /** When a watcher was last added, and when it was last checked whether they have caught up. */
   #addedMs = 0;
   #checkedMs = 0;
 
   constructor(client: ClientWatches) {
-    const { joined } = client;
+    const { group } = client;
     this.client = client;
-    this.stream = new ResumingStream(joined.callers.replays, {
+    this.stream = new ResumingStream(group.callers.replays, {
       nowMs: () => this.#nowMs,
-      rejected: ({ watcher }, cause) => joined.rejected(watcher, cause, true),
+      rejected: ({ watcher }, cause) => group.rejected(watcher, cause, true),
       lost: () => this.close(),
       leaderless: () => client.lostLeader(),
       progressed: (revision) => this.#progressed(revision),
@@ -88,7 +88,7 @@ export class Replay {
   }
 
   get #nowMs(): number {
-    return this.client.joined.scheduler.deps.nowMs();
+    return this.client.group.scheduler.deps.nowMs();
   }
 
   get upstreamWatches(): number {
@@ -108,11 +108,11 @@ export class Replay {
   /** For how long its client has been ready for events that it cannot get. */
   get starvedMs(): number {
     const isBehind = this.#unsent.size > 0 || [...this.#watches.values()].some(({ hasCaughtUp }) => !hasCaughtUp);
-    return isBehind && this.client.outbox.isDrained ? this.#nowMs - this.#heardMs : 0;
+    return isBehind && this.client.outbox.isDrained ? this.#nowMs - this.#activeMs : 0;
   }
 
   add(watcher: ClientWatcher): void {
-    if (this.isEmpty) this.#heardMs = this.#nowMs;
+    if (this.isEmpty) this.#activeMs = this.#nowMs;
     this.#unsent.add(watcher);
     this.#addedMs = this.#nowMs;
   }
@@ -122,14 +122,14 @@ export class Replay {
     this.#unsent.delete(watcher);
     this.#watches.delete(watcher);
     if (watch === undefined) return;
-    if (Number.isFinite(watch.createdAt)) this.client.joined.replayEnded();
+    if (Number.isFinite(watch.createdAt)) this.client.group.replayEnded();
     this.stream.delete(watch);
   }
 
   /** Closes the stream until its client reads. Returns false if it was closed. */
   close(): boolean {
     const wasOpen = this.#watches.size > 0;
-    if (this.running.length > 0) this.client.joined.replayEnded();
+    if (this.running.length > 0) this.client.group.replayEnded();
     for (const watcher of this.#watches.keys()) this.#unsent.add(watcher);
     this.#watches.clear();
     this.stream.clear();
@@ -145,9 +145,9 @@ export class Replay {
   }
 
   #createWatches(): void {
-    const { outbox, joined } = this.client;
+    const { outbox, group } = this.client;
     for (const watcher of outbox.awaited === undefined ? this.#unsent : [outbox.awaited]) {
-      if (!this.#unsent.has(watcher) || joined.join(watcher)) continue;
+      if (!this.#unsent.has(watcher) || group.join(watcher)) continue;
       const watch = new ReplayWatch(watcher, this);
       this.#unsent.delete(watcher);
       this.#watches.set(watcher, watch);
@@ -158,44 +158,44 @@ export class Replay {
   received(watch: ReplayWatch, { header, batch, fragment }: UpstreamResponse): void {
     const { watcher } = watch;
     const { outbox } = this.client;
-    this.#heardMs = this.#nowMs;
+    this.#activeMs = this.#nowMs;
     if (batch === undefined) {
       if (outbox.awaited !== watcher) watcher.skipTo((header?.revision ?? 0) + 1);
       this.client.notify(watcher, header?.revision ?? 0);
-    } else if ((outbox.awaited ?? watcher) === watcher) this.#pass(watch, batch, fragment);
+    } else if ((outbox.awaited ?? watcher) === watcher) this.#forward(watch, batch, fragment);
     else this.close();
-    if (watcher.state === 'replaying') this.client.joined.join(watcher);
+    if (watcher.state === 'replaying') this.client.group.join(watcher);
     this.client.pump();
-    this.client.joined.scheduler.fitBudget();
+    this.client.group.scheduler.fitBudget();
   }
 
-  #pass(watch: ReplayWatch, batch: EventBatch, isFragment: boolean): void {
-    const { outbox, joined } = this.client;
+  #forward(watch: ReplayWatch, batch: EventBatch, isFragment: boolean): void {
+    const { outbox, group } = this.client;
     this.#isUnread = true;
     this.stream.pause();
     const unseen = watch.repeated === 0 ? batch : batch.split(watch.repeated)[1];
     watch.repeated -= batch.count - unseen.count;
-    joined.scheduler.deps.changed(unseen.keys());
+    group.scheduler.deps.changed(unseen.keys());
     const fresh = outbox.refill(unseen);
     if (fresh === undefined) this.client.interrupt('the events have changed while they were being sent');
     else if (fresh.count === 0) return;
     else if (watch.watcher.spec.fragment) outbox.add(watch.watcher, [fresh], isFragment);
-    else if (isFragment || watch.unfinished !== undefined) this.#passRevisions(watch, fresh, isFragment);
-    else this.#passResponse(watch.watcher, fresh);
+    else if (isFragment || watch.unfinished !== undefined) this.#forwardRevisions(watch, fresh, isFragment);
+    else this.#forwardResponse(watch.watcher, fresh);
   }
 
   /** If memory is short, it keeps only the beginning of a large response, and fetches the rest again. */
-  #passResponse(watcher: ClientWatcher, batch: EventBatch): void {
-    const { outbox, joined } = this.client;
-    const isTooLarge = joined.scheduler.budget.isHalfFull && batch.bytes.length > 2 * fragmentBytes;
-    const kept = isTooLarge ? batch.revisionsWithin(fragmentBytes) : batch;
-    if (kept.count === batch.count) return outbox.add(watcher, [batch], false);
-    outbox.add(watcher, [kept.copy()], false);
+  #forwardResponse(watcher: ClientWatcher, batch: EventBatch): void {
+    const { outbox, group } = this.client;
+    const isTooLarge = group.scheduler.budget.isHalfFull && batch.bytes.length > 2 * fragmentBytes;
+    const head = isTooLarge ? batch.revisionsWithin(fragmentBytes) : batch;
+    if (head.count === batch.count) return outbox.add(watcher, [batch], false);
+    outbox.add(watcher, [head.copy()], false);
     this.#reopen({ wantsFragments: batch.hasLargeEvents });
   }
 
   /** Passes on the revisions that a fragment completes, to a client that accepts no fragments. */
-  #passRevisions(watch: ReplayWatch, batch: EventBatch, isFragment: boolean): void {
+  #forwardRevisions(watch: ReplayWatch, batch: EventBatch, isFragment: boolean): void {
     const { unfinished, watcher } = watch;
     // A larger revision is fetched in one response, because the connection receives those in turn.
     if (isFragment && unfinished?.last === batch.last) return this.#reopen({ wantsFragments: false });
@@ -220,10 +220,10 @@ export class Replay {
   #progressed(revision: number): void {
     const confirmed = [...this.#watches.values()].filter(({ createdAt }) => Number.isFinite(createdAt));
     const covered = confirmed.filter(({ isLate, createdAt }) => !isLate || revision > createdAt);
-    const { outbox, joined } = this.client;
-    this.#heardMs = this.#nowMs;
+    const { outbox, group } = this.client;
+    this.#activeMs = this.#nowMs;
     for (const { watcher } of covered) if (outbox.awaited !== watcher) watcher.skipTo(revision + 1);
-    joined.progress.respondedApart(this.client, revision);
+    group.progress.respondedOnReplay(this.client, revision);
     for (const watch of covered) this.#advanced(watch);
     if (covered.length < confirmed.length) this.close();
     this.client.pump();
@@ -231,19 +231,19 @@ export class Replay {
 
   #advanced(watch: ReplayWatch): void {
     const { watcher } = watch;
-    const { joined } = this.client;
-    if (this.#watches.get(watcher) !== watch || joined.join(watcher)) return;
-    if (watch.hasCaughtUp) joined.prepareFeed(watcher);
+    const { group } = this.client;
+    if (this.#watches.get(watcher) !== watch || group.join(watcher)) return;
+    if (watch.hasCaughtUp) group.prepareFeed(watcher);
   }
 
   tick(nowMs: number): void {
     this.stream.tick();
-    if (!this.client.outbox.isDrained) this.#heardMs = nowMs;
+    if (!this.client.outbox.isDrained) this.#activeMs = nowMs;
     // Only a progress response shows that a quiet watcher has caught up. The checks get rarer, as with a backoff.
     else if (nowMs - this.#checkedMs >= Math.min((nowMs - this.#addedMs) / 4, progressEveryMs)) {
       this.#checkedMs = nowMs;
       for (const watch of this.#watches.values()) this.#advanced(watch);
-      this.stream.askProgress();
+      this.stream.requestProgress();
     }
     this.client.pump();
   }

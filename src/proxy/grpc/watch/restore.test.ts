@@ -31,8 +31,8 @@ class Cluster implements Caller {
     return Promise.resolve({ header: this.#header() } as Response);
   }
 
-  open<Request, Response>(_method: unknown, given: StreamEvents<Response>): Stream<Request> {
-    const events = given as unknown as StreamEvents<WatchResponse>;
+  open<Request, Response>(_method: unknown, listener: StreamEvents<Response>): Stream<Request> {
+    const events = listener as unknown as StreamEvents<WatchResponse>;
     this.#streams.set(events, new Map());
     const nothing = () => {};
     const send = (request: unknown) => queueMicrotask(() => this.#serve(events, request as Init<WatchRequest>));

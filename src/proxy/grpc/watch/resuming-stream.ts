@@ -11,7 +11,10 @@ export interface ResumingStreamEvents<Watch> {
   /** The stream has ended. Its watches will be created again. */
   lost(): void;
   leaderless(): void;
-  /** A response to `askProgress`. It may be to any earlier request, even one that preceded a watch that is confirmed. */
+  /**
+   * A response to `requestProgress`. It may be to any earlier request, even one that preceded a watch that is
+   * confirmed.
+   */
   progressed(revision: number): void;
 }
 
@@ -27,7 +30,7 @@ export class ResumingStream<Watch extends StreamWatch> {
   #retryAtMs = Number.NEGATIVE_INFINITY;
   #leaderless = 0;
   /** Progress can be requested only once the member has accepted a watch, so a request may be `deferred` until then. */
-  #progress: 'tooEarly' | 'deferred' | 'possible' | 'asked' = 'tooEarly';
+  #progress: 'tooEarly' | 'deferred' | 'possible' | 'requested' = 'tooEarly';
 
   constructor(caller: Caller, events: ResumingStreamEvents<Watch>) {
     this.#caller = caller;
@@ -35,8 +38,8 @@ export class ResumingStream<Watch extends StreamWatch> {
   }
 
   /** Whether the current member has been sent a progress request. */
-  get hasAskedProgress(): boolean {
-    return this.#progress === 'asked';
+  get hasRequestedProgress(): boolean {
+    return this.#progress === 'requested';
   }
 
   add(watch: Watch): void {
@@ -63,9 +66,9 @@ export class ResumingStream<Watch extends StreamWatch> {
   }
 
   /** A member ignores the request while any watch of the stream is behind, or starts at a future revision. */
-  askProgress(): void {
-    this.#progress = this.#progress === 'tooEarly' || this.#progress === 'deferred' ? 'deferred' : 'asked';
-    if (this.#progress === 'asked') this.#stream?.askProgress();
+  requestProgress(): void {
+    this.#progress = this.#progress === 'tooEarly' || this.#progress === 'deferred' ? 'deferred' : 'requested';
+    if (this.#progress === 'requested') this.#stream?.requestProgress();
   }
 
   pause(): void {
@@ -80,13 +83,13 @@ export class ResumingStream<Watch extends StreamWatch> {
   tick(): void {
     if (this.#stream !== undefined || this.#watches.size === 0 || this.#events.nowMs() < this.#retryAtMs) return;
     const stream = new WatchStream<Watch>(this.#caller, {
-      served: () => this.#served(),
-      refused: (watch, cause) => this.#rejected(watch, cause),
+      accepted: () => this.#served(),
+      rejected: (watch, cause) => this.#rejected(watch, cause),
       lost: (cause) => this.#lost(cause),
       progressed: (revision) => this.#events.progressed(revision),
     });
     this.#stream = stream;
-    stream.examine();
+    stream.probeProgress();
     for (const watch of this.#watches) stream.create(watch);
   }
 
@@ -99,10 +102,10 @@ export class ResumingStream<Watch extends StreamWatch> {
   #served(): void {
     this.#backoff.succeeded();
     this.#leaderless = 0;
-    if (this.#stream === undefined || this.#progress === 'asked') return;
+    if (this.#stream === undefined || this.#progress === 'requested') return;
     const isDeferred = this.#progress === 'deferred';
     this.#progress = 'possible';
-    if (isDeferred) this.askProgress();
+    if (isDeferred) this.requestProgress();
   }
 
   #rejected(watch: Watch, cause: EtcdError): void {

@@ -16,15 +16,15 @@ import type { Replay } from './replay.js';
 /** All that the watches ask of the outside, apart from their calls. */
 export interface WatchDeps {
   nowMs(): number;
-  /** Calls `act` in the next turn. */
-  defer(act: () => void): void;
+  /** Calls `callback` in the next turn. */
+  defer(callback: () => void): void;
   budgetBytes(): number;
   /** Called with the keys of events, before clients are sent the events. */
   changed(keys: Iterable<Bytes>): void;
 }
 
 /** Otherwise one event would fill thousands of buffers at once. Matches the size of the connections' buffer pool. */
-const clientsEachTurn = 64;
+const clientsPerTurn = 64;
 /** A client that has read nothing for this long loses its upstream stream to a replay that has waited half as long. */
 export const stalledMs = 1_000;
 /** Socket buffers can hide a client's reading for seconds, so a call is ended only after this long. */
@@ -60,7 +60,7 @@ export class Scheduler {
   cache(batch: EventBatch, feed: Feed): void {
     this.joinedResponses += Math.max(0, feed.watchers.size - 1);
     this.#dueBytes += this.budget.cache(batch, feed);
-    if (!this.#isScheduled) this.deliver(clientsEachTurn);
+    if (!this.#isScheduled) this.deliver(clientsPerTurn);
     this.fitBudget();
   }
 
@@ -99,14 +99,14 @@ export class Scheduler {
     this.deps.defer(() => {
       this.#isScheduled = false;
       this.#readers.clear();
-      this.deliver(clientsEachTurn);
+      this.deliver(clientsPerTurn);
     });
   }
 
   /** Called when a client has read something. Output is written at the end of a turn, so only some get more at once. */
   hasRead(client: ClientWatches): void {
     this.#blocked.delete(client);
-    if (this.#readers.size < clientsEachTurn) this.#readers.add(client);
+    if (this.#readers.size < clientsPerTurn) this.#readers.add(client);
     if (this.#readers.has(client)) client.pump();
     else this.wake(client);
     this.#schedule();
@@ -123,7 +123,7 @@ export class Scheduler {
   closeIdleFeeds(): void {
     for (const feed of this.idleFeeds.keys()) {
       this.freedMs = this.deps.nowMs();
-      feed.joined.closeFeed(feed);
+      feed.group.closeFeed(feed);
     }
   }
 
@@ -131,7 +131,7 @@ export class Scheduler {
   tick(nowMs: number, isAnyWaiting: boolean): void {
     for (const [feed, sinceMs] of this.idleFeeds) {
       if (nowMs - sinceMs < (this.idleFeeds.size > idleFeedsMax ? stalledMs : idleMs)) break;
-      feed.joined.closeFeed(feed);
+      feed.group.closeFeed(feed);
     }
     this.#measureBlocked(nowMs);
     let starved = Number(isAnyWaiting);

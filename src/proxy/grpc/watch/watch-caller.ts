@@ -13,7 +13,7 @@ export class WatchCaller implements Caller {
 
   /** Only for counts, whose responses have no keys. */
   call<Request, Response>(method: Method<Request, Response>, request: Init<Request>, options?: CallOptions) {
-    return this.caller.call(method, this.#confined(request), options);
+    return this.caller.call(method, this.#withNamespace(request), options);
   }
 
   /** Only for `Watch`. Each message is an `UpstreamResponse`. */
@@ -25,15 +25,15 @@ export class WatchCaller implements Caller {
     const decoding = { ...method, decodeResponse: (bytes: Bytes) => decodeUpstream(bytes, this.namespace) };
     const stream = this.caller.open(decoding, events, options);
     return {
-      send: (request) => stream.send(this.#confined(request)),
+      send: (request) => stream.send(this.#withNamespace(request)),
       halfClose: () => stream.halfClose(),
-      cancel: (why) => stream.cancel(why),
+      cancel: (reason) => stream.cancel(reason),
       pause: () => stream.pause(),
       resume: () => stream.resume(),
     };
   }
 
-  #confined<Request>(request: Init<Request>): Init<Request> {
+  #withNamespace<Request>(request: Init<Request>): Init<Request> {
     return (this.namespace?.request(request as object) ?? request) as Init<Request>;
   }
 }

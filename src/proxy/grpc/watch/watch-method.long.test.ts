@@ -60,14 +60,14 @@ for (const windowBytesMax of [undefined, 3_000]) {
     const { client } = await proxied(windowBytesMax);
     const random = new Random(7);
     const pick = <T>(items: readonly T[]): T => items[random.below(items.length)] as T;
-    const { revision: began } = await etcd.put('a', 'first');
+    const { revision: firstPut } = await etcd.put('a', 'first');
     const watches: { keys: Keys; options: WatchOptions; first: number; watch: AsyncIterator<Change> }[] = [];
-    let revision = began;
+    let revision = firstPut;
     for (let i = 0; i < 200; i++) {
       if (i % 5 === 0) {
         const keys = pick(ranges);
         const only = pick([undefined, undefined, 'put', 'delete'] as const);
-        const first = began + random.below(revision - began + 5);
+        const first = firstPut + random.below(revision - firstPut + 5);
         const options: WatchOptions = { revision: first, previous: random.oneIn(2), only };
         watches.push({ keys, options, first, watch: client.watch(keys, options) });
       }
@@ -77,15 +77,15 @@ for (const windowBytesMax of [undefined, 3_000]) {
     }
     const all: Change[] = [];
     const last = (await etcd.put('a', 'last')).revision;
-    for await (const change of etcd.watch({ prefix: '' }, { revision: began, previous: true })) {
+    for await (const change of etcd.watch({ prefix: '' }, { revision: firstPut, previous: true })) {
       all.push(change);
       if (change.revision === last) break;
     }
     for (const { keys, options, first, watch } of watches) {
-      const wanted = all
+      const expected = all
         .filter(({ type, key, revision: at }) => at >= first && isIn(keys, key) && (options.only ?? type) === type)
         .map((change) => shown(options.previous ? change : { ...change, previous: undefined }));
-      deepEqual(await read(watch, wanted.length), wanted, JSON.stringify([keys, options]));
+      deepEqual(await read(watch, expected.length), expected, JSON.stringify([keys, options]));
       await watch.return?.();
     }
   });
@@ -99,14 +99,14 @@ test('a crowd costs the cluster one watch, also when it connects again', async (
   const watchesFrom = (first: number) => clients.map((client) => client.watch('crowd', { revision: first }));
   const early = watchesFrom(revision);
   for (let i = 1; i < 10; i++) await etcd.put('crowd', `${i}`);
-  const wanted = await read(etcd.watch('crowd', { revision }), 10);
-  for (const watch of early) deepEqual(await read(watch, 10), wanted);
+  const expected = await read(etcd.watch('crowd', { revision }), 10);
+  for (const watch of early) deepEqual(await read(watch, 10), expected);
   equal(proxy.watches.watchers, 100);
   // A replay can deliver every event before its watcher joins the shared watch.
   await until(() => proxy.watches.feeds === 1, 'one upstream watch');
   for (const watch of early) watch.close();
   const late = watchesFrom(revision + 5);
-  for (const watch of late) deepEqual(await read(watch, 5), wanted.slice(5));
+  for (const watch of late) deepEqual(await read(watch, 5), expected.slice(5));
   await until(() => proxy.watches.feeds === 1, 'one upstream watch again');
 });
 

@@ -2,12 +2,12 @@
 import type { Bytes } from '../../../base/bytes.js';
 import type { Call, Method } from '../../../wire/grpc/service.js';
 import { WatchRequest } from '../../../wire/messages/watch-request.js';
-import { decodeFailure, streamRefusal } from '../../../wire/proto/failure.js';
+import { decodeFailure, streamDecodeError } from '../../../wire/proto/failure.js';
 import { ByToken, TokenCaller } from '../by-token.js';
 import { tokenOf } from '../identity.js';
 import type { Namespace } from '../namespace.js';
 import { ClientWatches } from './client-watches.js';
-import { JoinedWatches } from './joined-watches.js';
+import { WatchGroup } from './joined-watches.js';
 import { Scheduler, type WatchDeps } from './scheduler.js';
 import { WatchCaller } from './watch-caller.js';
 
@@ -24,34 +24,34 @@ export interface WatchStats {
   readonly windowBytes: number;
 }
 
-export class JoiningWatchMethod implements Method {
+export class WatchProxy implements Method {
   readonly kind = 'bidi';
   readonly isLongLived = true;
   readonly #scheduler: Scheduler;
-  readonly #joined: ByToken<JoinedWatches>;
+  readonly #groups: ByToken<WatchGroup>;
   readonly #request = new WatchRequest();
 
-  constructor(callers: JoinedWatches['callers'], deps: WatchDeps, namespace?: Namespace) {
+  constructor(callers: WatchGroup['callers'], deps: WatchDeps, namespace?: Namespace) {
     this.#scheduler = new Scheduler(deps);
-    this.#joined = new ByToken(new WatchCaller(callers.shared, namespace), (shared, token) => {
+    this.#groups = new ByToken(new WatchCaller(callers.shared, namespace), (shared, token) => {
       const replays = new TokenCaller(new WatchCaller(callers.replays, namespace), token);
-      return new JoinedWatches({ shared, replays }, this.#scheduler);
+      return new WatchGroup({ shared, replays }, this.#scheduler);
     });
   }
 
   open(call: Call): void {
-    call.state = new ClientWatches(call, this.#joined.of(tokenOf(call)));
+    call.state = new ClientWatches(call, this.#groups.of(tokenOf(call)));
   }
 
   message(call: Call, bytes: Bytes, start: number, end: number): void {
     const client = call.state;
     if (!(client instanceof ClientWatches)) return;
     const failure = this.#request.decode(bytes, start, end);
-    if (failure !== decodeFailure.none) return client.fail(streamRefusal(failure));
+    if (failure !== decodeFailure.none) return client.fail(streamDecodeError(failure));
     const { union } = this.#request;
     if (union.kind === 'create') client.create(union);
     else if (union.kind === 'cancel') client.cancel(union.watchId);
-    else if (union.kind === 'progress') client.askProgress();
+    else if (union.kind === 'progress') client.requestProgress();
   }
 
   canceled(call: Call): void {
@@ -64,19 +64,19 @@ export class JoiningWatchMethod implements Method {
 
   /** Called when the cluster has been restored from a backup. */
   restored(): void {
-    for (const joined of this.#joined.all()) joined.restored();
+    for (const group of this.#groups.all()) group.restored();
   }
 
   tick(nowMs: number): void {
-    this.#joined.tick(nowMs);
-    const isAnyWaiting = [...this.#joined.all()].some(({ waiting }) => waiting.size > 0);
+    this.#groups.tick(nowMs);
+    const isAnyWaiting = [...this.#groups.all()].some(({ waiting }) => waiting.size > 0);
     this.#scheduler.tick(nowMs, isAnyWaiting);
   }
 
   stats(): WatchStats {
     const { replays, joinedResponses, budget } = this.#scheduler;
-    const all = [...this.#joined.all()];
-    const feeds = all.flatMap((joined) => [...joined.feeds.values()]);
+    const all = [...this.#groups.all()];
+    const feeds = all.flatMap((group) => [...group.feeds.values()]);
     const sum = (counts: readonly number[]) => counts.reduce((total, count) => total + count, 0);
     const served = feeds.map(({ watchers }) => [...watchers].filter(({ state }) => state !== 'replaying').length);
     return {
@@ -89,6 +89,6 @@ export class JoiningWatchMethod implements Method {
   }
 
   close(): void {
-    this.#joined.close();
+    this.#groups.close();
   }
 }

@@ -4,19 +4,19 @@ import { responsesTo } from '../../../client/responses.js';
 import { kvService } from '../../../gen/api.js';
 import { outcomeOf } from '../applications.js';
 import { sleep } from '../runtime.js';
-import { type ClientScenario, type Script, type Way, ways } from './script.js';
+import { type ClientScenario, type Route, routes, type Script } from './script.js';
 
 const large = 'x'.repeat(100_000);
 
 /** The client uses the faulty member for everything that it can. */
-function oneFault(way: Way, name: 'killed' | 'paused' | 'cutOff' | 'diskHung' | 'unreachable'): ClientScenario[] {
+function oneFault(route: Route, name: 'killed' | 'paused' | 'cutOff' | 'diskHung' | 'unreachable'): ClientScenario[] {
   return (['follower', 'leader'] as const).map((role) => ({
-    holds: `reads, writes, watches and leases outlast a ${role} that is ${name}`,
-    async play(script) {
-      const etcd = script.connect(way, [...new Set([script[role], ...script.members])]);
+    name: `reads, writes, watches and leases outlast a ${role} that is ${name}`,
+    async run(script) {
+      const etcd = script.connect(route, [...new Set([script[role], ...script.members])]);
       const [watch, writer] = [etcd.watch('watched'), script.bystander()];
       await script.warmUp(etcd);
-      const lost = await script.keep(etcd, 4, 10, 3300);
+      const lost = await script.holdLeases(etcd, 4, 10, 3300);
       const during = sleep(600).then(() => script.fault(name, script[role], 9000));
       const changed = () => writer.put('watched', '').then(() => watch.next());
       const calls = [() => etcd.get('a'), () => etcd.put('a', ''), changed];
@@ -38,14 +38,14 @@ async function nearClient(script: Script) {
   return etcd;
 }
 
-const ofBoth = (way: Way): ClientScenario[] => [
-  ...(['killed', 'paused', 'cutOff', 'diskHung', 'unreachable'] as const).flatMap((name) => oneFault(way, name)),
+const common = (route: Route): ClientScenario[] => [
+  ...(['killed', 'paused', 'cutOff', 'diskHung', 'unreachable'] as const).flatMap((name) => oneFault(route, name)),
   ...(['cutOff', 'diskHung'] as const).map(
     (name): ClientScenario => ({
-      holds: `calls with short timeouts leave a member that is ${name}, although it answers serializable reads`,
-      async play(script) {
+      name: `calls with short timeouts leave a member that is ${name}, although it answers serializable reads`,
+      async run(script) {
         // Go's client does not ask for a leader.
-        const [etcd, options] = [script.connect(way), { timeoutMs: 300, requireLeader: false }];
+        const [etcd, options] = [script.connect(route), { timeoutMs: 300, requireLeader: false }];
         await etcd.get('a');
         const during = script.fault(name, script.follower, 6000);
         await script.bystander().put('a', '');
@@ -55,36 +55,36 @@ const ofBoth = (way: Way): ClientScenario[] => [
     }),
   ),
   {
-    holds: 'an election does not move reads from a healthy follower to the hung leader',
-    async play(script) {
-      const etcd = script.connect(way, [script.follower, script.leader, script.other]);
+    name: 'an election does not move reads from a healthy follower to the hung leader',
+    async run(script) {
+      const etcd = script.connect(route, [script.follower, script.leader, script.other]);
       await script.warmUp(etcd);
       const during = script.fault('paused', script.leader, 7000);
       script.atMost('gap', await script.gapMs(during, () => etcd.get('a', { timeoutMs: 500 })), 3000);
     },
   },
   {
-    holds: 'a login leaves a member that passes every other check',
+    name: 'a login leaves a member that passes every other check',
     tokenLifetimeMs: 300_000,
-    async play(script) {
-      script.follower.override = (method) => (method === 'Authenticate' ? 'silence' : undefined);
-      script.atMost('time', await script.timeMs(script.connect(way).get('a')), 2500);
+    async run(script) {
+      script.follower.override = (method) => (method === 'Authenticate' ? 'hang' : undefined);
+      script.atMost('time', await script.timeMs(script.connect(route).get('a')), 2500);
     },
   },
   {
-    holds: 'logins with short timeouts leave a member that passes every other check',
+    name: 'logins with short timeouts leave a member that passes every other check',
     tokenLifetimeMs: 300_000,
-    async play(script) {
-      script.follower.override = (method) => (method === 'Authenticate' ? 'silence' : undefined);
-      const etcd = script.connect(way, script.members, { requestTimeoutMs: 500 });
+    async run(script) {
+      script.follower.override = (method) => (method === 'Authenticate' ? 'hang' : undefined);
+      const etcd = script.connect(route, script.members, { requestTimeoutMs: 500 });
       script.atMost('gap', await script.gapMs(sleep(4000), () => etcd.get('a')), 1500);
     },
   },
   ...[0, 1500].map(
     (pauseMs): ClientScenario => ({
-      holds: `a large response on a slow link is fetched once, after a pause of ${pauseMs} ms`,
-      async play(script) {
-        const etcd = script.connect(way);
+      name: `a large response on a slow link is fetched once, after a pause of ${pauseMs} ms`,
+      async run(script) {
+        const etcd = script.connect(route);
         await script.warmUp(etcd).then(() => etcd.put('large', large));
         const { downlink } = script.pathTo(script.follower);
         downlink.bytesPerSecond = large.length / 6;
@@ -95,9 +95,9 @@ const ofBoth = (way: Way): ClientScenario[] => [
     }),
   ),
   {
-    holds: 'a watch stays while a large event arrives on a slow link',
-    async play(script) {
-      const watch = script.connect(way).watch('large');
+    name: 'a watch stays while a large event arrives on a slow link',
+    async run(script) {
+      const watch = script.connect(route).watch('large');
       await watch.ready;
       script.pathTo(script.follower).downlink.bytesPerSecond = large.length / 15;
       await script.bystander().put('large', large);
@@ -105,9 +105,9 @@ const ofBoth = (way: Way): ClientScenario[] => [
     },
   },
   {
-    holds: 'a read is completed if its member fails in the middle of the response',
-    async play(script) {
-      const etcd = script.connect(way);
+    name: 'a read is completed if its member fails in the middle of the response',
+    async run(script) {
+      const etcd = script.connect(route);
       await script.bystander().put('large', large);
       script.pathTo(script.follower).downlink.bytesPerSecond = large.length;
       void sleep(500).then(() => script.pathTo(script.follower).reset());
@@ -115,9 +115,9 @@ const ofBoth = (way: Way): ClientScenario[] => [
     },
   },
   {
-    holds: 'a read gets one whole response if its second attempt is refused and its first one answers',
-    async play(script) {
-      const etcd = script.connect(way);
+    name: 'a read gets one whole response if its second attempt is refused and its first one answers',
+    async run(script) {
+      const etcd = script.connect(route);
       await script.warmUp(etcd).then(() => etcd.put('large', large));
       for (const member of [script.other, script.leader]) member.override = () => 'noLeader';
       void script.fault('paused', script.follower, 3000);
@@ -125,10 +125,10 @@ const ofBoth = (way: Way): ClientScenario[] => [
     },
   },
   {
-    holds: 'a write waits for a member that is away for longer than the dial timeout, and is not sent after its own',
+    name: 'a write waits for a member that is away for longer than the dial timeout, and is not sent after its own',
     size: 1,
-    async play(script) {
-      const etcd = script.connect(way, script.members, { dialTimeoutMs: 10_000 });
+    async run(script) {
+      const etcd = script.connect(route, script.members, { dialTimeoutMs: 10_000 });
       void script.fault('killed', script.leader, 6000);
       void outcomeOf(etcd.put('abandoned', '', { timeoutMs: 1000 }));
       script.atMost('time', await script.timeMs(etcd.put('a', '')), 9000);
@@ -136,9 +136,9 @@ const ofBoth = (way: Way): ClientScenario[] => [
     },
   },
   {
-    holds: 'a watch alone leaves a member whose disk hangs',
-    async play(script) {
-      const watch = script.connect(way).watch('a');
+    name: 'a watch alone leaves a member whose disk hangs',
+    async run(script) {
+      const watch = script.connect(route).watch('a');
       await watch.ready.then(() => sleep(3000));
       const during = script.fault('diskHung', script.follower, 15_000);
       await script.bystander().put('a', '');
@@ -147,9 +147,9 @@ const ofBoth = (way: Way): ClientScenario[] => [
     },
   },
   {
-    holds: 'an idle watch outlasts a stall of its member after a compaction',
-    async play(script) {
-      const [watch, other] = [script.connect(way).watch('idle'), script.bystander()];
+    name: 'an idle watch outlasts a stall of its member after a compaction',
+    async run(script) {
+      const [watch, other] = [script.connect(route).watch('idle'), script.bystander()];
       await watch.ready.then(() => script.warmUp(other));
       await other.compact((await other.put('a', '')).revision);
       await Promise.all([script.fault('diskHung', script.follower, 15_000), other.put('a', '')]);
@@ -158,9 +158,9 @@ const ofBoth = (way: Way): ClientScenario[] => [
     },
   },
   {
-    holds: 'a lock is released through another member if the first hangs',
-    async play(script) {
-      const etcd = script.connect(way, [script.leader, script.follower]);
+    name: 'a lock is released through another member if the first hangs',
+    async run(script) {
+      const etcd = script.connect(route, [script.leader, script.follower]);
       const lock = await etcd.lock('lock');
       void script.fault('unreachable', script.leader, 20_000);
       script.atMost('time', await script.timeMs(lock.release()), 2500);
@@ -168,10 +168,10 @@ const ofBoth = (way: Way): ClientScenario[] => [
   },
 ];
 
-const ofClient: ClientScenario[] = [
+const clientScenarios: ClientScenario[] = [
   {
-    holds: 'watches leave a member whose disk hangs, although it keeps creating new ones',
-    async play(script) {
+    name: 'watches leave a member whose disk hangs, although it keeps creating new ones',
+    async run(script) {
       const etcd = script.connect();
       const watch = etcd.watch('a');
       await watch.ready;
@@ -183,8 +183,8 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
-    holds: 'a waiter leaves a dead member promptly, also after a compaction',
-    async play(script) {
+    name: 'a waiter leaves a dead member promptly, also after a compaction',
+    async run(script) {
       const [etcd, other] = [script.connect('through the proxy'), script.bystander()];
       const held = await other.lock('lock');
       const waiting = etcd.lock('lock');
@@ -197,8 +197,8 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
-    holds: 'a client sends few probes while no member has a leader',
-    async play(script) {
+    name: 'a client sends few probes while no member has a leader',
+    async run(script) {
       const [etcd, sent] = [script.connect(), script.counter('Range')];
       for (const member of script.members) member.override = () => 'noLeader';
       await outcomeOf(etcd.get('a'));
@@ -206,8 +206,8 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
-    holds: 'serializable reads go on in a site that is cut off',
-    async play(script) {
+    name: 'serializable reads go on in a site that is cut off',
+    async run(script) {
       const etcd = script.connect();
       await script.warmUp(etcd);
       const during = script.fault('cutOff', script.follower, 15_000);
@@ -221,8 +221,8 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
-    holds: 'a streamed read through the proxy leaves a member that hangs',
-    async play(script) {
+    name: 'a streamed read through the proxy leaves a member that hangs',
+    async run(script) {
       const [path] = script.deployment.client([script.deployment.proxy(script.members)]).paths.values();
       using channel = new Channel({ endpoints: path?.url });
       const read = () => responsesTo(channel, kvService.rangeStream, { key: Uint8Array.of(1) }, {}).next();
@@ -232,8 +232,8 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
-    holds: "a new client's first write does not go to a member whose disk hangs",
-    async play(script) {
+    name: "a new client's first write does not go to a member whose disk hangs",
+    async run(script) {
       const during = script.fault('diskHung', script.follower, 4000);
       await script.bystander().put('a', '');
       script.atMost('time', await script.timeMs(script.connect().put('a', '', { timeoutMs: 3000 })), 1000);
@@ -241,25 +241,25 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
-    holds: 'large writes leave a member that only takes them in',
-    async play(script) {
+    name: 'large writes leave a member that only takes them in',
+    async run(script) {
       const etcd = script.connect();
       await script.warmUp(etcd);
-      script.leader.override = () => 'silence';
+      script.leader.override = () => 'hang';
       script.atMost('gap', await script.gapMs(sleep(3000), () => etcd.delete(large)), 2500);
     },
   },
   {
-    holds: 'a pause does not leave a client with a member that is too far away for its calls',
-    async play(script) {
+    name: 'a pause does not leave a client with a member that is too far away for its calls',
+    async run(script) {
       const etcd = await nearClient(script);
       const during = script.fault('paused', script.follower, 3000).then(() => sleep(5000));
       script.atMost('gap', await script.gapMs(during, () => etcd.get('a')), 3900);
     },
   },
   {
-    holds: 'calls with a short timeout do not keep those with a longer one from moving',
-    async play(script) {
+    name: 'calls with a short timeout do not keep those with a longer one from moving',
+    async run(script) {
       const etcd = await nearClient(script);
       const during = script.fault('paused', script.follower, 7000);
       void script.gapMs(during, () => etcd.get('a'));
@@ -267,8 +267,8 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
-    holds: 'a short pause of the leader does not move a client from its follower',
-    async play(script) {
+    name: 'a short pause of the leader does not move a client from its follower',
+    async run(script) {
       const etcd = script.connect('directly', script.members, { requestTimeoutMs: 200 });
       await script.warmUp(etcd);
       await script.gapMs(
@@ -279,8 +279,8 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
-    holds: 'a member that pauses again and again costs a client only once',
-    async play(script) {
+    name: 'a member that pauses again and again costs a client only once',
+    async run(script) {
       const etcd = script.connect();
       const pause = () => script.fault('paused', script.follower, 3000).then(() => sleep(3000));
       await etcd.get('a').then(() => script.gapMs(pause(), () => etcd.get('a')));
@@ -288,8 +288,8 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
-    holds: 'a serializable read leaves a hung member although the others have no leader',
-    async play(script) {
+    name: 'a serializable read leaves a hung member although the others have no leader',
+    async run(script) {
       const etcd = script.connect();
       await etcd.get('a');
       const during = Promise.all([script.follower, script.leader].map((each) => script.fault('paused', each, 6000)));
@@ -298,17 +298,17 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
-    holds: 'a read is repeated after a deadline of the server',
-    async play(script) {
+    name: 'a read is repeated after a deadline of the server',
+    async run(script) {
       script.follower.override = () => 'contextDeadlineExceeded';
       script.atMost('time', await script.timeMs(script.connect().get('a')), 200);
     },
   },
   {
-    holds: 'a lock, its login and a call wait for a voter while only a learner answers',
+    name: 'a lock, its login and a call wait for a voter while only a learner answers',
     learner: 'plain',
     tokenLifetimeMs: 300_000,
-    async play(script) {
+    async run(script) {
       const etcd = script.connect('directly', [script.last, script.follower]);
       const lock = await etcd.lock('lock');
       const during = script.fault('killed', script.follower, 4000).then(() => sleep(12_000));
@@ -318,10 +318,10 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
-    holds: 'a client returns to its preferred replica, which has forgotten its token',
+    name: 'a client returns to its preferred replica, which has forgotten its token',
     learner: 'replica',
     tokenLifetimeMs: 300_000,
-    async play(script) {
+    async run(script) {
       const etcd = script.connect('directly', script.members, { prefer: script.last });
       await etcd.get('a');
       const during = script.fault('restarted', script.last, 2000).then(() => sleep(7000));
@@ -330,8 +330,8 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
-    holds: 'a busy client of a healthy cluster sends nothing but its calls',
-    async play(script) {
+    name: 'a busy client of a healthy cluster sends nothing but its calls',
+    async run(script) {
       const etcd = script.connect();
       await script.warmUp(etcd).then(() => sleep(2000));
       const [reads, statuses] = [script.counter('Range'), script.counter('Status')];
@@ -343,6 +343,6 @@ const ofClient: ClientScenario[] = [
 ];
 
 export const failoverScenarios: readonly ClientScenario[] = [
-  ...ways.flatMap((way) => ofBoth(way).map((scenario) => ({ ...scenario, holds: `${scenario.holds}, ${way}` }))),
-  ...ofClient,
+  ...routes.flatMap((route) => common(route).map((scenario) => ({ ...scenario, name: `${scenario.name}, ${route}` }))),
+  ...clientScenarios,
 ];

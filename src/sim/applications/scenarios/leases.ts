@@ -4,32 +4,32 @@ import { leaseService } from '../../../gen/api.js';
 import { outcomeOf } from '../applications.js';
 import { faults } from '../faults.js';
 import { sleep } from '../runtime.js';
-import { type ClientScenario, type Way, ways } from './script.js';
+import { type ClientScenario, type Route, routes } from './script.js';
 
 const renewal = 'LeaseKeepAlive';
 
-const slowAnswers = (way: Way, size: number, ttlSeconds: number, answerMs: number): ClientScenario => ({
-  holds: `leases of ${ttlSeconds} s survive answers that take ${answerMs} ms at all ${size} endpoints`,
+const slowResponses = (route: Route, size: number, ttlSeconds: number, responseMs: number): ClientScenario => ({
+  name: `leases of ${ttlSeconds} s survive answers that take ${responseMs} ms at all ${size} endpoints`,
   size,
-  async play(script) {
-    const lost = await script.keep(script.connect(way), 5, ttlSeconds, 500);
+  async run(script) {
+    const lost = await script.holdLeases(script.connect(route), 5, ttlSeconds, 500);
     await sleep(ttlSeconds * 400);
     const sent = script.counter(renewal);
-    for (const member of script.members) script.pathTo(member).responses.delayMs = answerMs;
+    for (const member of script.members) script.pathTo(member).responses.delayMs = responseMs;
     await sleep(ttlSeconds * 2000);
     script.atMost('lost', lost(), 0);
     script.atMost('renewals', sent(), 1.5 * 5 * 6);
   },
 });
 
-const ofBoth = (way: Way): ClientScenario[] => [
-  slowAnswers(way, 1, 10, 3600),
-  slowAnswers(way, 3, 10, 3600),
-  slowAnswers(way, 1, 20, 5400),
+const common = (route: Route): ClientScenario[] => [
+  slowResponses(route, 1, 10, 3600),
+  slowResponses(route, 3, 10, 3600),
+  slowResponses(route, 1, 20, 5400),
   {
-    holds: 'trials die down while every member is slower than the interval of short leases',
-    async play(script) {
-      const lost = await script.keep(script.connect(way), 5, 3, 1000);
+    name: 'trials die down while every member is slower than the interval of short leases',
+    async run(script) {
+      const lost = await script.holdLeases(script.connect(route), 5, 3, 1000);
       for (const member of script.members) script.pathTo(member).responses.delayMs = 1300;
       await sleep(10_000);
       const sent = script.counter(renewal);
@@ -38,35 +38,35 @@ const ofBoth = (way: Way): ClientScenario[] => [
       script.atMost('renewals', sent(), 1.1 * 5 * 20);
     },
   },
-  ...(['notPrimaryLessor', 'timeout', 'silence'] as const).map(
-    (answer): ClientScenario => ({
-      holds: `renewals leave a member that serves all other calls, but answers them with ${answer}`,
-      async play(script) {
-        const etcd = script.connect(way);
-        const lost = await script.warmUp(etcd).then(() => script.keep(etcd, 3, 5, 1500));
-        script.leader.override = (method) => (method === renewal ? answer : undefined);
+  ...(['notPrimaryLessor', 'timeout', 'hang'] as const).map(
+    (response): ClientScenario => ({
+      name: `renewals leave a member that serves all other calls, but answers them with ${response}`,
+      async run(script) {
+        const etcd = script.connect(route);
+        const lost = await script.warmUp(etcd).then(() => script.holdLeases(etcd, 3, 5, 1500));
+        script.leader.override = (method) => (method === renewal ? response : undefined);
         await script.gapMs(sleep(8000), () => etcd.put('a', ''));
         script.atMost('lost', lost(), 0);
       },
     }),
   ),
   {
-    holds: 'renewals do not alternate between two of five members that leave them unanswered',
+    name: 'renewals do not alternate between two of five members that leave them unanswered',
     size: 5,
-    async play(script) {
-      const etcd = script.connect(way);
-      const lost = await script.warmUp(etcd).then(() => script.keep(etcd, 2, 20));
+    async run(script) {
+      const etcd = script.connect(route);
+      const lost = await script.warmUp(etcd).then(() => script.holdLeases(etcd, 2, 20));
       for (const member of [script.leader, script.follower])
-        member.override = (method) => (method === renewal ? 'silence' : undefined);
+        member.override = (method) => (method === renewal ? 'hang' : undefined);
       await sleep(22_000);
       script.atMost('lost', lost(), 0);
     },
   },
   {
-    holds: 'a short lease leaves a hung member in time, also after a late answer',
-    async play(script) {
-      const etcd = script.connect(way);
-      const lost = await script.warmUp(etcd).then(() => script.keep(etcd, 3, 3, 1000));
+    name: 'a short lease leaves a hung member in time, also after a late answer',
+    async run(script) {
+      const etcd = script.connect(route);
+      const lost = await script.warmUp(etcd).then(() => script.holdLeases(etcd, 3, 3, 1000));
       await Promise.all(script.members.map((member) => script.fault('lateResponses', member, 1200)));
       await sleep(3000);
       const used = script.deployment.requests.findLast(({ method }) => method === renewal)?.port ?? script.leader;
@@ -76,10 +76,10 @@ const ofBoth = (way: Way): ClientScenario[] => [
   },
   ...[1, 3].map(
     (size): ClientScenario => ({
-      holds: `a pause does not multiply the renewals at ${size} busy members`,
+      name: `a pause does not multiply the renewals at ${size} busy members`,
       size,
-      async play(script) {
-        const lost = await script.keep(script.connect(way), 200, 12);
+      async run(script) {
+        const lost = await script.holdLeases(script.connect(route), 200, 12);
         const sent = script.counter(renewal);
         for (const member of script.members) member.requestsPerSecond = 80;
         await sleep(3900);
@@ -92,32 +92,32 @@ const ofBoth = (way: Way): ClientScenario[] => [
     }),
   ),
   {
-    holds: 'a slow member reaches the last of many leases',
+    name: 'a slow member reaches the last of many leases',
     size: 1,
-    async play(script) {
-      const lost = await script.keep(script.connect(way), 150, 30);
+    async run(script) {
+      const lost = await script.holdLeases(script.connect(route), 150, 30);
       script.leader.requestsPerSecond = 20;
       await sleep(60_000);
       script.atMost('lost', lost(), 0);
     },
   },
   {
-    holds: 'renewals leave a member that answers them steadily, but too slowly',
-    async play(script) {
-      const etcd = script.connect(way);
+    name: 'renewals leave a member that answers them steadily, but too slowly',
+    async run(script) {
+      const etcd = script.connect(route);
       // The member's answers follow each other faster than another member can give one.
       for (const member of script.members) script.pathTo(member).roundTripMs = 250;
       await script.warmUp(etcd).then(() => sleep(3000));
-      const lost = await script.keep(etcd, 80, 10);
+      const lost = await script.holdLeases(etcd, 80, 10);
       script.leader.requestsPerSecond = 5;
       await sleep(22_000);
       script.atMost('lost', lost(), 0);
     },
   },
   {
-    holds: 'the revocation of a chosen ID is not sent twice, and so cannot end a later lease',
-    async play(script) {
-      const etcd = script.connect(way, [script.leader, script.follower]);
+    name: 'the revocation of a chosen ID is not sent twice, and so cannot end a later lease',
+    async run(script) {
+      const etcd = script.connect(route, [script.leader, script.follower]);
       await etcd.leases.grant(60, { id: 7n });
       const during = script.fault('lateRequests', script.leader, 5000);
       await etcd.leases.revoke(7n).then(() => etcd.leases.grant(60, { id: 7n }));
@@ -127,38 +127,38 @@ const ofBoth = (way: Way): ClientScenario[] => [
   },
 ];
 
-const ofClient: ClientScenario[] = [
+const clientScenarios: ClientScenario[] = [
   {
-    holds: "leases survive an election that leaves their only member's streams stuck, as in etcd",
+    name: "leases survive an election that leaves their only member's streams stuck, as in etcd",
     size: 1,
-    async play(script) {
-      const lost = await script.keep(script.connect(), 10, 5, 1665);
+    async run(script) {
+      const lost = await script.holdLeases(script.connect(), 10, 5, 1665);
       await sleep(6000);
       const [electedMs, stuck] = [script.nowMs + 1900, new WeakSet<object>()];
       script.leader.override = (method, call) => {
         if (method === 'LeaseKeepAlive' && script.nowMs < electedMs) stuck.add(call);
-        return stuck.has(call) ? 'silence' : undefined;
+        return stuck.has(call) ? 'hang' : undefined;
       };
       await sleep(10_000);
       script.atMost('lost', lost(), 0);
     },
   },
   {
-    holds: 'the time that a client takes to connect does not count against its first lease',
-    async play(script) {
+    name: 'the time that a client takes to connect does not count against its first lease',
+    async run(script) {
       const etcd = script.connect();
       for (const member of script.members) void script.fault('unreachable', member, 1900);
       await sleep(1).then(() => script.members.map((member) => (script.pathTo(member).roundTripMs = 200)));
-      const lost = await script.keep(etcd, 3, 2);
+      const lost = await script.holdLeases(etcd, 3, 2);
       await sleep(4000);
       script.atMost('lost', lost(), 0);
     },
   },
   {
-    holds: "leases of 5 s have time to spare behind a proxy that answers only every 2 s, as etcd's does",
+    name: "leases of 5 s have time to spare behind a proxy that answers only every 2 s, as etcd's does",
     size: 1,
-    async play(script) {
-      const lost = await script.keep(script.connect(), 6, 5, 1665);
+    async run(script) {
+      const lost = await script.holdLeases(script.connect(), 6, 5, 1665);
       const { responses } = script.pathTo(script.leader);
       for (const ms of [2000, 2000, 2000, 2000, 3200, 2000, 2000]) {
         responses.blockedUntilMs = script.nowMs + ms;
@@ -168,10 +168,10 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
-    holds: 'leases of 6 s outlast a member that needs more than a third of that to renew them all',
+    name: 'leases of 6 s outlast a member that needs more than a third of that to renew them all',
     size: 1,
-    async play(script) {
-      const lost = await script.keep(script.connect(), 10, 6, 2000);
+    async run(script) {
+      const lost = await script.holdLeases(script.connect(), 10, 6, 2000);
       script.leader.requestsPerSecond = 4.4;
       await sleep(45_000);
       script.leader.requestsPerSecond = Number.POSITIVE_INFINITY;
@@ -179,17 +179,17 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
-    holds: 'short leases leave a member whose link gets slower and slower',
-    async play(script) {
+    name: 'short leases leave a member whose link gets slower and slower',
+    async run(script) {
       const etcd = script.connect();
-      const lost = await script.warmUp(etcd).then(() => script.keep(etcd, 10, 2, 660));
+      const lost = await script.warmUp(etcd).then(() => script.holdLeases(etcd, 10, 2, 660));
       for (let ms = 0; ms < 2000; ms += 20, await sleep(100)) script.pathTo(script.leader).roundTripMs = ms;
       script.atMost('lost', lost(), 0);
     },
   },
   {
-    holds: 'a revocation does not arrive after the client has given up its connection',
-    async play(script) {
+    name: 'a revocation does not arrive after the client has given up its connection',
+    async run(script) {
       const etcd = script.connect('directly', [script.leader, script.follower]);
       await etcd.leases.grant(60, { id: 7n });
       const during = script.fault('lateRequests', script.leader, 12_000);
@@ -199,10 +199,10 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
-    holds: 'leases survive when their only endpoint moves to another machine without a word',
+    name: 'leases survive when their only endpoint moves to another machine without a word',
     size: 1,
-    async play(script) {
-      const lost = await script.keep(script.connect(), 10, 20, 5000);
+    async run(script) {
+      const lost = await script.holdLeases(script.connect(), 10, 20, 5000);
       await sleep(6000);
       for (const socket of script.pathTo(script.leader).sockets) socket.isOrphaned = true;
       await sleep(21_000);
@@ -210,23 +210,23 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
-    holds: 'a signal aborts at the end of the TTL, also between two attempts',
+    name: 'a signal aborts at the end of the TTL, also between two attempts',
     size: 1,
-    async play(script) {
+    async run(script) {
       const etcd = script.connect();
       await script.warmUp(etcd);
-      const beganMs = script.nowMs;
+      const startedMs = script.nowMs;
       const leases = await Promise.all([4, 7, 11, 16].map((ttlSeconds) => etcd.lease(ttlSeconds)));
       for (const { signal, ttlSeconds } of leases)
-        signal.onabort = () => script.atMost('late', script.nowMs - beganMs - ttlSeconds * 1000, 1);
+        signal.onabort = () => script.atMost('late', script.nowMs - startedMs - ttlSeconds * 1000, 1);
       await script.fault('killed', script.leader, 17_000);
-      script.atMost('missing', leases.length - script.figures.length, 0);
+      script.atMost('missing', leases.length - script.results.length, 0);
     },
   },
   {
-    holds: 'a lease ends when its ID is granted again, and its disposal spares the new one',
+    name: 'a lease ends when its ID is granted again, and its disposal spares the new one',
     size: 1,
-    async play(script) {
+    async run(script) {
       const etcd = script.connect();
       const first = await etcd.lease(3, { id: 7n });
       const { signal } = first;
@@ -238,12 +238,12 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
-    holds: 'a client with a long lease reconnects at once, also if its connection breaks while a renewal is overdue',
+    name: 'a client with a long lease reconnects at once, also if its connection breaks while a renewal is overdue',
     size: 1,
-    async play(script) {
+    async run(script) {
       const etcd = script.connect();
       await Promise.all([etcd.lease(3600), etcd.lease(3)]);
-      script.leader.override = (method) => (method === renewal ? 'silence' : undefined);
+      script.leader.override = (method) => (method === renewal ? 'hang' : undefined);
       for (const ms of [2010, 3000]) {
         await sleep(ms).then(() => script.pathTo(script.leader).reset());
         await sleep(500);
@@ -252,9 +252,9 @@ const ofClient: ClientScenario[] = [
     },
   },
   {
-    holds: 'a grant or a revocation that times out has an unknown outcome',
+    name: 'a grant or a revocation that times out has an unknown outcome',
     size: 1,
-    async play(script) {
+    async run(script) {
       const { leases } = script.connect('directly', script.members, { requestTimeoutMs: 500 });
       await leases.grant(60, { id: 7n });
       void script.fault('lateResponses', script.leader, 2000);
@@ -264,56 +264,56 @@ const ofClient: ClientScenario[] = [
   },
 ];
 
-const ofProxy: ClientScenario = {
-  holds: 'the proxy answers each renewal once, also those that a Go client repeats during an outage',
-  async play(script) {
+const proxyScenario: ClientScenario = {
+  name: 'the proxy answers each renewal once, also those that a Go client repeats during an outage',
+  async run(script) {
     const { deployment, members } = script;
     await script.bystander().leases.grant(60, { id: 7n });
     const proxy = deployment.proxy(members);
     const [path] = deployment.client([proxy]).paths.values();
     using channel = new Channel({ endpoints: path?.url });
-    let unanswered = 0;
-    const stream = channel.open(leaseService.leaseKeepAlive, { message: () => unanswered--, ended() {} });
+    let pending = 0;
+    const stream = channel.open(leaseService.leaseKeepAlive, { message: () => pending--, ended() {} });
     for (let round = 0; round < 20; round++, await sleep(500)) {
       for (const member of round === 2 ? members : [])
         void faults.paused({ deployment, member, users: [proxy], ms: member === script.follower ? 4000 : 2000 });
-      unanswered++;
+      pending++;
       stream.send({ ID: 7n });
     }
-    script.atMost('missing or extra', Math.abs(unanswered), 0);
+    script.atMost('missing or extra', Math.abs(pending), 0);
   },
 };
 
 /** Go's client repeats all unanswered renewals every half second. */
 const repeatedRenewals = (stalled: 'proxy' | 'member', copiesMax: number): ClientScenario => ({
-  holds: `the proxy merges the renewals that a Go client repeats while the ${stalled} stalls`,
+  name: `the proxy merges the renewals that a Go client repeats while the ${stalled} stalls`,
   size: 1,
-  async play(script) {
+  async run(script) {
     const [{ deployment }, { leases }] = [script, script.bystander()];
     const granted = await Promise.all(Array.from({ length: 30 }, () => leases.grant(60)));
     const proxy = deployment.proxy(script.members);
     const [path] = deployment.client([proxy]).paths.values();
     using channel = new Channel({ endpoints: path?.url });
-    let unanswered = 0;
-    const stream = channel.open(leaseService.leaseKeepAlive, { message: () => unanswered--, ended() {} });
+    let pending = 0;
+    const stream = channel.open(leaseService.leaseKeepAlive, { message: () => pending--, ended() {} });
     await channel.call(leaseService.leaseLeases, {});
     const sent = script.counter(renewal);
     const slow = stalled === 'proxy' ? path : proxy.paths.get(script.leader);
     slow?.blockUntil(script.nowMs + 4000);
     for (let round = 0; round < 8; round++, await sleep(500)) {
-      unanswered += granted.length;
+      pending += granted.length;
       for (const { id } of granted) stream.send({ ID: id });
     }
     await sleep(500);
-    script.atMost('missing or extra', Math.abs(unanswered), 0);
+    script.atMost('missing or extra', Math.abs(pending), 0);
     script.atMost('renewals', sent(), copiesMax * granted.length);
   },
 });
 
 export const leaseScenarios: readonly ClientScenario[] = [
-  ...ways.flatMap((way) => ofBoth(way).map((scenario) => ({ ...scenario, holds: `${scenario.holds}, ${way}` }))),
-  ...ofClient,
-  ofProxy,
+  ...routes.flatMap((route) => common(route).map((scenario) => ({ ...scenario, name: `${scenario.name}, ${route}` }))),
+  ...clientScenarios,
+  proxyScenario,
   repeatedRenewals('proxy', 2),
   repeatedRenewals('member', 4),
 ];

@@ -1,7 +1,7 @@
 // Proves: a crowd behind the proxy costs one upstream watch, and a slow reader fetches its history about once.
 import { test } from 'node:test';
 import { largeProxyWatchScenarios } from './proxy-watches.js';
-import { playScenario } from './script.js';
+import { runScenario } from './script.js';
 
 for (const scenario of largeProxyWatchScenarios)
-  test(scenario.holds, async (t) => t.diagnostic(await playScenario(scenario)));
+  test(scenario.name, async (t) => t.diagnostic(await runScenario(scenario)));

@@ -1,7 +1,7 @@
 /** Scenarios of the contract of the proxy's watches: whatever others do, a watch gets what it would get at a member. */
 import type { Etcd } from '../../../client/index.js';
 import { Applications } from '../applications.js';
-import { CheckedWatch, type WatchWish } from '../checked-watch.js';
+import { CheckedWatch, type WatchSpec } from '../checked-watch.js';
 import { orderAsEtcd } from '../etcd-order.js';
 import { Program, sleep } from '../runtime.js';
 import { sharedWatches } from '../workloads/proxy.js';
@@ -14,7 +14,7 @@ const large = 'x'.repeat(100_000);
 function setUp({ deployment, members, leader }: Script, endpoints = members, windowBytesMax = 1 << 26) {
   const proxy = deployment.proxy(endpoints, { windowBytesMax });
   const { etcd } = deployment.client([proxy]);
-  const watch = (wish: WatchWish, client: Etcd = etcd) => new CheckedWatch(deployment, client, wish);
+  const watch = (spec: WatchSpec, client: Etcd = etcd) => new CheckedWatch(deployment, client, spec);
   const upstreamBytes = () => [...proxy.paths.values()][0]?.downlink.bytes ?? 0;
   return { proxy, etcd, watch, upstreamBytes, writer: deployment.client([leader]).etcd };
 }
@@ -24,12 +24,12 @@ const failures = (watches: readonly CheckedWatch[]): number =>
 
 export const proxyWatchScenarios: readonly ClientScenario[] = [
   {
-    holds: 'live watches behind the proxy are prompt beside replays, future watches and compactions',
-    async play(script) {
+    name: 'live watches behind the proxy are prompt beside replays, future watches and compactions',
+    async run(script) {
       const { deployment } = script;
       const connect = () => ({ ...deployment.client(), program: new Program(deployment.runtime) });
-      const calm = { kind: 'single', unsettledMs: 0, leaderlessMsMax: 0, faults: 0, retries: 0 } as const;
-      const run = new Applications(deployment, [connect(), connect(), connect()], calm);
+      const noFaults = { kind: 'single', lastUnstableMs: 0, leaderlessMsMax: 0, faults: 0, retries: 0 } as const;
+      const run = new Applications(deployment, [connect(), connect(), connect()], noFaults);
       sharedWatches(run);
       await sleep(8000);
       await run.end();
@@ -38,8 +38,8 @@ export const proxyWatchScenarios: readonly ClientScenario[] = [
   },
   ...(['a lost quorum', 'the loss of its member'] as const).map(
     (fault): ClientScenario => ({
-      holds: `a quiet watch behind the proxy outlasts a compaction and ${fault}, and gets progress`,
-      async play(script) {
+      name: `a quiet watch behind the proxy outlasts a compaction and ${fault}, and gets progress`,
+      async run(script) {
         const { follower, other, leader } = script;
         const { watch, writer } = setUp(script, fault === 'a lost quorum' ? [follower] : script.members);
         const watches = [watch({ key: 'quiet' }), watch({ key: 'future', startRevision: 1000 })];
@@ -48,9 +48,9 @@ export const proxyWatchScenarios: readonly ClientScenario[] = [
         if (fault === 'a lost quorum') await Promise.all([other, leader].map((it) => script.fault('paused', it, 8000)));
         else await sleep(2200).then(() => script.fault('killed', follower, 500));
         await sleep(5000);
-        watches[0]?.askProgress();
+        watches[0]?.requestProgress();
         await sleep(100);
-        script.atMost('unanswered requests', watches[0]?.askedMs !== undefined, 0);
+        script.atMost('unanswered requests', watches[0]?.requestedMs !== undefined, 0);
         await writer.put('quiet', '');
         await sleep(100);
         script.atMost('failed watches', failures(watches), 0);
@@ -58,24 +58,24 @@ export const proxyWatchScenarios: readonly ClientScenario[] = [
     }),
   ),
   {
-    holds: 'quiet watches behind the proxy are notified as often as at a member, whatever other watches get',
+    name: 'quiet watches behind the proxy are notified as often as at a member, whatever other watches get',
     progressNotifyMs: 1000,
-    async play(script) {
+    async run(script) {
       const { watch, writer } = setUp(script);
       orderAsEtcd(script.deployment);
-      const wishes = [{ key: 'app/quiet' }, { key: 'app/', noPut: true }, { key: 'alone' }, { key: 'app/busy' }];
+      const specs = [{ key: 'app/quiet' }, { key: 'app/', noPut: true }, { key: 'alone' }, { key: 'app/busy' }];
       watch({ key: 'app/' });
       await sleep(100);
-      const twins = wishes
-        .map((wish) => ({ ...wish, progressNotify: true }))
+      const pairs = specs
+        .map((spec) => ({ ...spec, progressNotify: true }))
         .map((it) => [watch(it), watch(it, writer)]);
       for (const isBusy of [false, true]) {
-        for (const each of twins.flat()) each.notifications = 0;
+        for (const each of pairs.flat()) each.notifications = 0;
         for (let at = 0; at < 30; at++, await sleep(200)) if (isBusy) await writer.put('app/busy', '');
-        const gaps = twins.map(([proxied, direct]) => (proxied?.notifications ?? 0) - (direct?.notifications ?? 0));
+        const gaps = pairs.map(([proxied, direct]) => (proxied?.notifications ?? 0) - (direct?.notifications ?? 0));
         script.atMost('fewer', -Math.min(...gaps), 1);
         script.atMost('more', Math.max(...gaps), 1);
-        script.atMost('members that send none', twins[0]?.[1]?.notifications === 0, 0);
+        script.atMost('members that send none', pairs[0]?.[1]?.notifications === 0, 0);
       }
     },
   },
@@ -84,9 +84,9 @@ export const proxyWatchScenarios: readonly ClientScenario[] = [
 /** These have many watchers or much data. */
 export const largeProxyWatchScenarios: readonly ClientScenario[] = [
   {
-    holds: 'a replay behind the proxy is served after a member has restarted, and so has forgotten the tokens',
+    name: 'a replay behind the proxy is served after a member has restarted, and so has forgotten the tokens',
     tokenLifetimeMs: 300_000,
-    async play(script) {
+    async run(script) {
       const { follower, other, leader } = script;
       const { etcd, watch, writer } = setUp(script, [follower, other, leader]);
       const { revision } = await writer.put('old', '');
@@ -101,8 +101,8 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
   },
   ...(['killed', 'paused'] as const).map(
     (fault): ClientScenario => ({
-      holds: `a replay behind the proxy goes on at another member if its own is ${fault}`,
-      async play(script) {
+      name: `a replay behind the proxy goes on at another member if its own is ${fault}`,
+      async run(script) {
         const { follower, other, leader } = script;
         const { watch, writer } = setUp(script, [follower, other, leader]);
         // A member sends at most 1,000 revisions at once.
@@ -117,8 +117,8 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
     }),
   ),
   {
-    holds: '1,000 live watchers of one prefix cost one upstream watch, also after their member has failed',
-    async play(script) {
+    name: '1,000 live watchers of one prefix cost one upstream watch, also after their member has failed',
+    async run(script) {
       const { proxy, watch, writer } = setUp(script);
       const { requests } = script.deployment;
       let isBusy = true;
@@ -139,8 +139,8 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
     },
   },
   {
-    holds: 'a slow replay behind the proxy fetches its history once, delays nobody, and then shares a feed',
-    async play(script) {
+    name: 'a slow replay behind the proxy fetches its history once, delays nobody, and then shares a feed',
+    async run(script) {
       const { proxy, watch, writer, upstreamBytes } = setUp(script, script.members, 300_000);
       // A response has up to 1,000 revisions.
       const [count, value] = [3000, 'x'.repeat(1500)];
@@ -162,9 +162,9 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
     },
   },
   {
-    holds: 'replays that stall behind the proxy delay no call, and other replays only briefly',
+    name: 'replays that stall behind the proxy delay no call, and other replays only briefly',
     concurrentStreamsMax: 4,
-    async play(script) {
+    async run(script) {
       const { etcd, watch, writer, upstreamBytes } = setUp(script);
       for (let at = 0; at < 80; at++) await writer.put('log/old', large);
       const { revision } = await writer.put('late', '');
@@ -183,24 +183,24 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
     },
   },
   {
-    holds: 'a reader that stalls until the proxy has dropped its events fetches them once more',
-    async play(script) {
+    name: 'a reader that stalls until the proxy has dropped its events fetches them once more',
+    async run(script) {
       const { watch, writer, upstreamBytes } = setUp(script, script.members, 300_000);
       const [live, slow, count] = [watch({ key: 'log/' }), watch({ key: 'log/' }), 20];
       await sleep(100);
       slow.stream.pause();
       for (let at = 0; at < count; at++) await writer.put('log/large', large);
-      slow.askProgress();
+      slow.requestProgress();
       slow.stream.resume();
       await sleep(1000);
       script.atMost('percent fetched', upstreamBytes() / count / 1000, 200);
       script.atMost('failed watches', failures([live, slow]), 0);
-      script.atMost('unanswered requests', slow.askedMs !== undefined, 0);
+      script.atMost('unanswered requests', slow.requestedMs !== undefined, 0);
     },
   },
   {
-    holds: 'readers that stall in a large response keep their streams, and keep no other replay waiting',
-    async play(script) {
+    name: 'readers that stall in a large response keep their streams, and keep no other replay waiting',
+    async run(script) {
       const { proxy, watch, writer } = setUp(script, script.members, 1_000_000);
       for (let at = 0; at < 30; at++) await writer.put('log/old', large);
       const stalled = Array.from({ length: 3 }, () => watch({ key: 'log/', startRevision: 1 }));
@@ -217,9 +217,9 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
     },
   },
   {
-    holds: 'the proxy receives a large event for many tokens in turn',
+    name: 'the proxy receives a large event for many tokens in turn',
     tokenLifetimeMs: 300_000,
-    async play(script) {
+    async run(script) {
       const { proxy, watch, writer, upstreamBytes } = setUp(script, [script.follower]);
       const clients = Array.from({ length: 40 }, () => script.deployment.client([proxy]).etcd);
       await Promise.all(clients.map((client) => client.get('login')));
@@ -233,8 +233,8 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
     },
   },
   {
-    holds: 'a large event behind a proxy with a namespace does not wait for large lists',
-    async play(script) {
+    name: 'a large event behind a proxy with a namespace does not wait for large lists',
+    async run(script) {
       const { deployment } = script;
       const proxy = deployment.proxy([script.follower], { namespace: 'app/' });
       const [{ etcd }, { etcd: writer }] = [deployment.client([proxy]), deployment.client([script.leader])];
@@ -251,10 +251,10 @@ export const largeProxyWatchScenarios: readonly ClientScenario[] = [
   },
   ...[1, 50].map(
     (logins): ClientScenario => ({
-      holds: `a new proxy brings back 1,000 watches of 100 ranges and ${logins} logins, in a quota of 110`,
+      name: `a new proxy brings back 1,000 watches of 100 ranges and ${logins} logins, in a quota of 110`,
       hasQuotas: true,
       tokenLifetimeMs: 300_000,
-      async play(script) {
+      async run(script) {
         const { deployment } = script;
         const { proxy, watch, writer } = setUp(script);
         const clients = Array.from({ length: logins }, () => deployment.client([proxy]).etcd);

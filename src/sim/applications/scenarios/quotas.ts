@@ -5,7 +5,7 @@ import { queue, tasks, topic } from '../../../recipes/index.js';
 import { outcomeOf } from '../applications.js';
 import { CheckedWatch } from '../checked-watch.js';
 import { sleep } from '../runtime.js';
-import { type ClientScenario, type Script, type Way, ways } from './script.js';
+import { type ClientScenario, type Route, routes, type Script } from './script.js';
 
 const withUsers = { hasQuotas: true, tokenLifetimeMs: 300_000 };
 
@@ -16,20 +16,20 @@ export function limit({ deployment }: Script, limits: Partial<typeof noLimits>):
   return sleep(300);
 }
 
-const resumedWatches = (way: Way): ClientScenario => ({
+const resumedWatches = (route: Route): ClientScenario => ({
   ...withUsers,
-  holds: `a quota refuses a new watch ${way}, and resumed ones wait for room`,
-  async play(script) {
-    const etcd = script.connect(way, [script.follower]);
+  name: `a quota refuses a new watch ${route}, and resumed ones wait for room`,
+  async run(script) {
+    const etcd = script.connect(route, [script.follower]);
     await limit(script, { watches: 10 });
     const keys = [...'0123456789'];
     const watches = keys.map((key) => etcd.watch(key));
     await Promise.all(watches.map(({ ready }) => ready));
-    const refusal = await etcd
+    const error = await etcd
       .watch('new')
       .next()
       .catch((cause: unknown) => cause);
-    script.atMost('other errors', !(refusal instanceof QuotaExceededError), 0);
+    script.atMost('other errors', !(error instanceof QuotaExceededError), 0);
     await limit(script, { watches: 4 });
     script.pathTo(script.follower).reset();
     await sleep(2000);
@@ -47,11 +47,11 @@ const resumedWatches = (way: Way): ClientScenario => ({
 });
 
 /** With `hasStream`, the quota refuses single watches of an open stream. Otherwise it refuses the stream. */
-const backgroundWatches = (way: Way, hasStream: boolean): ClientScenario => ({
+const backgroundWatches = (route: Route, hasStream: boolean): ClientScenario => ({
   ...withUsers,
-  holds: `mirrors and recipes ${way} outlast the refusal of their ${hasStream ? 'watches' : 'stream'}`,
-  async play(script) {
-    const [etcd, other] = [script.connect(way, [script.follower]), script.bystander()];
+  name: `mirrors and recipes ${route} outlast the refusal of their ${hasStream ? 'watches' : 'stream'}`,
+  async run(script) {
+    const [etcd, other] = [script.connect(route, [script.follower]), script.bystander()];
     await limit(script, { watches: 1 });
     await (hasStream ? etcd : script.bystander(script.follower)).watch('leaked').ready;
     using mirror = etcd.mirror('key');
@@ -63,7 +63,7 @@ const backgroundWatches = (way: Way, hasStream: boolean): ClientScenario => ({
         .take({ timeoutMs })
         .then((item) => item.done()),
     );
-    const heard = script.timeMs(
+    const received = script.timeMs(
       topic(etcd, 'topic')
         .subscribe()
         .then((messages) => messages.next()),
@@ -71,11 +71,11 @@ const backgroundWatches = (way: Way, hasStream: boolean): ClientScenario => ({
     const worker = await tasks(etcd, 'pool').work(() => {});
     worker.on('error', () => errors++);
     await sleep(5000);
-    const refusal = await etcd
+    const error = await etcd
       .watch('new')
       .next()
       .catch((cause: unknown) => cause);
-    script.atMost('other errors', !(refusal instanceof QuotaExceededError), 0);
+    script.atMost('other errors', !(error instanceof QuotaExceededError), 0);
     await other.put('key', '');
     await queue(other, 'queue').add('item');
     await limit(script, { watches: 100 });
@@ -83,18 +83,18 @@ const backgroundWatches = (way: Way, hasStream: boolean): ClientScenario => ({
     await topic(other, 'topic').publish('news');
     const task = await tasks(other, 'pool').submit('');
     script.atMost('ms for a task', await script.timeMs(task.result({ timeoutMs })), 1000);
-    script.atMost('ms for an item and a message', Math.max(await taken, await heard), 12_000);
+    script.atMost('ms for an item and a message', Math.max(await taken, await received), 12_000);
     script.atMost('errors and stale mirrors', errors + Number(!mirror.has('key')), 0);
     await worker.leave();
   },
 });
 
 /** With `resumes`, the watches have run, and meet the limit after a reset. Otherwise they meet it from the start. */
-const blockedOthers = (way: Way, resumes: boolean): ClientScenario => ({
+const blockedOthers = (route: Route, resumes: boolean): ClientScenario => ({
   ...withUsers,
-  holds: `locks, queues and tasks ${way} go on while a quota refuses their ${resumes ? 'resumed' : 'new'} watches`,
-  async play(script) {
-    const [etcd, other] = [script.connect(way, [script.follower]), script.bystander()];
+  name: `locks, queues and tasks ${route} go on while a quota refuses their ${resumes ? 'resumed' : 'new'} watches`,
+  async run(script) {
+    const [etcd, other] = [script.connect(route, [script.follower]), script.bystander()];
     const timeoutMs = 30_000;
     await script.bystander(script.follower).watch('leaked').ready;
     const first = await other.lock('wanted');
@@ -117,8 +117,8 @@ const blockedOthers = (way: Way, resumes: boolean): ClientScenario => ({
 
 const unseenClaims: ClientScenario = {
   ...withUsers,
-  holds: "a worker's slot is freed although its claim came and went between two listings",
-  async play(script) {
+  name: "a worker's slot is freed although its claim came and went between two listings",
+  async run(script) {
     await script.bystander(script.follower).watch('leaked').ready;
     await limit(script, { watches: 1 });
     const pool = tasks(script.bystander(script.follower), 'pool');
@@ -133,8 +133,8 @@ const unseenClaims: ClientScenario = {
 const proxyScenarios: readonly ClientScenario[] = [
   {
     ...withUsers,
-    holds: 'watches that resume at another proxy wait for room, at a bounded rate',
-    async play(script) {
+    name: 'watches that resume at another proxy wait for room, at a bounded rate',
+    async run(script) {
       const { deployment, follower } = script;
       let proxy = deployment.proxy([follower]);
       const { etcd, paths } = deployment.client([{ accept: (socket) => proxy.accept(socket) }]);
@@ -162,18 +162,18 @@ const proxyScenarios: readonly ClientScenario[] = [
   ).map(
     ([count, ranges]): ClientScenario => ({
       ...withUsers,
-      holds: `${count} replays behind the proxy end up on one feed for each of ${ranges} ranges, although a quota allows only 10 watches`,
-      async play(script) {
+      name: `${count} replays behind the proxy end up on one feed for each of ${ranges} ranges, although a quota allows only 10 watches`,
+      async run(script) {
         const { deployment } = script;
         const proxy = deployment.proxy([script.follower]);
         const { etcd } = deployment.client([proxy]);
         const { revision } = await etcd.put('app/a', '');
         await limit(script, { watches: 10 });
-        const wishOf = (at: number) => ({
+        const specOf = (at: number) => ({
           key: `app/${ranges > 1 ? Math.floor(at / ranges) : ''}`,
           startRevision: revision,
         });
-        const watches = Array.from({ length: count }, (_, at) => new CheckedWatch(deployment, etcd, wishOf(at)));
+        const watches = Array.from({ length: count }, (_, at) => new CheckedWatch(deployment, etcd, specOf(at)));
         await sleep(2000);
         await etcd.put('app/5', '');
         await sleep(100);
@@ -185,8 +185,8 @@ const proxyScenarios: readonly ClientScenario[] = [
   ...[0, 20, 100].map(
     (laterMs): ClientScenario => ({
       ...withUsers,
-      holds: `a watch above the quota, ${laterMs} ms after others have resumed behind the proxy, displaces none of them`,
-      async play(script) {
+      name: `a watch above the quota, ${laterMs} ms after others have resumed behind the proxy, displaces none of them`,
+      async run(script) {
         const { deployment } = script;
         const proxy = deployment.proxy([script.follower]);
         const [{ etcd }, writer] = [deployment.client([proxy]), script.bystander()];
@@ -208,35 +208,35 @@ const proxyScenarios: readonly ClientScenario[] = [
   ...[1, 20].map(
     (logins): ClientScenario => ({
       ...withUsers,
-      holds: `the proxy's idle feeds give way to new watches of ${logins === 1 ? 'the same' : 'another'} login`,
-      async play(script) {
+      name: `the proxy's idle feeds give way to new watches of ${logins === 1 ? 'the same' : 'another'} login`,
+      async run(script) {
         const proxy = script.deployment.proxy([script.follower]);
         const clients = Array.from({ length: logins }, () => script.deployment.client([proxy]).etcd);
         await limit(script, { watches: 5 });
-        let refused = 0;
+        let rejected = 0;
         for (let key = 0; key < 20; )
           for (const etcd of clients) {
             using watch = etcd.watch(`${++key}`);
             await watch.ready;
             await etcd.put(`${key}`, '');
-            await watch.next().catch(() => refused++);
+            await watch.next().catch(() => rejected++);
           }
-        script.atMost('refused', refused, 0);
+        script.atMost('refused', rejected, 0);
       },
     }),
   ),
 ];
 
 export const quotaScenarios: readonly ClientScenario[] = [
-  ...ways.map(resumedWatches),
-  ...ways.flatMap((way) => [true, false].map((hasStream) => backgroundWatches(way, hasStream))),
-  ...ways.flatMap((way) => [true, false].map((resumes) => blockedOthers(way, resumes))),
+  ...routes.map(resumedWatches),
+  ...routes.flatMap((route) => [true, false].map((hasStream) => backgroundWatches(route, hasStream))),
+  ...routes.flatMap((route) => [true, false].map((resumes) => blockedOthers(route, resumes))),
   unseenClaims,
   ...proxyScenarios,
   {
     ...withUsers,
-    holds: 'a grant is refused exactly when the model has the limit of leases from that member',
-    async play(script) {
+    name: 'a grant is refused exactly when the model has the limit of leases from that member',
+    async run(script) {
       const { random, model } = script.deployment;
       const clients = script.members.map((member) => ({ etcd: script.bystander(member), ids: new Set<bigint>() }));
       await limit(script, { leases: 3 });
@@ -247,7 +247,7 @@ export const quotaScenarios: readonly ClientScenario[] = [
         if (live.length > 0 && random.oneIn(3)) await random.pick(clients).etcd.leases.revoke(random.pick(live));
         else {
           const outcome = await outcomeOf(etcd.leases.grant(500).then(({ id }) => ids.add(id)));
-          if (outcome !== (live.length < 3 ? 'applied' : 'refused')) wrong++;
+          if (outcome !== (live.length < 3 ? 'applied' : 'rejected')) wrong++;
         }
       }
       script.atMost('wrong verdicts', wrong, 0);

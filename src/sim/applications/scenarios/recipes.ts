@@ -33,9 +33,9 @@ function intercepting(script: Script, keys: RegExp, handle: (send: () => Promise
 
 /** The first write to `keys` times out, and arrives after `use` has returned. It must change nothing then. */
 const lateCopy = (what: string, keys: RegExp, use: (etcd: Etcd) => Promise<unknown>): ClientScenario => ({
-  holds: `a late copy of ${what} changes nothing`,
+  name: `a late copy of ${what} changes nothing`,
   size: 1,
-  async play(script) {
+  async run(script) {
     const held: (() => Promise<unknown>)[] = [];
     await use(
       intercepting(script, keys, async (send) => {
@@ -87,8 +87,8 @@ export const recipeScenarios: readonly ClientScenario[] = [
     await (await recipes.fleet(etcd, 'fleet').join('one', () => 0)).leave();
   }),
   {
-    holds: 'a barrier that is held and released during a pause of its member stays open',
-    async play(script) {
+    name: 'a barrier that is held and released during a pause of its member stays open',
+    async run(script) {
       const etcd = script.connect('directly', script.members, { requestTimeoutMs: 2500 });
       await etcd.get('a');
       const [during, barrier] = [script.fault('lateRequests', script.follower, 5000), recipes.barrier(etcd, 'gate')];
@@ -98,9 +98,9 @@ export const recipeScenarios: readonly ClientScenario[] = [
     },
   },
   {
-    holds: 'a waiter whose lease was lost does not acquire with the key of that lease',
+    name: 'a waiter whose lease was lost does not acquire with the key of that lease',
     size: 1,
-    async play(script) {
+    async run(script) {
       const interceptor: Interceptor = (next) => async (request) => {
         if (request.method === 'LeaseRevoke') await sleep(5000);
         return next(request);
@@ -116,8 +116,8 @@ export const recipeScenarios: readonly ClientScenario[] = [
     },
   },
   {
-    holds: 'a barrier is held although the client cannot reach the leader any more',
-    async play(script) {
+    name: 'a barrier is held although the client cannot reach the leader any more',
+    async run(script) {
       const etcd = script.connect();
       await script.warmUp(etcd);
       void script.fault('unreachable', script.leader, 20_000);
@@ -125,9 +125,9 @@ export const recipeScenarios: readonly ClientScenario[] = [
     },
   },
   {
-    holds: "a waiter with a fixed key does not delete another lease's entry",
+    name: "a waiter with a fixed key does not delete another lease's entry",
     size: 1,
-    async play(script) {
+    async run(script) {
       const queue = () => new WaitQueue(script.bystander(), 'queue', { key: 'queue/host' });
       const { entry } = await queue().wait('', {});
       await queue().tryAcquire('', {});
@@ -135,9 +135,9 @@ export const recipeScenarios: readonly ClientScenario[] = [
     },
   },
   {
-    holds: 'a priority queue adds an item once if its answer is lost and another producer follows',
+    name: 'a priority queue adds an item once if its answer is lost and another producer follows',
     size: 1,
-    async play(script) {
+    async run(script) {
       const etcd = intercepting(script, /go/, async (send) => {
         await send().then(() => recipes.goPriorityQueue(script.bystander(), 'go').add('other', 1));
         throw timedOut();
@@ -146,20 +146,20 @@ export const recipeScenarios: readonly ClientScenario[] = [
       script.atMost('items', await etcd.count({ prefix: 'go/' }), 2);
     },
   },
-  ...[400, 4500].flatMap((answerMs) =>
+  ...[400, 4500].flatMap((responseMs) =>
     [false, true].map(
       (awaitsTake): ClientScenario => ({
-        holds: `closing ${awaitsTake ? 'after' : 'during'} an aborted take loses no item, if answers take ${answerMs} ms`,
+        name: `closing ${awaitsTake ? 'after' : 'during'} an aborted take loses no item, if answers take ${responseMs} ms`,
         size: 1,
-        async play(script) {
+        async run(script) {
           const [etcd, controller] = [script.connect(), new AbortController()];
           await recipes.goQueue(etcd, 'go').add('');
-          script.pathTo(script.leader).responses.delayMs = answerMs;
+          script.pathTo(script.leader).responses.delayMs = responseMs;
           const taking = recipes
             .goQueue(etcd, 'go')
             .take({ signal: controller.signal })
             .catch(() => {});
-          await sleep(answerMs + 100).then(() => controller.abort());
+          await sleep(responseMs + 100).then(() => controller.abort());
           if (awaitsTake) await taking;
           await etcd.close();
           script.atMost('lost', 1 - (await script.bystander().count({ prefix: 'go/' })), 0);
@@ -168,9 +168,9 @@ export const recipeScenarios: readonly ClientScenario[] = [
     ),
   ),
   {
-    holds: 'a refusal of a repeated write has an unknown outcome',
+    name: 'a refusal of a repeated write has an unknown outcome',
     size: 1,
-    async play(script) {
+    async run(script) {
       const etcd = intercepting(script, /queue/, async (send) => {
         await send();
         script.leader.override = () => 'quotaExceeded';
@@ -181,9 +181,9 @@ export const recipeScenarios: readonly ClientScenario[] = [
   },
   ...Object.entries(timedWrites).map(
     ([name, write]): ClientScenario => ({
-      holds: `a timeout of ${name} has an unknown outcome, also behind an interceptor that waits`,
+      name: `a timeout of ${name} has an unknown outcome, also behind an interceptor that waits`,
       size: 1,
-      async play(script) {
+      async run(script) {
         const other = script.bystander();
         await recipes.goQueue(other, 'go').add('');
         await recipes.queue(other, 'queue').add('');

@@ -5,7 +5,7 @@ import { leaseScenarios } from './leases.js';
 import { proxyWatchScenarios } from './proxy-watches.js';
 import { quotaScenarios } from './quotas.js';
 import { recipeScenarios } from './recipes.js';
-import { playScenario } from './script.js';
+import { runScenario } from './script.js';
 import { styleScenarios } from './styles.js';
 
 for (const scenario of [
@@ -16,4 +16,4 @@ for (const scenario of [
   ...recipeScenarios,
   ...styleScenarios,
 ])
-  test(scenario.holds, async (t) => t.diagnostic(await playScenario(scenario)));
+  test(scenario.name, async (t) => t.diagnostic(await runScenario(scenario)));

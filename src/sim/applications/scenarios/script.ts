@@ -1,7 +1,7 @@
 /** What a scenario has to set up its circumstances, and to measure what an application sees. */
 import { check } from '../../../base/check.js';
 import type { Etcd } from '../../../client/index.js';
-import { rule } from '../../checkers/checker.js';
+import { assert } from '../../checkers/checker.js';
 import { outcomeOf } from '../applications.js';
 import { type ClientOptions, type Connected, Deployment, type DeploymentOptions, type Server } from '../deployment.js';
 import { type FaultName, faults } from '../faults.js';
@@ -10,28 +10,28 @@ import { sleep } from '../runtime.js';
 import type { Path } from '../sockets.js';
 
 export interface ClientScenario extends DeploymentOptions {
-  readonly holds: string;
-  play(script: Script): Promise<void>;
+  readonly name: string;
+  run(script: Script): Promise<void>;
 }
 
-export const ways = ['directly', 'through the proxy'] as const;
-export type Way = (typeof ways)[number];
+export const routes = ['directly', 'through the proxy'] as const;
+export type Route = (typeof routes)[number];
 
 /** Throws if a bound is exceeded. Resolves to the figures. */
-export async function playScenario(scenario: ClientScenario, seed = 1): Promise<string> {
-  const figures: Figure[] = [];
-  await Deployment.run(seed, scenario, (deployment) => scenario.play(new Script(deployment, figures)));
-  const text = figures
-    .map(({ name, found, most }) => `${name}: ${found}${found > most ? ` > ${most}` : ''}`)
+export async function runScenario(scenario: ClientScenario, seed = 1): Promise<string> {
+  const results: Measurement[] = [];
+  await Deployment.run(seed, scenario, (deployment) => scenario.run(new Script(deployment, results)));
+  const text = results
+    .map(({ name, actual, max }) => `${name}: ${actual}${actual > max ? ` > ${max}` : ''}`)
     .join(', ');
-  rule(figures.length > 0 && figures.every(({ found, most }) => found <= most), () => text);
+  assert(results.length > 0 && results.every(({ actual, max }) => actual <= max), () => text);
   return text;
 }
 
-interface Figure {
+interface Measurement {
   readonly name: string;
-  readonly found: number;
-  readonly most: number;
+  readonly actual: number;
+  readonly max: number;
 }
 
 export class Script {
@@ -47,7 +47,7 @@ export class Script {
 
   constructor(
     readonly deployment: Deployment,
-    readonly figures: Figure[],
+    readonly results: Measurement[],
   ) {
     const { leader, members } = deployment;
     check(leader !== undefined, 'a script starts with a leader');
@@ -61,13 +61,13 @@ export class Script {
     return this.deployment.nowMs;
   }
 
-  atMost(name: string, found: number | boolean, most: number): void {
-    this.figures.push({ name, found: Math.round(Number(found)), most });
+  atMost(name: string, actual: number | boolean, max: number): void {
+    this.results.push({ name, actual: Math.round(Number(actual)), max });
   }
 
   /** Connects the client under test. Faults of the network affect it alone. */
-  connect(way: Way = 'directly', members = this.members, options?: ClientOptions): Etcd {
-    const proxy = way === 'directly' ? undefined : this.deployment.proxy(members);
+  connect(route: Route = 'directly', members = this.members, options?: ClientOptions): Etcd {
+    const proxy = route === 'directly' ? undefined : this.deployment.proxy(members);
     const client = this.deployment.client(proxy ? [proxy] : members, options);
     this.#user = proxy ?? client;
     return client.etcd;
@@ -107,12 +107,12 @@ export class Script {
 
   /** Resolves to the time that a call takes, which is infinite if it fails. */
   async timeMs(call: Promise<unknown>): Promise<number> {
-    const beganMs = this.nowMs;
-    return (await outcomeOf(call)) === 'applied' ? this.nowMs - beganMs : Infinity;
+    const startedMs = this.nowMs;
+    return (await outcomeOf(call)) === 'applied' ? this.nowMs - startedMs : Infinity;
   }
 
   /** Grants leases, evenly over `spreadMs`. Resolves to a function that counts the lost ones. */
-  async keep(etcd: Etcd, count: number, ttlSeconds: number, spreadMs = 0): Promise<() => number> {
+  async holdLeases(etcd: Etcd, count: number, ttlSeconds: number, spreadMs = 0): Promise<() => number> {
     const grant = (_: unknown, at: number) => sleep((at * spreadMs) / count).then(() => etcd.lease(ttlSeconds));
     const leases = await Promise.all(Array.from({ length: count }, grant));
     return () => leases.filter(({ isAlive }) => !isAlive).length;

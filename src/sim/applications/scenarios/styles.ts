@@ -6,8 +6,8 @@ import { Program, sleep } from '../runtime.js';
 import type { ClientScenario, Script } from './script.js';
 
 const waiterMoves = (style: string, options: ClientOptions, blockMs = 0): ClientScenario => ({
-  holds: `a lock's waiter leaves a member whose disk hangs, in a client that is ${style}`,
-  async play(script) {
+  name: `a lock's waiter leaves a member whose disk hangs, in a client that is ${style}`,
+  async run(script) {
     const { deployment } = script;
     const [etcd, program] = [script.connect('directly', script.members, options), new Program(deployment.runtime)];
     const held = await script.bystander().lock('lock');
@@ -15,10 +15,10 @@ const waiterMoves = (style: string, options: ClientOptions, blockMs = 0): Client
     deployment.spawn(() => etcd.lock('lock').then(() => (acquiredMs = script.nowMs), ignore), program);
     await sleep(3000);
     if (blockMs > 0) keepBusy(deployment, program, blockMs, () => acquiredMs > script.nowMs);
-    const [beganMs, limitMs] = [script.nowMs, 13_000 + 6 * blockMs];
+    const [startedMs, limitMs] = [script.nowMs, 13_000 + 6 * blockMs];
     const during = script.fault('diskHung', script.follower, limitMs + 1000);
     await held.release().then(() => during);
-    script.atMost('time', acquiredMs - beganMs, limitMs);
+    script.atMost('time', acquiredMs - startedMs, limitMs);
   },
 });
 
@@ -38,9 +38,9 @@ export const styleScenarios: readonly ClientScenario[] = [
   waiterMoves(Object.keys(clientStyles).join(', '), Object.assign({}, ...Object.values(clientStyles))),
   waiterMoves('busy for 1100 ms at a time', {}, 1100),
   {
-    holds: 'the probes of an idle client carry its token, and the expiry of that does not make it move',
+    name: 'the probes of an idle client carry its token, and the expiry of that does not make it move',
     tokenLifetimeMs: 6000,
-    async play(script) {
+    async run(script) {
       await script.connect().watch('idle').ready;
       const created = script.counter('Watch');
       await checkProbes(script);
@@ -48,9 +48,9 @@ export const styleScenarios: readonly ClientScenario[] = [
     },
   },
   {
-    holds: "the probes of an idle proxy carry a client's token",
+    name: "the probes of an idle proxy carry a client's token",
     tokenLifetimeMs: 300_000,
-    async play(script) {
+    async run(script) {
       await script.connect('through the proxy').watch('idle').ready;
       await sleep(1000).then(() => checkProbes(script));
     },

@@ -3,9 +3,9 @@ import { text } from '../../../base/bytes.js';
 import { WatchCompactedError } from '../../../client/index.js';
 import { LeaseKeepAliveRequest } from '../../../gen/api.js';
 import { decode } from '../../../wire/proto/table-codec.js';
-import { insist, misreported, type Outcome, outcomeOf, type Workload } from '../applications.js';
+import { misreported, type Outcome, outcomeOf, untilApplied, type Workload } from '../applications.js';
 import { busyPrograms } from '../client-styles.js';
-import { leaseTrustOf } from '../lease-trust.js';
+import { leaseTrustChecker } from '../lease-trust.js';
 import { sleep } from '../runtime.js';
 
 /** A lease of 10 s has this much to spare for an election, if its renewal is due just when the leader fails. */
@@ -13,25 +13,25 @@ const electionMsMax = 4500;
 
 export const leases: Workload = (run) => {
   const { conditions, deployment } = run;
-  const checkTrust = leaseTrustOf(run);
+  const checkTrust = leaseTrustChecker(run);
   for (const application of run.all)
     for (const ttlSeconds of [3, 10])
       run.loop(application, 'a lease', async (etcd) => {
-        const [beganMs, isEarly] = [run.nowMs, conditions.faults === 0];
+        const [startedMs, isEarly] = [run.nowMs, conditions.faults === 0];
         const lease = await etcd.lease(ttlSeconds);
         const { id, signal } = lease;
         while (!signal.aborted && !run.isEnding) {
           checkTrust(lease);
           const isAwake = run.nowMs > application.program.pausedUntilMs + 1;
-          run.check('leaseAborts', !isAwake || !deployment.model.ended.has(id), `lease ${id} has expired`);
+          run.check('leaseAborts', !isAwake || !deployment.model.revoked.has(id), `lease ${id} has expired`);
           await sleep(100);
         }
-        const isPromised = isEarly && conditions.kind !== 'mixed' && conditions.leaderlessMsMax < electionMsMax;
-        run.check('leaseSurvives', !signal.aborted || ttlSeconds < 10 || !isPromised, `${signal.reason}`);
+        const isGuaranteed = isEarly && conditions.kind !== 'mixed' && conditions.leaderlessMsMax < electionMsMax;
+        run.check('leaseSurvives', !signal.aborted || ttlSeconds < 10 || !isGuaranteed, `${signal.reason}`);
         const { length } = deployment.requests.filter(
           ({ method, message }) => method === 'LeaseKeepAlive' && decode(LeaseKeepAliveRequest, message).ID === id,
         );
-        const due = (3 * (run.nowMs - beganMs)) / (1000 * ttlSeconds);
+        const due = (3 * (run.nowMs - startedMs)) / (1000 * ttlSeconds);
         const allowed = due + 1 + 6 * conditions.faults + conditions.retries;
         run.check('renewalLoad', length <= allowed, `${length} renewals were sent where ${Math.floor(due)} were due`);
       });
@@ -41,13 +41,13 @@ export const calls: Workload = (run) => {
   const { conditions, deployment } = run;
   const outcomes: Outcome[] = [];
   let open = 0;
-  async function judged(key: string, copies: number, call: Promise<unknown>): Promise<Outcome> {
-    const [beganMs, from, { retries }] = [run.nowMs, deployment.requests.length, conditions];
+  async function checkCall(key: string, copies: number, call: Promise<unknown>): Promise<Outcome> {
+    const [startedMs, from, { retries }] = [run.nowMs, deployment.requests.length, conditions];
     open++;
     const outcome = await outcomeOf(call);
     open--;
-    const isPromised = conditions.kind === 'single' && beganMs - conditions.unsettledMs >= 3000;
-    run.check('callsMove', outcome === 'applied' || !isPromised, `a call made at ${beganMs} ms has failed`);
+    const isGuaranteed = conditions.kind === 'single' && startedMs - conditions.lastUnstableMs >= 3000;
+    run.check('callsMove', outcome === 'applied' || !isGuaranteed, `a call made at ${startedMs} ms has failed`);
     const method = copies === 1 ? 'Put' : 'Range';
     const sent = deployment.requests.slice(from).filter((it) => it.method === method && text(it.message).includes(key));
     run.check('callLoad', sent.length <= copies + conditions.retries - retries, `${key} was sent ${sent.length} times`);
@@ -58,10 +58,10 @@ export const calls: Workload = (run) => {
       const [key, absent, { revision }] = [`calls/${at};`, `absent/${at};`, deployment.model.store];
       outcomes[at] = 'unknown';
       deployment.spawn(async () => {
-        outcomes[at] = await judged(key, 1, etcd.put(key, ''));
+        outcomes[at] = await checkCall(key, 1, etcd.put(key, ''));
       });
       const read = async () => run.check('readsCurrent', (await etcd.list(absent)).revision >= revision, absent);
-      deployment.spawn(() => judged(absent, 2, read()));
+      deployment.spawn(() => checkCall(absent, 2, read()));
     }
   });
   run.eventually('progress', () => open > 0 && `${open} calls are open`);
@@ -122,7 +122,7 @@ export const watches: Workload = (run) => {
   run.eventually('watchOrder', () => delivered < run.changes(prefix).length && `change ${delivered} is missing`);
   run.start(mirrorer, async (etcd) => {
     const mirror = etcd.mirror({ prefix }).on('error', (cause) => run.deployment.fail(cause));
-    await insist(() => mirror.ready);
+    await untilApplied(() => mirror.ready);
     run.eventually('mirror', () => {
       const stored = run.stored(prefix);
       const isEqual = stored.length === mirror.size && stored.every((it) => mirror.get(it.key)?.text() === it.value);

@@ -1,7 +1,7 @@
 /** Workloads of locks, elections and barriers. */
 import type { Etcd, Lease, LockHandle, LockOptions } from '../../../client/index.js';
 import { BarrierFullError, barrier, doubleBarrier, readWriteLock, semaphore } from '../../../recipes/index.js';
-import { type Application, type Applications, insist, outcomeOf, type Workload } from '../applications.js';
+import { type Application, type Applications, outcomeOf, untilApplied, type Workload } from '../applications.js';
 import type { Property } from '../properties.js';
 
 interface Contest<Handle> {
@@ -64,7 +64,7 @@ export const elections: Workload = (run) => {
       await run.pause();
     },
   });
-  run.neverGoesBack('election', 'election/');
+  run.checkMonotonic('election', 'election/');
 };
 
 export const barriers: Workload = (run) => {
@@ -77,7 +77,7 @@ export const barriers: Workload = (run) => {
       if (outcome !== 'unknown') released.add(name);
       if (outcome !== 'applied') return;
       const passed = () => run.check('barrier', run.changes(name).length > 1, `a waiter has passed ${name}`);
-      await Promise.all([barrier(etcd, name).wait().then(passed), insist(() => barrier(etcd, name).release())]);
+      await Promise.all([barrier(etcd, name).wait().then(passed), untilApplied(() => barrier(etcd, name).release())]);
     });
   run.eventually('barrier', () => run.stored('barrier/').some(({ key }) => released.has(key)) && 'one is held again');
 };

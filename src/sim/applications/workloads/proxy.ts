@@ -1,13 +1,13 @@
 /** A workload of watches that overlap behind one proxy. */
 import { outcomeOf, type Workload } from '../applications.js';
-import { CheckedWatch, type WatchWish } from '../checked-watch.js';
+import { CheckedWatch, type WatchSpec } from '../checked-watch.js';
 import { orderAsEtcd } from '../etcd-order.js';
 import { sleep } from '../runtime.js';
 
 const keys = ['shared/a/1', 'shared/a/2', 'shared/b', 'shared/quiet'];
 const ranges = ['shared/', 'shared/a/', ...keys];
 const promptMs = 300;
-const answerMs = 1000;
+const responseMs = 1000;
 
 export const sharedWatches: Workload = (run) => {
   const { deployment, random, conditions } = run;
@@ -17,7 +17,7 @@ export const sharedWatches: Workload = (run) => {
   // One login, because different tokens share nothing.
   const { etcd } = deployment.client([deployment.proxy(voters, { windowBytesMax: random.pick([3000, 1 << 26]) })]);
   const revision = () => deployment.model.store.revision;
-  const wish = (): WatchWish => ({ key: random.pick(ranges), prevKv: random.oneIn(3), noPut: random.oneIn(6) });
+  const drawSpec = (): WatchSpec => ({ key: random.pick(ranges), prevKv: random.oneIn(3), noPut: random.oneIn(6) });
 
   run.loop(run.all[0], 'a writer', async (writer) => {
     for (let left = random.below(5); left > 0; left--, await sleep(random.below(100))) {
@@ -28,25 +28,25 @@ export const sharedWatches: Workload = (run) => {
   });
 
   /** Reads at once, from now on. */
-  async function follow(wanted: WatchWish): Promise<void> {
-    let watch = new CheckedWatch(deployment, etcd, wanted);
+  async function follow(spec: WatchSpec): Promise<void> {
+    let watch = new CheckedWatch(deployment, etcd, spec);
     let isLast = false;
-    run.eventually('watchOrder', () => !isLast && `${wanted.key} has not caught up`);
+    run.eventually('watchOrder', () => !isLast && `${spec.key} has not caught up`);
     for (let [due, wasEnding] = [0, false]; !isLast; await sleep(promptMs)) {
-      const { state, next, askedMs = run.nowMs } = watch;
+      const { state, next, requestedMs = run.nowMs } = watch;
       const [first] = state === 'running' ? watch.missing : [];
       if (conditions.faults === 0) {
-        run.check('watchesApart', state !== 'compacted', `${wanted.key} has ended as compacted`);
-        run.check('watchesApart', first === undefined || first.main > due, `${wanted.key} lacks ${first?.main}`);
-        run.check('watchesApart', run.nowMs - askedMs < answerMs, `${wanted.key} gets no progress`);
+        run.check('watchesApart', state !== 'compacted', `${spec.key} has ended as compacted`);
+        run.check('watchesApart', first === undefined || first.main > due, `${spec.key} lacks ${first?.main}`);
+        run.check('watchesApart', run.nowMs - requestedMs < responseMs, `${spec.key} gets no progress`);
       }
       due = revision();
-      isLast = wasEnding && state === 'running' && first === undefined && watch.askedMs === undefined;
+      isLast = wasEnding && state === 'running' && first === undefined && watch.requestedMs === undefined;
       wasEnding = run.isEnding && state === 'running';
-      if (state === 'running' && (run.isEnding || random.oneIn(3))) watch.askProgress();
+      if (state === 'running' && (run.isEnding || random.oneIn(3))) watch.requestProgress();
       if (state !== 'ended' && state !== 'compacted') continue;
       watch.stream.cancel();
-      watch = new CheckedWatch(deployment, etcd, { ...wanted, startRevision: state === 'ended' ? next : 0 });
+      watch = new CheckedWatch(deployment, etcd, { ...spec, startRevision: state === 'ended' ? next : 0 });
     }
   }
 
@@ -54,23 +54,23 @@ export const sharedWatches: Workload = (run) => {
   async function disturb(): Promise<void> {
     for (; !run.isEnding; await sleep(random.below(200))) {
       const from = () => Math.max(1, revision() + random.pick([-1000, -10, -2, -2, 0, 1, 1, 1000]));
-      const watch = new CheckedWatch(deployment, etcd, { ...wish(), startRevision: from() });
-      watch.askProgress();
+      const watch = new CheckedWatch(deployment, etcd, { ...drawSpec(), startRevision: from() });
+      watch.requestProgress();
       for (let more = random.below(3); more > 0; more--) {
         await sleep(random.below(40));
-        new CheckedWatch(deployment, watch, { ...wish(), startRevision: from() }).askProgress();
+        new CheckedWatch(deployment, watch, { ...drawSpec(), startRevision: from() }).requestProgress();
       }
       if (random.oneIn(4)) watch.stream.pause();
       await sleep(random.below(2000));
       watch.stream.resume();
-      watch.askProgress();
+      watch.requestProgress();
       await sleep(random.below(500));
       watch.stream.cancel();
     }
   }
 
   for (let count = 0; count < 3; count++) {
-    deployment.spawn(() => sleep(random.below(1500)).then(() => follow(wish())));
+    deployment.spawn(() => sleep(random.below(1500)).then(() => follow(drawSpec())));
     deployment.spawn(disturb);
   }
 };

@@ -1,6 +1,6 @@
 /** Workloads of queues, topics, tasks, schedules and registrations. */
 import * as recipes from '../../../recipes/index.js';
-import { insist, misreported, type Outcome, outcomeOf, type Workload } from '../applications.js';
+import { misreported, type Outcome, outcomeOf, untilApplied, type Workload } from '../applications.js';
 
 export const queues: Workload = (run) => {
   const [producer, ...workers] = run.all;
@@ -33,10 +33,10 @@ export const goQueues: Workload = (run) => {
       );
     });
   const taken = new Set<string | undefined>();
-  let doubtful = 0;
+  let unknownTakes = 0;
   run.loop(taker, 'a taker', async (etcd) => {
     const taking = recipes.goQueue(etcd, 'go').take({ ttlSeconds: 4, timeoutMs: 9000, ...run.limits() });
-    if ((await outcomeOf(taking.then((pair) => taken.add(pair.text())))) === 'unknown') doubtful++;
+    if ((await outcomeOf(taking.then((pair) => taken.add(pair.text())))) === 'unknown') unknownTakes++;
   });
   const keysOf = (at: number) =>
     new Set(run.changes('go/').flatMap(({ key, value }) => (value === `${at}` ? key : [])));
@@ -44,7 +44,7 @@ export const goQueues: Workload = (run) => {
   run.eventually('goQueue', () => {
     const kept = new Set([...taken, ...run.stored('go/').map(({ value }) => value)]);
     const lost = outcomes.filter((outcome, at) => outcome === 'applied' && !kept.has(`${at}`)).length;
-    return lost > doubtful && `${lost} items are lost, and ${doubtful} takes were in doubt`;
+    return lost > unknownTakes && `${lost} items are lost, and ${unknownTakes} takes were in doubt`;
   });
 };
 
@@ -63,7 +63,7 @@ export const topics: Workload = (run) => {
   const published = () => run.changes('topic/messages/').map(({ value }) => value);
   run.eventually('topic', () => `${received}` !== `${published()}` && `it got ${received} for ${published()}`);
   run.eventually('topic', () => misreported(outcomes, (at) => received.filter((value) => value === at).length));
-  run.neverGoesBack('topic', 'topic/readers/');
+  run.checkMonotonic('topic', 'topic/readers/');
 };
 
 export const tasks: Workload = (run) => {
@@ -75,7 +75,7 @@ export const tasks: Workload = (run) => {
   for (const application of workers)
     run.start(application, async (etcd) => {
       const pool = recipes.tasks<number, number, number>(etcd, 'tasks');
-      const worker = await insist(() => pool.work(handler, { name: 'worker', ttlSeconds: 4, maxAttempts: 100 }));
+      const worker = await untilApplied(() => pool.work(handler, { name: 'worker', ttlSeconds: 4, maxAttempts: 100 }));
       worker.on('error', (cause) => run.deployment.fail(cause));
     });
   const outcomes: Outcome[] = [];
@@ -88,7 +88,7 @@ export const tasks: Workload = (run) => {
   });
   const copiesOf = (at: number) => run.changes(`tasks/board/tasks/${at};`).filter(({ version }) => version > 0).length;
   run.eventually('tasks', () => misreported(outcomes, copiesOf));
-  run.neverGoesBack('tasks', 'tasks/reports/');
+  run.checkMonotonic('tasks', 'tasks/reports/');
 };
 
 export const schedules: Workload = (run) => {
@@ -105,13 +105,15 @@ export const schedules: Workload = (run) => {
       schedule.on('error', (cause) => run.deployment.fail(cause));
     });
   run.eventually('progress', () => run.nowMs - lastMs > 2000 && 'the schedule stands still');
-  run.neverGoesBack('schedule', 'schedule/last', (time) => Number(time.replace(/\D/g, '').slice(2)));
+  run.checkMonotonic('schedule', 'schedule/last', (time) => Number(time.replace(/\D/g, '').slice(2)));
 };
 
 export const registrations: Workload = (run) => {
   const [viewer, ...servers] = run.all;
   for (const [at, server] of servers.entries())
-    run.start(server, (etcd) => insist(() => recipes.service(etcd, 'service').register(`${at}`, { ttlSeconds: 4 })));
+    run.start(server, (etcd) =>
+      untilApplied(() => recipes.service(etcd, 'service').register(`${at}`, { ttlSeconds: 4 })),
+    );
   run.start(viewer, async (etcd) => {
     const instances = recipes.service(etcd, 'service').instances();
     run.eventually('presence', () => instances.size !== 2 && `${instances.size} of 2 instances are listed`);

@@ -165,7 +165,7 @@ const awsFiles = {
   words: ['[default]', '[profile a]', '[services a]', ' = ', 's3 =\n  '],
   valid: () => '[default]\r\naws_access_key_id = a # b\naws_secret_access_key=hidden\n[c]\n',
   parse(input) {
-    const { text, fault } = readIni(asFile('config', input), 'config');
+    const { text, error: fault } = readIni(asFile('config', input), 'config');
     ok(!fault?.includes('hidden'), 'a fault quotes nothing');
     const lines = text.split('\n').slice(0, -1);
     ok(
@@ -182,7 +182,7 @@ const growingLog = {
   valid: (random) =>
     written((to) => {
       const encoder = new WalEncoder(checksum, 0);
-      encoder.chain(to);
+      encoder.crcRecord(to);
       some(random, 3, (i) => encoder.entry(to, { type: 0, term: 2, index: 1 + i, data: random.bytes(5) }));
     }),
   refusal: (error) => error instanceof LogGap,

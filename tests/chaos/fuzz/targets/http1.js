@@ -16,7 +16,7 @@ import { readForm } from '../../../../dist/http/v2/form.js';
 import { readKeyRequest } from '../../../../dist/http/v2/key-request.js';
 import { readRole, readUser } from '../../../../dist/http/v2/user-json.js';
 import { Http1Connection } from '../../../../dist/net/http1/connection.js';
-import { KnownHeaders } from '../../../../dist/net/http1/known-head.js';
+import { CachedHeaders } from '../../../../dist/net/http1/known-head.js';
 import { ResponseHeads } from '../../../../dist/net/http1/response-head.js';
 import { http1Limits } from '../../../../dist/net/http1/server.js';
 import { openTunnel } from '../../../../dist/net/tunnel.js';
@@ -52,9 +52,9 @@ const nothing = () => {};
 const turn = { begin: nothing, markDirty: nothing, memory: new TurnMemory() };
 const serverParts = { limits: http1Limits(1000), turn, nowMs: 0, date: '', responseHeads: new ResponseHeads() };
 const noContent = { status: 204, headers: {}, body: '' };
-const matchKnown = KnownHeaders.prototype.match;
+const matchKnown = CachedHeaders.prototype.match;
 let usesKnownHeads = true;
-KnownHeaders.prototype.match = function (input, at) {
+CachedHeaders.prototype.match = function (input, at) {
   return usesKnownHeads ? matchKnown.call(this, input, at) : -1;
 };
 
@@ -72,14 +72,14 @@ function served(chunks) {
     requests.push(request);
     const finish = (reason = 'complete') => {
       request.end = reason;
-      exchange.answer(noContent);
+      exchange.respond(noContent);
     };
     return {
       data(bytes, start, end) {
         request.body += latin1(bytes, start, end);
       },
       received: finish,
-      brokenOff: finish,
+      bodyFailed: finish,
     };
   };
   let isOpen = true;
@@ -268,7 +268,7 @@ function scanned(chunks) {
   let offset = 0;
   for (const chunk of chunks) {
     const end = scanner.scan(chunk, 0, chunk.length);
-    if (end !== undefined || scanner.fault !== undefined) return scanner.fault ?? offset + (end ?? 0);
+    if (end !== undefined || scanner.error !== undefined) return scanner.error ?? offset + (end ?? 0);
     offset += chunk.length;
   }
   return scanner.finish() ? offset : 'unexpected EOF';

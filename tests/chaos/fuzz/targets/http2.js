@@ -149,8 +149,8 @@ const frames = {
         data: ({ id }, bytes, start, end, ended) => events.push(id, latin1(bytes, start, end), ended),
         aborted: ({ id }, code) => events.push(id, code),
         drained() {},
-        goneAway() {},
-        settled() {},
+        goAwayReceived() {},
+        settingsReceived() {},
       };
       const connection = new Connection('server', connectionDefaults, listener, host);
       for (const chunk of [greeting, ...chunks]) connection.receive(chunk, 0);

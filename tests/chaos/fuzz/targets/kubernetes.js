@@ -2,7 +2,7 @@
 /** What the dashboard and `quoratectl` read to explain a cluster: values of Kubernetes, and pages of metrics. */
 import { ok } from 'node:assert/strict';
 import { concatBytes, text, utf8 } from '../../../../dist/base/bytes.js';
-import { samplesIn } from '../../../../dist/diagnosis/vitals.js';
+import { parseSamples } from '../../../../dist/diagnosis/vitals.js';
 import { readStored, shownFields } from '../../../../dist/kubernetes/stored.js';
 import { jsonOf } from '../../../../dist/kubernetes/tree.js';
 import { plainJson, written } from '../oracles.js';
@@ -56,7 +56,7 @@ const metrics = {
   valid: () => '# TYPE a gauge\na{use="peer",le="0.5"} 1e+09\na 2\n',
   parse(input) {
     const page = text(input);
-    const samples = samplesIn(page)('a');
+    const samples = parseSamples(page)('a');
     for (const [labels] of samples)
       for (const [label, value] of Object.entries(labels))
         ok(page.includes(`${label}="${value}"`), 'a label is on the page');

@@ -11,7 +11,7 @@ import * as api from '../../../../dist/gen/api.js';
 import { InternalRaftRequestSchema } from '../../../../dist/gen/etcdserverpb/raft_internal_pb.js';
 import * as rpc from '../../../../dist/gen/etcdserverpb/rpc_pb.js';
 import { KeyValueSchema } from '../../../../dist/gen/mvccpb/kv_pb.js';
-import { faultOf } from '../../../../dist/member/peers/incoming.js';
+import { validateMessage } from '../../../../dist/member/peers/incoming.js';
 import { randomMessage } from '../../../../dist/server/fixtures/random-message.js';
 import { scramble } from '../../../../dist/server/fixtures/scramble.js';
 import { decodeGenerated } from '../../../../dist/wire/messages/generated.js';
@@ -160,10 +160,10 @@ function raftMessage(random, fields) {
 function drain(decoder, chunks) {
   const messages = [];
   for (const chunk of chunks) {
-    if (decoder.fault === undefined) decoder.add(chunk, 0, chunk.length);
+    if (decoder.error === undefined) decoder.add(chunk, 0, chunk.length);
     for (let message = decoder.next(); message !== undefined; message = decoder.next()) messages.push(message);
   }
-  return { messages, fault: decoder.fault };
+  return { messages, fault: decoder.error };
 }
 
 /** @type {(encoder: StreamEncoder, messages: Message[]) => Bytes} */
@@ -184,7 +184,7 @@ const stream = (valid, newDecoder) => ({
     const { messages, fault } = sameInChunks(input, (chunks) => drain(newDecoder(), chunks));
     for (const message of messages) {
       ok(isValidMessage(message), 'a message is sound');
-      faultOf(message, local, { isRemoved: () => false });
+      validateMessage(message, local, { isRemoved: () => false });
     }
     return fault === undefined;
   },
@@ -206,8 +206,8 @@ const snapshotPost = {
   parse(input) {
     const { message, database } = sameInChunks(input, (chunks) => {
       const reader = new SnapshotPostReader();
-      const pieces = chunks.flatMap((chunk) => (reader.fault === undefined ? [reader.add(chunk)] : []));
-      return { message: reader.message, fault: reader.fault, database: concatBytes(pieces) };
+      const pieces = chunks.flatMap((chunk) => (reader.error === undefined ? [reader.add(chunk)] : []));
+      return { message: reader.message, fault: reader.error, database: concatBytes(pieces) };
     });
     same(database, input.subarray(input.length - database.length));
     return message !== undefined;
@@ -276,7 +276,7 @@ const raftCodecs = [
     () => written((to) => writeV2Request(to, v2Request)),
     (...encoded) => {
       const request = decodeV2Request(...encoded);
-      return request && { ...request, isForeign: false };
+      return request && { ...request, isFromEtcd: false };
     },
     (request) => written((to) => writeV2Request(to, request)),
   ),

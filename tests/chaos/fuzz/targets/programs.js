@@ -14,7 +14,7 @@ import { Failure } from '../../../../dist/cli/ctl/failure.js';
 import { globalFlags } from '../../../../dist/cli/ctl/global-flags.js';
 import { readUsersFile } from '../../../../dist/cli/ctl/reconcile/users-file.js';
 import { KeyError } from '../../../../dist/cli/ctl-v2/client/errors.js';
-import { adminAnswer, keyAnswer } from '../../../../dist/cli/ctl-v2/client/responses.js';
+import { parseAdminReply, parseKeyReply } from '../../../../dist/cli/ctl-v2/client/responses.js';
 import { Failure as V2Failure } from '../../../../dist/cli/ctl-v2/failure.js';
 import { isNotable, memberLine } from '../../../../dist/cli/dev/view.js';
 import { anyOption, environmentNames, optionNames } from '../../../../dist/cli/server/options.js';
@@ -22,8 +22,8 @@ import { readEnvironment } from '../../../../dist/cli/server/sources/environment
 import { GivenOptions } from '../../../../dist/cli/server/sources/given-options.js';
 import { parseVersion } from '../../../../dist/cluster/version.js';
 import { checkFormat, dataFormat } from '../../../../dist/disk/data-format.js';
-import { RegistryRefusal } from '../../../../dist/host/bootstrap/discovery/registry.js';
-import { nodeOf, refuse } from '../../../../dist/host/bootstrap/discovery/url-registry.js';
+import { RegistryError } from '../../../../dist/host/bootstrap/discovery/registry.js';
+import { nodeOf, throwError } from '../../../../dist/host/bootstrap/discovery/url-registry.js';
 import { readPassword } from '../../../../dist/host/credentials/password-file.js';
 import { hostsOf } from '../../../../dist/net/tls/certificate-hosts.js';
 import { ClusterFile } from '../../../../dist/proxy/http/cluster-file.js';
@@ -172,9 +172,9 @@ function failsWith(read, kind) {
 }
 
 const v2Answers = anyOf([
-  texts([v2Error], (body) => failsWith(() => keyAnswer(/** @type {any} */ ({ status: 404, body })), KeyError)),
-  texts([v2Error], (body) => failsWith(() => adminAnswer(/** @type {any} */ ({ status: 400, body })), V2Failure)),
-  texts([v2Error], (body) => failsWith(() => refuse(/** @type {any} */ ({ status: 404, body })), RegistryRefusal)),
+  texts([v2Error], (body) => failsWith(() => parseKeyReply(/** @type {any} */ ({ status: 404, body })), KeyError)),
+  texts([v2Error], (body) => failsWith(() => parseAdminReply(/** @type {any} */ ({ status: 400, body })), V2Failure)),
+  texts([v2Error], (body) => failsWith(() => throwError(/** @type {any} */ ({ status: 404, body })), RegistryError)),
   texts(['{"key":"/t","nodes":[{"key":"/t/a1","value":"a=http://a:1","createdIndex":4}]}'], (body) => {
     const { nodes } = nodeOf(parseJson(body));
     ok(nodes.every(({ key, value }) => typeof key === 'string' && typeof value === 'string'));

@@ -2,19 +2,19 @@
 /** The small files of a repair, and what members tell each other about it. */
 
 import { equal, ok } from 'node:assert/strict';
-import { statusIn } from '../../../../dist/backup/member/peer-status.js';
+import { parsePeerStatus } from '../../../../dist/backup/member/peer-status.js';
 import { concatBytes, text, uint64Bytes, utf8 } from '../../../../dist/base/bytes.js';
 import { crc32c } from '../../../../dist/base/crc32c.js';
 import { jsonText, parseJson } from '../../../../dist/base/json.js';
-import { repairIn } from '../../../../dist/diagnosis/repair.js';
+import { parseRepair } from '../../../../dist/diagnosis/repair.js';
 import { repairPeerRoute } from '../../../../dist/http/repair.js';
 import { encodeLine } from '../../../../dist/member/damage/checked-line.js';
 import { decodeIdentity, encodeIdentity } from '../../../../dist/member/damage/identity-file.js';
 import { readMarker } from '../../../../dist/member/damage/marker.js';
 import { repairOf } from '../../../../dist/member/damage/status.js';
-import { askLearnerIndex } from '../../../../dist/member/membership/learner-progress.js';
+import { fetchLearnerIndex } from '../../../../dist/member/membership/learner-progress.js';
 import { decodeRevisions, encodeRevisions } from '../../../../dist/member/repair/revisions.js';
-import { askPeer, reportJson } from '../../../../dist/member/repair/survey.js';
+import { reportJson, surveyPeer } from '../../../../dist/member/repair/survey.js';
 import { sectorBytes } from '../../../../dist/wire/wal/format.js';
 import { jsonTokens } from '../mutate.js';
 import { anyOf, plainJson, same } from '../oracles.js';
@@ -119,7 +119,7 @@ const route = {
 
 /** @type {(body: Bytes) => any} Peers that give every request this answer. */
 const answering = (body) => ({
-  ask: (/** @type {any[]} */ ...[, , done]) => done({ status: 200, body }),
+  request: (/** @type {any[]} */ ...[, , done]) => done({ status: 200, body }),
   activeSinceMs: () => 0,
   supports: () => true,
 });
@@ -133,15 +133,18 @@ const routeAnswer = {
       reportJson({ ...report, repair: { ...damage, phase: random.pick(phases), votes: true, receivedBytes: 9 } }),
     ),
   parse(input) {
-    const progress = repairIn(parseJson(text(input)));
+    const progress = parseRepair(parseJson(text(input)));
     ok(progress === undefined || progress.receivedBytes >= 0, 'a size is not negative');
     let kind = '';
-    askPeer({ peers: answering(input), own: report, timeoutMs: 1 }, id, ({ state }) => {
+    surveyPeer({ peers: answering(input), own: report, timeoutMs: 1 }, id, ({ state }) => {
       kind = state.kind;
       if (state.kind === 'intact') ok(Number.isSafeInteger(state.applied) && state.applied >= 0);
     });
-    ok(kind === 'silent' || plainJson(text(input)).clusterId === 'a1', 'a member of another cluster does not count');
-    return kind !== 'silent';
+    ok(
+      kind === 'unresponsive' || plainJson(text(input)).clusterId === 'a1',
+      'a member of another cluster does not count',
+    );
+    return kind !== 'unresponsive';
   },
 };
 
@@ -167,7 +170,7 @@ const peerAnswers = anyOf([
   {
     valid: () => jsonText({ isWorking: true, chain: '', savedIndex: 9, savedMs: 1, verifiedMs: 0, suspectIndex: 0 }),
     parse(body) {
-      const status = statusIn(id, { status: 200, body });
+      const status = parsePeerStatus(id, { status: 200, body });
       ok(status === undefined || (Number.isSafeInteger(status.savedIndex) && !status.chain.includes('/')));
       return status !== undefined;
     },
@@ -177,7 +180,7 @@ const peerAnswers = anyOf([
     parse(body) {
       /** @type {unknown[]} */
       const found = [];
-      askLearnerIndex(answering(body), { leader: id, learner: id }, (index) => found.push(index));
+      fetchLearnerIndex(answering(body), { leader: id, learner: id }, (index) => found.push(index));
       ok(found.length === 1 && (found[0] === undefined || typeof found[0] === 'number'), 'there is one answer');
       return found[0] !== undefined;
     },

@@ -18,7 +18,7 @@ const scrubbedLog = {
   valid: (random) =>
     written((to) => {
       const encoder = new WalEncoder(checksum, 0);
-      encoder.chain(to);
+      encoder.crcRecord(to);
       encoder.metadata(to, metadataBytes({ memberId: id, clusterId: id }));
       encoder.snapshot(to, { index: 0, term: 0, confState: undefined });
       some(random, 3, (i) => encoder.entry(to, { type: 0, term: 2, index: 1 + i, data: random.bytes(5) }));

@@ -6,7 +6,7 @@ import { plainBytes, text } from '../../../../dist/base/bytes.js';
 import { silentLogger } from '../../../../dist/base/logger.js';
 import { JsonWebTokens } from '../../../../dist/host/credentials/json-web-tokens.js';
 import { revokedSerials } from '../../../../dist/net/tls/revocation-list.js';
-import { constraintFault } from '../../../../dist/net/tls/x509/name-constraints.js';
+import { checkNameConstraints } from '../../../../dist/net/tls/x509/name-constraints.js';
 import { parseCertificate } from '../../../../dist/net/tls/x509/parse.js';
 import { readPem, writePem } from '../../../../dist/net/tls/x509/pem.js';
 import { jsonTokens } from '../mutate.js';
@@ -87,7 +87,7 @@ const certificates = {
   parse(input) {
     const { notBeforeMs, notAfterMs, alternativeNames, nameConstraints } = parseCertificate(Buffer.from(input));
     ok(Number.isFinite(notBeforeMs + notAfterMs), 'the dates are numbers');
-    if (alternativeNames && nameConstraints) constraintFault(alternativeNames, nameConstraints);
+    if (alternativeNames && nameConstraints) checkNameConstraints(alternativeNames, nameConstraints);
     return true;
   },
 };
@@ -114,7 +114,7 @@ const pem = {
       writePem({ label: random.pick(['A', 'X509 CRL']), bytes: Buffer.from(random.bytes(10)) }),
     ).join(''),
   parse(input) {
-    const { blocks, isWhole } = readPem(input);
+    const { blocks, isComplete: isWhole } = readPem(input);
     // A label may have any bytes, but only those in ASCII are ever written again.
     const usable = blocks.filter(({ label, bytes }) => /^[A-Z\d ]+$/.test(label) && bytes.length > 0);
     const contents = (/** @type {typeof blocks} */ all) => all.map(({ label, bytes }) => label + latin1(bytes));

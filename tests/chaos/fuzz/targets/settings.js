@@ -5,7 +5,7 @@ import { isIP } from 'node:net';
 import { Readable } from 'node:stream';
 import { plainBytes, text, utf8 } from '../../../../dist/base/bytes.js';
 import { parseIp, parseSubnet, printIp } from '../../../../dist/base/ip.js';
-import { savedText } from '../../../../dist/base/saved-text.js';
+import { decodeTextFile } from '../../../../dist/base/saved-text.js';
 import { parseUrls } from '../../../../dist/base/urls.js';
 import { finish } from '../../../../dist/base/work.js';
 import { readFlags } from '../../../../dist/cli/command-flags.js';
@@ -164,7 +164,7 @@ const configFile = {
     return random.oneIn(8) ? plainBytes(Buffer.from(`\ufeff${line}`, 'utf16le')) : line;
   },
   parse(input) {
-    const content = savedText(input);
+    const content = decodeTextFile(input);
     const table = content.ok ? readYamlTable(content.value, []) : content;
     // Looking up all options takes much longer than parsing, so only some of the tables go that far.
     const read = content.ok && table.ok && input.length % 4 === 0 ? readConfigFile(content.value, 'a.yaml') : table;
@@ -240,9 +240,9 @@ const patterns = {
     let found;
     for (let steps = 0; found === undefined; steps++) {
       ok(steps <= patternKey.length, 'each slice reads a byte');
-      found = compiled.pattern.isIn(patternKey, { left: 1 });
+      found = compiled.pattern.matches(patternKey, { left: 1 });
     }
-    equal(compiled.pattern.isIn(patternKey, { left: Number.POSITIVE_INFINITY }), found);
+    equal(compiled.pattern.matches(patternKey, { left: Number.POSITIVE_INFINITY }), found);
     return true;
   },
 };

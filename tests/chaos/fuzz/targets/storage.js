@@ -37,10 +37,10 @@ import { encodeRevision } from '../../../../dist/mvcc/revision-bytes.js';
 import { readRows, rowBytesMax, writeRow } from '../../../../dist/v2/page-rows.js';
 import { BoltFile } from '../../../../dist/wire/bolt/bolt-file.js';
 import { BoltPlan, BoltWriter } from '../../../../dist/wire/bolt/bolt-writer.js';
-import { BoltFault } from '../../../../dist/wire/bolt/format.js';
-import { LmdbFault } from '../../../../dist/wire/lmdb/format.js';
+import { BoltError } from '../../../../dist/wire/bolt/format.js';
+import { LmdbError } from '../../../../dist/wire/lmdb/format.js';
 import { LmdbFile } from '../../../../dist/wire/lmdb/lmdb-file.js';
-import { Compressor, Decompressor, viewed } from '../../../../dist/wire/lz.js';
+import { byteView, Compressor, Decompressor } from '../../../../dist/wire/lz.js';
 import { WalEncoder } from '../../../../dist/wire/wal/encoder.js';
 import { frameBeginsIn } from '../../../../dist/wire/wal/frame-search.js';
 import { decodeMetadata, metadataBytes } from '../../../../dist/wire/wal/records.js';
@@ -66,7 +66,7 @@ const log = {
   valid: (random) =>
     written((to) => {
       const encoder = new WalEncoder(constantSum, 0);
-      encoder.chain(to);
+      encoder.crcRecord(to);
       encoder.metadata(to, metadataBytes({ memberId: id, clusterId: id }));
       encoder.snapshot(to, { index: 0, term: 0, confState: undefined });
       let index = 0;
@@ -211,7 +211,7 @@ const bolt = {
   },
   inPlace: true,
   repair: repairBolt,
-  refusal: (error) => error instanceof BoltFault,
+  refusal: (error) => error instanceof BoltError,
   parse(input) {
     const judge = new DatabaseChecker(9);
     let last = [-1, 0];
@@ -225,7 +225,7 @@ const bolt = {
       setRecord: (...record) => judge.setRecord(...record),
     });
     ok(reading.step(10 * input.length + 100_000), 'a database holds no more than its file');
-    return judge.fault === undefined;
+    return judge.error === undefined;
   },
 };
 
@@ -255,7 +255,7 @@ const lmdb = {
   valid: lmdbFile,
   corpusSize: 12,
   inPlace: true,
-  refusal: (error) => error instanceof LmdbFault,
+  refusal: (error) => error instanceof LmdbError,
   parse(input) {
     const file = new LmdbFile(sourceOf(input), 0n);
     /** @type {Bytes | undefined} */
@@ -303,7 +303,7 @@ const catalogEntries = {
   },
 };
 
-const dictionary = viewed(utf8('"image":"registry/web@sha256:", "ready":true, "ready":false'));
+const dictionary = byteView(utf8('"image":"registry/web@sha256:", "ready":true, "ready":false'));
 const compressor = new Compressor(dictionary.bytes);
 
 /** @type {Target} Any bytes survive compression. Taken as compressed data, they write only where they may. */
@@ -320,9 +320,9 @@ const compression = {
       ),
     ),
   parse(input) {
-    const output = viewed(new Uint8Array(input.length + 2).fill(7));
+    const output = byteView(new Uint8Array(input.length + 2).fill(7));
     const unpack = (/** @type {Bytes} */ data) =>
-      new Decompressor().open(viewed(data), 0, data.length).fill(output, 1, 1 + input.length, dictionary);
+      new Decompressor().open(byteView(data), 0, data.length).fill(output, 1, 1 + input.length, dictionary);
     unpack(input);
     ok(unpack(compressor.compress(input)));
     ok(equalBytes(output.bytes, concatBytes([Uint8Array.of(7), input, Uint8Array.of(7)])));
@@ -346,14 +346,14 @@ const valueBlocks = {
     bufferOf(input).writeUInt32LE(checksum(input, 4, input.length, 0), 0);
   },
   parse(input) {
-    if (!block.openStored(viewed(input), 0, input.length, undefined)) return false;
+    if (!block.openStored(byteView(input), 0, input.length, undefined)) return false;
     for (; block.hasRow; block.next()) equal(block.value().length, block.valueLength, 'a value lies within its block');
     equal(block.row, input.length);
     return true;
   },
 };
 
-const packing = viewed(utf8('apiVersion: v1, kind: Pod'));
+const packing = byteView(utf8('apiVersion: v1, kind: Pod'));
 const blockCompressor = new Compressor(packing.bytes);
 
 /** @type {Target} Values that are unpacked on demand, in any order, equal those that are unpacked at once. */
@@ -372,9 +372,9 @@ const packedBlocks = {
     bufferOf(input).writeUInt32LE(checksum(input, 4, input.length, 0), 0);
   },
   parse(input) {
-    if (!block.openStored(viewed(input), 0, input.length, packing)) return false;
+    if (!block.openStored(byteView(input), 0, input.length, packing)) return false;
     const lazy = new Block();
-    ok(lazy.openStored(viewed(input), 0, input.length, packing, () => new Error('invalid')));
+    ok(lazy.openStored(byteView(input), 0, input.length, packing, () => new Error('invalid')));
     for (; block.hasRow; block.next(), lazy.next())
       if (block.position > 0) equal(Buffer.compare(lazy.rowBytes(), block.rowBytes()), 0);
     return true;

@@ -1,19 +1,19 @@
 /** The implementation of `quoratectl migrate check`, loaded on demand. */
 import { readFileSync } from 'node:fs';
-import { faultText } from '../../../../base/fault.js';
+import { errorText } from '../../../../base/fault.js';
 import { idToHex } from '../../../../base/ids.js';
 import { fieldOf, parseJson } from '../../../../base/json.js';
 import { withoutCredentials } from '../../../../base/redact.js';
-import { savedText } from '../../../../base/saved-text.js';
+import { decodeTextFile } from '../../../../base/saved-text.js';
 import { visibleText } from '../../../../base/visible-text.js';
 import { shortVersion } from '../../../../cluster/version.js';
 import { openBundle } from '../../../bundle.js';
 import { colored } from '../../color.js';
-import { addressedLine, addressingOf } from '../../context/addressing.js';
-import { badArguments, badFeature, errorText, exitCode, Failure, invalidInput, isExpected } from '../../failure.js';
+import { completeAdvice, connectionFlagsOf } from '../../context/addressing.js';
+import { badArguments, badFeature, exitCode, Failure, goErrorText, invalidInput, isExpected } from '../../failure.js';
 import type { Session } from '../../session.js';
 import { readInput } from '../../stdin.js';
-import { type Cluster, clusterFindings, type Examination, type Finding, unchecked, v2Findings } from './findings.js';
+import { type CheckResult, type Cluster, clusterFindings, type Finding, unchecked, v2Findings } from './findings.js';
 import type { MemberFlags } from './member-flags.js';
 import { examineCluster } from './running-cluster.js';
 import type { TakeoverStep } from './statefulset/step.js';
@@ -32,15 +32,15 @@ export async function check(session: Session): Promise<void> {
     throw badFeature('migrate check supports the output formats simple and json');
   checkArguments(session);
   const flags = await flagsOf(session);
-  const { cluster, findings } = await examine(session, flags).catch((cause: unknown): Examination => {
+  const { cluster, findings } = await examine(session, flags).catch((cause: unknown): CheckResult => {
     if (!isExpected(cause) || (cause instanceof Failure && cause.exitCode === exitCode.badArguments)) throw cause;
     const hint = session.isGiven('data-dir') ? [] : ['To read the files of a stopped member, add --data-dir.'];
-    return { cluster: undefined, findings: [unchecked(errorText(cause), ...hint)] };
+    return { cluster: undefined, findings: [unchecked(goErrorText(cause), ...hint)] };
   });
-  const ofCluster =
+  const clusterChecks =
     cluster === undefined ? [] : [...clusterFindings(cluster, flags?.config), ...v2Findings(cluster, flags?.config)];
-  const full = reportOf(cluster, [...findings, ...ofCluster, ...(flags?.findings ?? [])]);
-  const report = addressed(session, session.isGiven('members') ? { ...full, steps: [] } : full);
+  const full = reportOf(cluster, [...findings, ...clusterChecks, ...(flags?.findings ?? [])]);
+  const report = withConnectionFlags(session, session.isGiven('members') ? { ...full, steps: [] } : full);
   if (session.format === 'json') session.print(`${jsonOf(report)}\n`);
   else session.print(textOf(report));
   if (report.verdict !== 'ready')
@@ -53,10 +53,10 @@ export async function checkStatefulSet(session: Session): Promise<void> {
   if (name === undefined || name.startsWith('-') || (flags.length > 0 && !session.line.argv.includes('--')))
     throw badArguments("migrate statefulset takes the name of a StatefulSet, and etcd's flags after --");
   const step = takeoverStepOf(session, flags);
-  const text = process.stdin.isTTY ? undefined : savedText(await readInput());
+  const text = process.stdin.isTTY ? undefined : decodeTextFile(await readInput());
   const items = fieldOf(parseJson(text?.ok ? text.value : ''), 'items');
   if (!Array.isArray(items)) throw invalidInput('standard input must be the output of kubectl get -o json: see --help');
-  const { findings, valuesFile } = (await etcdFiles()).runStep(items, name, step);
+  const { findings, valuesFile } = (await loadEtcdFiles()).runStep(items, name, step);
   const report = reportOf(undefined, findings);
   if (step.kind === 'plan' || findings.length > 0) session.output.err(textOf(report));
   if (report.verdict !== 'ready') throw new Failure('', exitCode.error);
@@ -92,10 +92,10 @@ function takeoverStepOf(session: Session, flags: readonly string[]): TakeoverSte
 
 function textOfFile(session: Session, flag: string): string {
   try {
-    const text = savedText(readFileSync(session.text(flag)));
+    const text = decodeTextFile(readFileSync(session.text(flag)));
     return text.ok ? text.value : '';
   } catch (cause) {
-    throw invalidInput(`cannot read --${flag}: ${faultText(cause)}`);
+    throw invalidInput(`cannot read --${flag}: ${errorText(cause)}`);
   }
 }
 
@@ -122,7 +122,7 @@ function checkArguments(session: Session): void {
 
 type EtcdFiles = typeof import('./etcd-files.js');
 
-async function etcdFiles(): Promise<EtcdFiles> {
+async function loadEtcdFiles(): Promise<EtcdFiles> {
   // Importing through a variable keeps the module out of this bundle.
   const module = './etcd-files.js';
   return (openBundle('etcd-files')?.run() ?? (await import(module))) as EtcdFiles;
@@ -133,16 +133,16 @@ async function flagsOf(session: Session): Promise<MemberFlags | undefined> {
   const file = session.isGiven('config-file') ? [`--config-file=${session.text('config-file')}`] : [];
   const words = [...session.args, ...file];
   if (words.length === 0 && !Object.keys(process.env).some((name) => name.startsWith('ETCD_'))) return undefined;
-  return (await etcdFiles()).examineFlags(words, process.env);
+  return (await loadEtcdFiles()).examineFlags(words, process.env);
 }
 
-async function examine(session: Session, flags: MemberFlags | undefined): Promise<Examination> {
+async function examine(session: Session, flags: MemberFlags | undefined): Promise<CheckResult> {
   if (!session.isGiven('data-dir'))
     return examineCluster(session, {
       quotaBytes: flags?.config && Number(flags.config.quotaBackendBytes),
       etcdVersion: etcdVersionOf(session),
     });
-  const { examineMember } = await etcdFiles();
+  const { examineMember } = await loadEtcdFiles();
   const config = flags?.config;
   return examineMember({
     dataDir: session.text('data-dir'),
@@ -152,24 +152,24 @@ async function examine(session: Session, flags: MemberFlags | undefined): Promis
 }
 
 /** Sanitizes a line for the terminal, because names, URLs and paths come from the members. */
-const shown = (line: string) => visibleText(withoutCredentials(line));
+const clean = (line: string) => visibleText(withoutCredentials(line));
 
 function reportOf(cluster: Cluster | undefined, findings: readonly Finding[]): Report {
-  const has = (wanted: Finding['level']) => findings.some(({ level }) => level === wanted);
+  const has = (expected: Finding['level']) => findings.some(({ level }) => level === expected);
   return {
     verdict: has('obstacle') ? 'blocked' : has('unchecked') ? 'incomplete' : 'ready',
     cluster,
-    findings: findings.map(({ level, text, remedy }) => ({ level, text: shown(text), remedy: remedy.map(shown) })),
-    steps: (cluster === undefined ? [] : stepsFor(cluster)).map(([text, ...rest]) => [shown(text), ...rest.map(shown)]),
+    findings: findings.map(({ level, text, remedy }) => ({ level, text: clean(text), remedy: remedy.map(clean) })),
+    steps: (cluster === undefined ? [] : stepsFor(cluster)).map(([text, ...rest]) => [clean(text), ...rest.map(clean)]),
   };
 }
 
 /** Makes each command name its cluster. A stopped member's files were read without endpoints, so the user fills them in. */
-function addressed(session: Session, report: Report): Report {
+function withConnectionFlags(session: Session, report: Report): Report {
   const address = session.isGiven('data-dir')
     ? (command: string) => command.replace('quoratectl', '$& --endpoints=URL')
-    : addressingOf(session);
-  const line = (text: string) => addressedLine(text, address);
+    : connectionFlagsOf(session);
+  const line = (text: string) => completeAdvice(text, address);
   return {
     ...report,
     findings: report.findings.map((finding) => ({ ...finding, remedy: finding.remedy.map(line) })),
@@ -181,7 +181,7 @@ function jsonOf({ verdict, cluster, findings, steps }: Report): string {
   return JSON.stringify({
     verdict,
     clusterVersion: cluster?.version,
-    members: cluster?.members.map((member) => ({ ...member, id: idToHex(member.id), name: shown(member.name) })),
+    members: cluster?.members.map((member) => ({ ...member, id: idToHex(member.id), name: clean(member.name) })),
     findings,
     steps: steps.map(([text, ...commands]) => ({ text, commands })),
   });
@@ -194,9 +194,9 @@ const headings = [
 ] as const;
 
 function textOf({ verdict, cluster, findings, steps }: Report): string {
-  const item = (mark: string, first: string, rest: readonly string[]) =>
-    `  ${mark} ${first}\n${rest.map((line) => `        ${line}\n`).join('')}`;
-  const parts = cluster === undefined ? [] : [`${shown(summaryOf(cluster))}\n`];
+  const item = (bullet: string, first: string, rest: readonly string[]) =>
+    `  ${bullet} ${first}\n${rest.map((line) => `        ${line}\n`).join('')}`;
+  const parts = cluster === undefined ? [] : [`${clean(summaryOf(cluster))}\n`];
   if (verdict === 'ready') parts.push(`${colored('green', 'Ready to migrate.')}\n`);
   for (const [level, heading, color] of headings) {
     const items = findings.filter((each) => each.level === level).map(({ text, remedy }) => item('-', text, remedy));

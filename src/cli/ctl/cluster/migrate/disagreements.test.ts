@@ -29,7 +29,7 @@ test('only a rolling move with authentication is blocked', () => {
 });
 
 test('doctor says so only with authentication', () => {
-  const known = { id: '1', isLearner: false, isStarted: true, endpoint: '', peerUrls: [], answers: true };
+  const known = { id: '1', isLearner: false, isStarted: true, endpoint: '', peerUrls: [], responds: true };
   const members = running('3.5.16', '3.7.5').map((each) => ({ ...known, ...each }));
   const found = (hasAuth: boolean) => ofDoctor({ now: 0, alarms: [], members, hasAuth });
   deepEqual(found(true), [{ kind: 'olderEtcd', level: 'risky', values: { name: 'm1', version: '3.5.30' } }]);

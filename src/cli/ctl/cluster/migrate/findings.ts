@@ -4,7 +4,7 @@ import { quotaAdvice } from '../../../../apply/quota.js';
 import { printBytes } from '../../../../base/go-text.js';
 import { idToHex } from '../../../../base/ids.js';
 import { shellCommand } from '../../../../base/shell-word.js';
-import { joinedVersionMin } from '../../../../base/version.js';
+import { joinableVersionMin } from '../../../../base/version.js';
 import { compareVersions, parseVersion, shortVersion } from '../../../../cluster/version.js';
 import { grantedBytesMax } from '../../../../rpc/auth-limits.js';
 import { keyBytesMax } from '../../../../wire/bolt/format.js';
@@ -46,7 +46,7 @@ export interface Cluster {
   readonly stopped?: { readonly name: string; readonly dataDir: string };
 }
 
-export interface Examination {
+export interface CheckResult {
   /** Undefined if the cluster could not be examined. */
   readonly cluster: Cluster | undefined;
   readonly findings: readonly Finding[];
@@ -59,7 +59,7 @@ export function isOlder(version: string | undefined, than: string): boolean {
 
 /** Whether etcd must be upgraded first. An etcd 3.4 member crashes permanently on entries from a later version. */
 export const needsUpgrade = ({ version, members }: Cluster): boolean =>
-  members.length > 1 && isOlder(version, joinedVersionMin);
+  members.length > 1 && isOlder(version, joinableVersionMin);
 
 /** The member's flags that affect the conversion on first start, or undefined if they are unknown. */
 type Flags = { readonly servesV2: boolean; readonly forceNewCluster: boolean } | undefined;
@@ -71,7 +71,7 @@ export function clusterFindings(cluster: Cluster, flags: Flags): Finding[] {
   // A cluster with v2 data migrates through a single member, so it never runs mixed versions.
   if (needsUpgrade(cluster) && !cluster.hasV2Data && flags?.forceNewCluster !== true) {
     const text = `The cluster has version ${shortVersion(version)}, whose members would crash if a Quorate member joined.`;
-    findings.push(obstacle(text, `Upgrade all members to etcd ${shortVersion(joinedVersionMin)} first.`));
+    findings.push(obstacle(text, `Upgrade all members to etcd ${shortVersion(joinableVersionMin)} first.`));
   }
   if (downgradeTo !== undefined) {
     const text = `A downgrade to ${shortVersion(downgradeTo)} is in progress.`;
@@ -89,7 +89,7 @@ export function clusterFindings(cluster: Cluster, flags: Flags): Finding[] {
   if (flags?.forceNewCluster === true && members.length > 1)
     findings.push(note('--force-new-cluster is set, so the member would drop all others from its cluster.'));
   const voters = members.filter(({ isLearner }) => !isLearner).length;
-  if (voters <= 2 && !cluster.hasV2Data && !isOlder(version, joinedVersionMin)) {
+  if (voters <= 2 && !cluster.hasV2Data && !isOlder(version, joinableVersionMin)) {
     const text = `With ${voters === 1 ? 'one voter' : 'two voters'}, the cluster is unavailable while a voter restarts.`;
     findings.push(note(text, 'To avoid that, use live replacement: see docs/how-to/moving.md'));
   }
@@ -100,13 +100,13 @@ export function clusterFindings(cluster: Cluster, flags: Flags): Finding[] {
 export function v2Findings({ hasV2Data, members }: Cluster, flags: Flags): Finding[] {
   if (!hasV2Data) return [];
   const found = 'The cluster has v2 keys or users';
-  const leave = 'To discard them, migrate by restoring a snapshot, which omits v2 data.';
+  const discardRemedy = 'To discard them, migrate by restoring a snapshot, which omits v2 data.';
   if (members.length > 1 && flags?.forceNewCluster !== true) {
     const text = `${found}, which only a single-member cluster can carry over.`;
-    return [obstacle(text, 'The members cannot migrate one by one. The steps below stop the cluster.', leave)];
+    return [obstacle(text, 'The members cannot migrate one by one. The steps below stop the cluster.', discardRemedy)];
   }
   if (flags?.servesV2 === false)
-    return [obstacle(`${found}, and --enable-v2 is not set.`, 'Add --enable-v2 to carry them over.', leave)];
+    return [obstacle(`${found}, and --enable-v2 is not set.`, 'Add --enable-v2 to carry them over.', discardRemedy)];
   return [note(`${found}. Starting with --enable-v2 carries them over, but they cannot be exported back to etcd.`)];
 }
 
@@ -114,21 +114,21 @@ type ListedMember = { readonly name: string; readonly peerUrls: readonly string[
 
 /** Compares the members with `expected`, which has the form of `--initial-cluster`. */
 export function membershipFindings(members: readonly ListedMember[], expected: string): Finding[] {
-  const wanted = expected.split(',');
+  const planned = expected.split(',');
   const found = members.flatMap(({ name, peerUrls }) => peerUrls.map((url) => `${name}=${url}`));
   const remedy = 'Remove a stale member, or correct its peer URL: see docs/how-to/members.md';
   return [
     ...found
-      .filter((each) => !wanted.includes(each))
+      .filter((each) => !planned.includes(each))
       .map((each) => obstacle(`The member ${each} is not expected.`, remedy)),
-    ...wanted.filter((each) => !found.includes(each)).map((each) => obstacle(`The cluster has no member ${each}.`)),
+    ...planned.filter((each) => !found.includes(each)).map((each) => obstacle(`The cluster has no member ${each}.`)),
     ...members
       .filter(({ isLearner }) => isLearner)
       .map(({ name }) => obstacle(`${name} is a learner: promote it first.`)),
   ];
 }
 
-const fullShare = 0.8;
+const quotaWarnFraction = 0.8;
 
 export function quotaFindings(name: string, usedBytes: number, quotaBytes: number): Finding[] {
   const advice = quotaBytes < 0 || quotaBytes === Infinity ? quotaAdvice(1.5 * usedBytes).trim() : '';
@@ -136,7 +136,7 @@ export function quotaFindings(name: string, usedBytes: number, quotaBytes: numbe
     return [
       note(`${name} has no quota, and ${printBytes(usedBytes)} in use. etcd enforces a quota by default.`, advice),
     ];
-  if (quotaBytes <= 0 || usedBytes < quotaBytes * fullShare) return [];
+  if (quotaBytes <= 0 || usedBytes < quotaBytes * quotaWarnFraction) return [];
   const text = `The database of ${name} has ${printBytes(usedBytes)} in use, and its quota is ${printBytes(quotaBytes)}.`;
   const remedy = 'Compact the history, delete keys, or raise --quota-backend-bytes on all members.';
   return [(usedBytes >= quotaBytes ? obstacle : note)(text, remedy)];
@@ -149,11 +149,11 @@ export interface Account {
   readonly grantedBytes: number;
 }
 
-const shownChars = 40;
+const nameCharsMax = 40;
 
 /** Reports a user or role that exceeds our size limits. It keeps working, so it does not block the migration. */
 export function accountFindings({ kind, name, grantedBytes }: Account): Finding[] {
-  const who = `The ${kind} ${name.length > shownChars ? `${name.slice(0, shownChars)}...` : name}`;
+  const who = `The ${kind} ${name.length > nameCharsMax ? `${name.slice(0, nameCharsMax)}...` : name}`;
   const findings: Finding[] = [];
   if (Buffer.byteLength(name) > keyBytesMax)
     findings.push(note(`${who} has a name of more than ${keyBytesMax} bytes, so it cannot be migrated back to etcd.`));

@@ -1,14 +1,14 @@
 /** Examines a running cluster for `migrate check`, using read-only requests. */
 
 import { quotaBytesDefault } from '../../../../apply/quota.js';
-import { faultText } from '../../../../base/fault.js';
+import { errorText } from '../../../../base/fault.js';
 import { fieldOf, parseJson } from '../../../../base/json.js';
 import { silentLogger } from '../../../../base/logger.js';
 import { shellCommand } from '../../../../base/shell-word.js';
 import { minClusterVersion } from '../../../../base/version.js';
 import { compareVersions, parseVersion, shortVersion, versionText } from '../../../../cluster/version.js';
 import { authService } from '../../../../gen/api.js';
-import { get, type HttpReply } from '../../../../net/http-client.js';
+import { get, type HttpClientResponse } from '../../../../net/http-client.js';
 import { SecureDialing } from '../../../../net/tls/secure-dialing.js';
 import { errors } from '../../../../wire/errors.js';
 import { decodeFailure, failureText } from '../../../../wire/proto/failure.js';
@@ -17,15 +17,15 @@ import { hasAuthOnOlderEtcd } from '../../diagnostics/auth-status.js';
 import { compareData } from '../../diagnostics/data-comparison.js';
 import { diagnose } from '../../diagnostics/diagnosis.js';
 import { fetchMemberInfo, findMembers, type MemberInfo } from '../../diagnostics/member-info.js';
-import { errorText, isExpected } from '../../failure.js';
+import { goErrorText, isExpected } from '../../failure.js';
 import { fetchMetrics } from '../../metrics.js';
 import type { Session } from '../../session.js';
 import { invalidNameFinding, olderEtcdFindings } from './disagreements.js';
 import {
   type Account,
   accountFindings,
+  type CheckResult,
   type Cluster,
-  type Examination,
   type Finding,
   isOlder,
   membershipFindings,
@@ -36,18 +36,18 @@ import {
 } from './findings.js';
 
 /** What a member reports over HTTP. */
-interface Pages {
+interface HttpInfo {
   readonly member: MemberInfo;
   readonly isQuorate: boolean;
   readonly clusterVersion: string | undefined;
   readonly quotaBytes: number;
   /** `hidden`: the member does not serve the v2 API, but may have stored keys while it did. */
   readonly v2: 'none' | 'some' | 'hidden';
-  readonly fault: string | undefined;
+  readonly error: string | undefined;
 }
 
-const asRoot = 'Run as root: --user=root, or a certificate of a user with that role.';
-const isDenial = (text: string) => text === errors.permissionDenied.text || text === errors.userEmpty.text;
+const rootRemedy = 'Run as root: --user=root, or a certificate of a user with that role.';
+const isAuthError = (text: string) => text === errors.permissionDenied.text || text === errors.userEmpty.text;
 
 export interface Expected {
   /** The value of `--quota-backend-bytes` that the members will get, if it is known. */
@@ -56,36 +56,39 @@ export interface Expected {
   readonly etcdVersion: string;
 }
 
-export async function examineCluster(session: Session, { quotaBytes, etcdVersion }: Expected): Promise<Examination> {
+export async function examineCluster(session: Session, { quotaBytes, etcdVersion }: Expected): Promise<CheckResult> {
   session.configure();
   const timeoutMs = session.durationMs('command-timeout');
   const members = await fetchMemberInfo(session, await findMembers(session, timeoutMs), timeoutMs);
-  const denied = members.find(({ fault }) => isDenial(fault));
+  const denied = members.find(({ fault }) => isAuthError(fault));
   if (denied !== undefined)
-    return { cluster: undefined, findings: [unchecked(`${denied.name} denied the request: ${denied.fault}.`, asRoot)] };
+    return {
+      cluster: undefined,
+      findings: [unchecked(`${denied.name} denied the request: ${denied.fault}.`, rootRemedy)],
+    };
   const up = members.filter(({ status }) => status !== undefined);
-  const pages = await Promise.all(up.map((member) => pagesOf(session, member)));
+  const infos = await Promise.all(up.map((member) => fetchHttpInfo(session, member)));
   const health = await healthFindings(session, members);
   const hasQuorum = up.some(({ status }) => status?.leader !== 0n);
   const listed = session.isGiven('members')
-    ? [...membershipFindings(members, session.text('members')), ...lowerQuotaFindings(pages, quotaBytes)]
+    ? [...membershipFindings(members, session.text('members')), ...lowerQuotaFindings(infos, quotaBytes)]
     : [];
   const versions = members.map(({ name, status }) => ({ name, version: status?.version }));
   const findings = [
     ...listed,
-    ...otherVersionFindings(pages, etcdVersion),
+    ...otherVersionFindings(infos, etcdVersion),
     ...health,
     ...olderEtcdFindings(versions, await hasAuthOnOlderEtcd(session, members)),
-    ...pageFindings(pages),
+    ...httpFindings(infos),
     ...(hasQuorum ? await accountsFindings(session) : []),
   ];
-  return { cluster: clusterOf(members, pages), findings };
+  return { cluster: clusterOf(members, infos), findings };
 }
 
-function otherVersionFindings(pages: readonly Pages[], expected: string): Finding[] {
+function otherVersionFindings(infos: readonly HttpInfo[], expected: string): Finding[] {
   const versions = new Map<string, string>();
-  for (const { member, isQuorate, fault } of pages)
-    if (!isQuorate && fault === undefined) versions.set(shortVersion(member.status?.version ?? ''), member.name);
+  for (const { member, isQuorate, error } of infos)
+    if (!isQuorate && error === undefined) versions.set(shortVersion(member.status?.version ?? ''), member.name);
   const [found = expected] = versions.keys();
   if (expected === '' || (versions.size <= 1 && found === expected)) return [];
   const running = [...versions].map(([version, name]) => `${name} runs etcd ${version}`).join(' and ');
@@ -100,16 +103,16 @@ function otherVersionFindings(pages: readonly Pages[], expected: string): Findin
 }
 
 /** One member with a lower quota can stop the writes of the whole cluster. */
-function lowerQuotaFindings(pages: readonly Pages[], given = -1): Finding[] {
-  const planned = given || quotaBytesDefault;
-  const present = Math.max(...pages.map(({ quotaBytes }) => quotaBytes));
-  if (planned < 0 || planned >= present) return [];
+function lowerQuotaFindings(infos: readonly HttpInfo[], configured = -1): Finding[] {
+  const planned = configured || quotaBytesDefault;
+  const current = Math.max(...infos.map(({ quotaBytes }) => quotaBytes));
+  if (planned < 0 || planned >= current) return [];
   return [
-    obstacle(`The quota would drop from ${present} to ${planned} bytes.`, 'Give the new members the same quota.'),
+    obstacle(`The quota would drop from ${current} to ${planned} bytes.`, 'Give the new members the same quota.'),
   ];
 }
 
-function clusterOf(members: readonly MemberInfo[], pages: readonly Pages[]): Cluster {
+function clusterOf(members: readonly MemberInfo[], infos: readonly HttpInfo[]): Cluster {
   const statuses = members.flatMap(({ status }) => status ?? []);
   const [lowest] = statuses.flatMap(({ version }) => parseVersion(version) ?? []).sort(compareVersions);
   return {
@@ -118,10 +121,10 @@ function clusterOf(members: readonly MemberInfo[], pages: readonly Pages[]): Clu
       name,
       isLearner,
       isLeader: statuses.some(({ leader }) => leader === id),
-      isMoved: pages.some(({ member, isQuorate }) => member.id === id && isQuorate),
+      isMoved: infos.some(({ member, isQuorate }) => member.id === id && isQuorate),
     })),
-    version: pages.find((each) => each.clusterVersion)?.clusterVersion ?? (lowest && versionText(lowest)),
-    hasV2Data: pages.some(({ v2 }) => v2 === 'some'),
+    version: infos.find((each) => each.clusterVersion)?.clusterVersion ?? (lowest && versionText(lowest)),
+    hasV2Data: infos.some(({ v2 }) => v2 === 'some'),
     downgradeTo: statuses.find(({ downgradeInfo }) => downgradeInfo?.enabled)?.downgradeInfo?.targetVersion,
   };
 }
@@ -144,102 +147,105 @@ async function healthFindings(session: Session, members: readonly MemberInfo[]):
           `Start it, or remove it: ${shellCommand('quoratectl member remove', name)}`,
         ),
       ),
-    ...data.unknown.map(({ member, fault }) =>
+    ...data.unknown.map(({ member, error }) =>
       unchecked(
-        `The data of ${member.name} could not be compared: ${fault}.`,
-        isDenial(fault) ? asRoot : 'Retry with a longer timeout: --command-timeout=5m',
+        `The data of ${member.name} could not be compared: ${error}.`,
+        isAuthError(error) ? rootRemedy : 'Retry with a longer timeout: --command-timeout=5m',
       ),
     ),
   ];
 }
 
-async function pagesOf(session: Session, member: MemberInfo): Promise<Pages> {
+async function fetchHttpInfo(session: Session, member: MemberInfo): Promise<HttpInfo> {
   const timeoutMs = session.durationMs('command-timeout');
   const dialing = new SecureDialing(securityOf(session).tls ?? {}, silentLogger);
-  const page = (path: string) => get(member.endpoint, path, { timeoutMs, dialing });
+  const getPage = (path: string) => get(member.endpoint, path, { timeoutMs, dialing });
   const quotaBytes = member.status?.dbSizeQuota ?? 0;
   try {
-    const version = await page('/version');
+    const version = await getPage('/version');
     if (version.status !== 200) throw new Error(`/version returned status ${version.status}`);
     const metric = await fetchMetrics(session, member.endpoint, timeoutMs);
-    const decided = valueAt(version, 'etcdcluster');
+    const reported = valueAt(version, 'etcdcluster');
     return {
       member,
       isQuorate: metric('quorate_heap_used_bytes') !== undefined,
-      clusterVersion: typeof decided === 'string' && isOlder(minClusterVersion, decided) ? decided : undefined,
+      clusterVersion: typeof reported === 'string' && isOlder(minClusterVersion, reported) ? reported : undefined,
       // Before 3.6, etcd reports its quota only as a metric.
       quotaBytes: quotaBytes || (metric('etcd_server_quota_backend_bytes') ?? 0),
-      v2: isOlder(member.status?.version, '3.6.0') ? await v2DataAt(page) : 'none',
-      fault: undefined,
+      v2: isOlder(member.status?.version, '3.6.0') ? await v2DataAt(getPage) : 'none',
+      error: undefined,
     };
   } catch (cause) {
-    return { member, isQuorate: false, clusterVersion: undefined, quotaBytes, v2: 'none', fault: faultText(cause) };
+    return { member, isQuorate: false, clusterVersion: undefined, quotaBytes, v2: 'none', error: errorText(cause) };
   }
 }
 
-const valueAt = ({ body }: HttpReply, ...path: string[]): unknown => path.reduce<unknown>(fieldOf, parseJson(body));
+const valueAt = ({ body }: HttpClientResponse, ...path: string[]): unknown =>
+  path.reduce<unknown>(fieldOf, parseJson(body));
 
-async function v2DataAt(page: (path: string) => Promise<HttpReply>): Promise<Pages['v2']> {
-  const keys = await page('/v2/keys/');
+async function v2DataAt(getPage: (path: string) => Promise<HttpClientResponse>): Promise<HttpInfo['v2']> {
+  const keys = await getPage('/v2/keys/');
   if (keys.status === 404) return 'hidden';
   // The v2 API asks for a password only if it has users.
   if (keys.status === 401 || valueAt(keys, 'node', 'nodes') !== undefined) return 'some';
   if (keys.status !== 200) throw new Error(`/v2/keys/ returned status ${keys.status}`);
-  const users = await page('/v2/auth/users');
+  const users = await getPage('/v2/auth/users');
   const listed = valueAt(users, 'users');
   if (users.status === 401 || (Array.isArray(listed) && listed.length > 0)) return 'some';
   // Listings leave out keys that begin with an underscore, and deleted keys may still be in the log.
   return Number(keys.headers['x-etcd-index']) > 0 ? 'hidden' : 'none';
 }
 
-function pageFindings(pages: readonly Pages[]): Finding[] {
-  const findings = pages.flatMap(({ member: { name, status }, quotaBytes, fault }) => [
+function httpFindings(infos: readonly HttpInfo[]): Finding[] {
+  const findings = infos.flatMap(({ member: { name, status }, quotaBytes, error }) => [
     ...quotaFindings(name, status?.dbSizeInUse ?? 0, quotaBytes),
-    ...(fault === undefined
+    ...(error === undefined
       ? []
-      : [unchecked(`${name} did not report its version, quota and v2 keys over HTTP: ${fault}.`, readFiles)]),
+      : [unchecked(`${name} did not report its version, quota and v2 keys over HTTP: ${error}.`, offlineRemedy)]),
   ]);
-  const ofEtcd = pages.filter(({ isQuorate }) => !isQuorate);
-  const versions = new Set(ofEtcd.map(({ member }) => shortVersion(member.status?.version ?? '')));
+  const etcdMembers = infos.filter(({ isQuorate }) => !isQuorate);
+  const versions = new Set(etcdMembers.map(({ member }) => shortVersion(member.status?.version ?? '')));
   if (versions.size > 1)
     findings.push(
       note(`The members run etcd ${[...versions].sort().join(' and ')}. The cluster keeps the lower version.`),
     );
-  if (pages.some(({ v2 }) => v2 === 'hidden') && !pages.some(({ v2 }) => v2 === 'some')) {
+  if (infos.some(({ v2 }) => v2 === 'hidden') && !infos.some(({ v2 }) => v2 === 'some')) {
     const text =
       'No v2 keys are served. If the data directory still holds any, Quorate will refuse to start and leave it unchanged.';
-    findings.push(note(text, readFiles));
+    findings.push(note(text, offlineRemedy));
   }
   return findings;
 }
 
-const readFiles = 'To be sure, stop a member and run: quoratectl migrate check --data-dir DIR';
+const offlineRemedy = 'To be sure, stop a member and run: quoratectl migrate check --data-dir DIR';
 
 async function accountsFindings(session: Session): Promise<Finding[]> {
   const findings: Finding[] = [];
   /** A response with a name that is not UTF-8 cannot be decoded. */
-  const named = <Response>(kind: Account['kind'], asked: Promise<Response>) =>
-    asked.catch((cause: unknown) => {
-      if (!faultText(cause).includes(failureText(decodeFailure.invalidUtf8))) throw cause;
+  const checkNames = <Response>(kind: Account['kind'], call: Promise<Response>) =>
+    call.catch((cause: unknown) => {
+      if (!errorText(cause).includes(failureText(decodeFailure.invalidUtf8))) throw cause;
       const found = invalidNameFinding(kind);
       if (!findings.some(({ text }) => text === found.text)) findings.push(found);
       return undefined;
     });
   try {
-    for (const name of (await named('user', session.call(authService.userList, {})))?.users ?? []) {
-      const roles = (await named('role', session.call(authService.userGet, { name })))?.roles ?? [];
+    for (const name of (await checkNames('user', session.call(authService.userList, {})))?.users ?? []) {
+      const roles = (await checkNames('role', session.call(authService.userGet, { name })))?.roles ?? [];
       const grantedBytes = sum(roles.map((role) => Buffer.byteLength(role)));
       findings.push(...accountFindings({ kind: 'user', name, grantedBytes }));
     }
-    for (const name of (await named('role', session.call(authService.roleList, {})))?.roles ?? []) {
+    for (const name of (await checkNames('role', session.call(authService.roleList, {})))?.roles ?? []) {
       const { perm } = await session.call(authService.roleGet, { role: name });
       const grantedBytes = sum(perm.map(({ key, rangeEnd }) => key.length + rangeEnd.length));
       findings.push(...accountFindings({ kind: 'role', name, grantedBytes }));
     }
   } catch (cause) {
     if (!isExpected(cause)) throw cause;
-    const fault = errorText(cause);
-    findings.push(unchecked(`The users and roles could not be read: ${fault}.`, ...(isDenial(fault) ? [asRoot] : [])));
+    const error = goErrorText(cause);
+    findings.push(
+      unchecked(`The users and roles could not be read: ${error}.`, ...(isAuthError(error) ? [rootRemedy] : [])),
+    );
   }
   return findings;
 }

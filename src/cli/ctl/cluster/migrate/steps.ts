@@ -2,7 +2,7 @@
 
 import { join } from 'node:path';
 import { shellCommand } from '../../../../base/shell-word.js';
-import { apiVersion, joinedVersionMin } from '../../../../base/version.js';
+import { apiVersion, joinableVersionMin } from '../../../../base/version.js';
 import { keptVersion, shortVersion } from '../../../../cluster/version.js';
 import { type Cluster, isOlder, type MigratingMember, needsUpgrade } from './findings.js';
 
@@ -10,11 +10,11 @@ import { type Cluster, isOlder, type MigratingMember, needsUpgrade } from './fin
 export type Step = readonly [text: string, ...commands: string[]];
 
 export function stepsFor(cluster: Cluster): readonly Step[] {
-  const left = cluster.members.filter(({ isMoved }) => !isMoved);
-  if (left.length === 0) return lastSteps(cluster);
+  const pending = cluster.members.filter(({ isMoved }) => !isMoved);
+  if (pending.length === 0) return lastSteps(cluster);
   if (needsUpgrade(cluster) && !cluster.hasV2Data)
-    return [[`Upgrade all members to etcd ${shortVersion(joinedVersionMin)}, and run this check again.`]];
-  const moves = cluster.hasV2Data && cluster.members.length > 1 ? throughOneMember(cluster) : inPlace(cluster, left);
+    return [[`Upgrade all members to etcd ${shortVersion(joinableVersionMin)}, and run this check again.`]];
+  const moves = cluster.hasV2Data && cluster.members.length > 1 ? throughOneMember(cluster) : inPlace(cluster, pending);
   return [backup(cluster), ...moves, ...lastSteps(cluster)];
 }
 
@@ -25,16 +25,16 @@ function backup({ stopped, hasV2Data }: Cluster): Step {
     : [text, shellCommand('quorateutl snapshot save before-move.db', { 'data-dir': stopped.dataDir })];
 }
 
-const untilHealthy = 'quoratectl endpoint health --cluster';
+const healthCommand = 'quoratectl endpoint health --cluster';
 
 /** The leader comes last, so that there is only one election. */
-function inPlace({ stopped, hasV2Data, members }: Cluster, left: readonly MigratingMember[]): Step[] {
+function inPlace({ stopped, hasV2Data, members }: Cluster, pending: readonly MigratingMember[]): Step[] {
   const start = `start quorate with the same flags${hasV2Data ? ', including --enable-v2' : ''}`;
   const rank = ({ name, isLeader, isLearner }: MigratingMember) =>
     name === stopped?.name ? 0 : isLearner ? 1 : isLeader ? 3 : 2;
   // A learner never reports itself healthy.
-  const wait = members.some(({ isLearner }) => isLearner) ? 'quoratectl doctor' : untilHealthy;
-  return left
+  const wait = members.some(({ isLearner }) => isLearner) ? 'quoratectl doctor' : healthCommand;
+  return pending
     .toSorted((a, b) => rank(a) - rank(b))
     .map(({ name, isLeader }) => {
       const stop = name === stopped?.name ? '' : 'stop etcd, and ';
@@ -60,12 +60,12 @@ function throughOneMember({ members, stopped }: Cluster): Step[] {
 function lastSteps({ version, stopped, members, downgradeTo }: Cluster): Step[] {
   const original = stopped === undefined ? 'member/etcd-original' : join(stopped.dataDir, 'member', 'etcd-original');
   const where = members.length > 1 ? ', on every member' : '';
-  const release: Step = [`When you no longer need etcd's original files, delete ${original}${where}.`];
-  const kept = downgradeTo === undefined ? keptVersion(version, undefined) : undefined;
-  if (kept === undefined) return [release];
-  const back = isOlder(version, joinedVersionMin)
-    ? `The only way back to etcd ${kept} is its original files, which lack all later writes.`
-    : `Members can go back to etcd ${kept} until you finalize the migration.`;
-  const finalize = `${back} When you no longer need to roll back, raise the version to ${shortVersion(apiVersion)}:`;
-  return [[finalize, 'quoratectl migrate finalize'], release];
+  const cleanup: Step = [`When you no longer need etcd's original files, delete ${original}${where}.`];
+  const heldVersion = downgradeTo === undefined ? keptVersion(version, undefined) : undefined;
+  if (heldVersion === undefined) return [cleanup];
+  const rollbackNote = isOlder(version, joinableVersionMin)
+    ? `The only way back to etcd ${heldVersion} is its original files, which lack all later writes.`
+    : `Members can go back to etcd ${heldVersion} until you finalize the migration.`;
+  const finalize = `${rollbackNote} When you no longer need to roll back, raise the version to ${shortVersion(apiVersion)}:`;
+  return [[finalize, 'quoratectl migrate finalize'], cleanup];
 }

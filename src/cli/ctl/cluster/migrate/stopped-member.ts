@@ -6,7 +6,7 @@ import { AlarmStore } from '../../../../apply/alarm-store.js';
 import { quotaBytesOf } from '../../../../apply/quota.js';
 import { AuthStore } from '../../../../auth/store.js';
 import { text } from '../../../../base/bytes.js';
-import { faultText } from '../../../../base/fault.js';
+import { errorText } from '../../../../base/fault.js';
 import { printBytes } from '../../../../base/go-text.js';
 import { idToHex } from '../../../../base/ids.js';
 import { shellCommand } from '../../../../base/shell-word.js';
@@ -23,14 +23,14 @@ import { verify } from '../../../../disk/offline/verify/verify.js';
 import { freeBytesOf } from '../../../../disk/values/held-files.js';
 import { logExists } from '../../../../disk/wal.js';
 import { AlarmType } from '../../../../gen/api.js';
-import { carryV2Store } from '../../../../member/log/old-v2-store.js';
+import { migrateV2Store } from '../../../../member/log/old-v2-store.js';
 import { loadMembers } from '../../../../member/records/recorded-members.js';
 import {
-  type History,
+  type EtcdHistory,
   hasOldClientData,
+  reconcileMembers,
   replayMembers,
-  trustMembers,
-  withoutRefusedLearners,
+  withoutRejectedLearners,
 } from '../../../../member/records/trusted-members.js';
 import { appliedKey, buckets, readRecordedNumber } from '../../../../mvcc/buckets.js';
 import { MemoryValues } from '../../../../mvcc/memory-values.js';
@@ -41,8 +41,8 @@ import { dataDirError } from '../../../utl/stopped-directory.js';
 import { invalidNameFinding, unappliedFindings, unknownPatchFindings } from './disagreements.js';
 import {
   accountFindings,
+  type CheckResult,
   type Cluster,
-  type Examination,
   type Finding,
   isOlder,
   note,
@@ -65,36 +65,36 @@ const spareBytes = 8 << 20;
 /** Only a member that was killed while it caught up has more entries that its database lacks. */
 const unappliedBytesMax = 64 << 20;
 
-const only = (...findings: Finding[]): Examination => ({ cluster: undefined, findings });
+const findingsOnly = (...findings: Finding[]): CheckResult => ({ cluster: undefined, findings });
 
-export async function examineMember(member: StoppedMember): Promise<Examination> {
+export async function examineMember(member: StoppedMember): Promise<CheckResult> {
   const { dataDir } = member;
-  const refusal = await dataDirError(dataDir);
-  if (refusal !== undefined) return only(unchecked(`${refusal}.`));
+  const error = await dataDirError(dataDir);
+  if (error !== undefined) return findingsOnly(unchecked(`${error}.`));
   if (!isGoDataDir(dataDir)) {
     if (verify({ ...member, progress() {} }).values === undefined)
-      return only(unchecked(`${dataDir} contains neither an etcd database nor readable Quorate value files.`));
-    return only(note(`${dataDir} is already a Quorate data directory.`));
+      return findingsOnly(unchecked(`${dataDir} contains neither an etcd database nor readable Quorate value files.`));
+    return findingsOnly(note(`${dataDir} is already a Quorate data directory.`));
   }
   const walDir = logFolderOf(member);
   if (!logExists(walDir))
-    return only(obstacle(`There is no log in ${walDir}.`, 'Pass the same --wal-dir that etcd used.'));
+    return findingsOnly(obstacle(`There is no log in ${walDir}.`, 'Pass the same --wal-dir that etcd used.'));
   const damage = verify({ ...member, progress() {} }).findings.filter(({ severity }) => severity === 'damage');
-  if (damage.length > 0) return only(...damage.map(({ path, what }) => damaged(path, what)));
+  if (damage.length > 0) return findingsOnly(...damage.map(({ path, what }) => damaged(path, what)));
   const database = readDatabase(databaseIn(dataDir));
   const payloads = { applied: database.applied, appliedBytesMax: 0, unappliedBytesMax };
   const log = openStoppedLog(walDir, newestSnapshot(snapFolderOf(dataDir)), false, payloads);
-  return typeof log === 'string' ? only(damaged(walDir, log)) : examineFiles(member, log, database);
+  return typeof log === 'string' ? findingsOnly(damaged(walDir, log)) : examineFiles(member, log, database);
 }
 
 const damaged = (path: string, what: string) =>
   obstacle(`${path} is damaged: ${what}.`, 'Replace the member, or restore a backup: see docs/how-to/recovery.md');
 
-function examineFiles({ dataDir, quotaBytes }: StoppedMember, log: OpenWal, database: Database): Examination {
+function examineFiles({ dataDir, quotaBytes }: StoppedMember, log: OpenWal, database: Database): CheckResult {
   const { records, contentBytes, applied } = database;
   const { snapshot, entries, hardState } = log;
   const image = snapshot.index === 0 ? 'fresh' : snapshotAt(snapFolderOf(dataDir), snapshot.index)?.data;
-  const committed: History = { image, entries: entries.filter(({ index }) => index <= hardState.commit) };
+  const committed: EtcdHistory = { image, entries: entries.filter(({ index }) => index <= hardState.commit) };
   const store = membersOf(records, committed);
   const { memberId } = identityOf(log);
   const name = store.member(memberId)?.name || idToHex(memberId);
@@ -112,14 +112,14 @@ function examineFiles({ dataDir, quotaBytes }: StoppedMember, log: OpenWal, data
     stopped: { name, dataDir },
   };
   if (store.isRemoved(memberId))
-    return only(obstacle(`${dataDir} belongs to member ${name}, which was removed from its cluster.`));
+    return findingsOnly(obstacle(`${dataDir} belongs to member ${name}, which was removed from its cluster.`));
   if (isOlder(apiVersion, cluster.version ?? ''))
-    return only(
+    return findingsOnly(
       obstacle(`The cluster has version ${cluster.version}, which is newer than ${shortVersion(apiVersion)}.`),
     );
   const overQuota = quotaFindings(name, contentBytes, quotaBytesOf(quotaBytes ?? 0));
   const findings = [
-    ...roomFindings(dataDir, contentBytes + copiedBytesOf(dataDir, log) + spareBytes),
+    ...diskSpaceFindings(dataDir, contentBytes + copiedBytesOf(dataDir, log) + spareBytes),
     ...alarmFindings(records, store),
     ...(quotaBytes === undefined ? overQuota.map(({ text }) => note(text, unknownQuota)) : overQuota),
     ...authFindings(records, cluster),
@@ -142,10 +142,10 @@ function readDatabase(path: string) {
     for (const all = new BoltFile(source).buckets(); all.next(); ) {
       if (!all.isBucket) continue;
       const bucket = text(all.key());
-      const isKept = bucket !== buckets.key && bucket !== buckets.lease;
+      const isMetadata = bucket !== buckets.key && bucket !== buckets.lease;
       for (const cursor = all.open(); cursor.next(); ) {
         contentBytes += cursor.page.valueEnd - cursor.page.keyStart;
-        if (isKept) records.setRecord(bucket, cursor.key().slice(), cursor.value().slice());
+        if (isMetadata) records.setRecord(bucket, cursor.key().slice(), cursor.value().slice());
       }
     }
     return { records, contentBytes, applied: readRecordedNumber(records, appliedKey) };
@@ -155,11 +155,11 @@ function readDatabase(path: string) {
 }
 
 /** Loads the membership and replays the log on it, because the database may lag. Changes already applied are ignored. */
-function membersOf(records: MemoryValues, history: History): MembershipStore {
+function membersOf(records: MemoryValues, history: EtcdHistory): MembershipStore {
   const store = new MembershipStore(Number.POSITIVE_INFINITY);
-  trustMembers(records, history);
+  reconcileMembers(records, history);
   loadMembers(records, store);
-  replayMembers(store, withoutRefusedLearners(history.entries, records));
+  replayMembers(store, withoutRejectedLearners(history.entries, records));
   return store;
 }
 
@@ -170,7 +170,7 @@ function copiedBytesOf(dataDir: string, { tail }: OpenWal): number {
   return copied.reduce((bytes, { size }) => bytes + size, 0);
 }
 
-function roomFindings(dataDir: string, neededBytes: number): Finding[] {
+function diskSpaceFindings(dataDir: string, neededBytes: number): Finding[] {
   const freeBytes = freeBytesOf(dataDir);
   if (freeBytes >= neededBytes) return [];
   const text = `The conversion needs ${printBytes(neededBytes)} of free space, but ${dataDir} has ${printBytes(freeBytes)}.`;
@@ -191,9 +191,9 @@ function alarmFindings(records: MemoryValues, store: MembershipStore): Finding[]
 }
 
 /** Tries the v2 conversion in memory, to detect a store that is too large or too deeply nested. */
-function v2StoreFindings(history: History): Finding[] {
+function v2StoreFindings(history: EtcdHistory): Finding[] {
   try {
-    carryV2Store(new MemoryValues(), history, history.entries.at(-1)?.index ?? 0);
+    migrateV2Store(new MemoryValues(), history, history.entries.at(-1)?.index ?? 0);
     return [];
   } catch (cause) {
     if (!(cause instanceof Unservable)) throw cause;
@@ -211,7 +211,7 @@ function authFindings(records: MemoryValues, { members, version }: Cluster): Fin
   } catch (cause) {
     return [
       obstacle(
-        `Quorate cannot read the users and roles: ${faultText(cause)}.`,
+        `Quorate cannot read the users and roles: ${errorText(cause)}.`,
         'Replace the member, or restore a backup: see docs/how-to/recovery.md',
       ),
     ];

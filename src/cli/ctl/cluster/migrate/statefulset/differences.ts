@@ -98,7 +98,7 @@ function* compare(now: unknown, next: unknown, path: string): Generator<Differen
       yield* compare(now?.[key], next?.[key], `${path}.${key}`);
     if ((now === undefined) === (next === undefined) || Object.keys(now ?? next ?? {}).length > 0) return;
   }
-  if (meaningOf(now, path) !== meaningOf(next, path)) yield { path, now, next };
+  if (canonicalValue(now, path) !== canonicalValue(next, path)) yield { path, now, next };
 }
 
 const isMap = (value: unknown): value is Fields | undefined =>
@@ -125,16 +125,16 @@ function byName(items: readonly unknown[]): Map<string, unknown> {
   return named;
 }
 
-function meaningOf(value: unknown, path: string): string | undefined {
+function canonicalValue(value: unknown, path: string): string | undefined {
   if (value === undefined || isFields(value)) return JSON.stringify(value);
   const text = String(value);
   // A digest names the image, whatever comes before it.
   if (path.endsWith('].image')) return text.replace(/.*@/, '@');
-  return /\.resources\.(limits|requests)\.|\.(sizeLimit|divisor)$/.test(path) ? amountOf(text) : text;
+  return /\.resources\.(limits|requests)\.|\.(sizeLimit|divisor)$/.test(path) ? parseQuantity(text) : text;
 }
 
 /** The API server rewrites quantities, such as `0.5` to `500m` and `1024Mi` to `1Gi`. */
-function amountOf(quantity: string): string {
+function parseQuantity(quantity: string): string {
   const [, digits, prefix = '', binary] = /^([\d.]+(?:[eE][+-]?\d+)?)(?:([mkKMGTPE])(i)?)?$/.exec(quantity) ?? [];
   if (digits === undefined) return quantity;
   const power = prefix === '' ? 0 : prefix === 'm' ? -1 : 'KMGTPE'.indexOf(prefix.toUpperCase()) + 1;

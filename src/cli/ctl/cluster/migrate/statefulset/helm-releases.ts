@@ -5,9 +5,9 @@
 import { gunzipSync } from 'node:zlib';
 import { shellCommand } from '../../../../../base/shell-word.js';
 import { type Finding, obstacle } from '../findings.js';
-import { isOfChart, objectsIn, printYaml } from './manifest.js';
+import { isOurs, objectsIn, printYaml } from './manifest.js';
 import type { KubernetesObject, ObjectOf, Objects } from './objects.js';
-import { type Plan, refused } from './plan.js';
+import { blocked, type Plan } from './plan.js';
 
 interface Revision {
   readonly name: string;
@@ -47,12 +47,12 @@ function decode({ kind, metadata, data }: ObjectOf<'Secret' | 'ConfigMap'>): Rev
 
 function hasOldSet({ manifest = '' }: Revision, name: string): boolean {
   const set = objectsIn(manifest).find('StatefulSet', name);
-  return set !== undefined && !isOfChart(set);
+  return set !== undefined && !isOurs(set);
 }
 
 function hasNewSet({ manifest = '' }: Pick<Revision, 'manifest'>, name: string): boolean {
   const set = objectsIn(manifest).find('StatefulSet', name);
-  return set !== undefined && isOfChart(set);
+  return set !== undefined && isOurs(set);
 }
 
 function releasesIn({ items }: Objects): Set<string> {
@@ -66,9 +66,9 @@ function releasesIn({ items }: Objects): Set<string> {
  */
 export function oldValues(objects: Objects, name: string, release: string): Plan {
   const [newest] = revisionsOf(objects, release);
-  if (newest === undefined) return refused(obstacle(`The input has no record of the release ${release}.`));
+  if (newest === undefined) return blocked(obstacle(`The input has no record of the release ${release}.`));
   if (newest.info.status !== 'deployed')
-    return refused(
+    return blocked(
       obstacle(
         `The newest revision of the release ${release} is ${newest.info.status}, so its values may not be those that run.`,
         'Upgrade the release with the values that it should have, until that succeeds.',
@@ -76,7 +76,7 @@ export function oldValues(objects: Objects, name: string, release: string): Plan
       ),
     );
   if (hasOldSet(newest, name)) return { findings: [], valuesFile: printYaml(newest.config ?? {}) };
-  return refused(
+  return blocked(
     obstacle(
       `The release ${release} does not have the StatefulSet ${name}.`,
       'If you have detached it already, keep the values that you saved before.',
@@ -132,7 +132,7 @@ export function* detachFindings(objects: Objects, name: string): Generator<Findi
   }
   const set = objects.find('StatefulSet', name);
   const owner = set?.metadata.annotations?.[releaseAnnotation];
-  if (set !== undefined && owner !== undefined && !isOfChart(set) && !releases.has(owner))
+  if (set !== undefined && owner !== undefined && !isOurs(set) && !releases.has(owner))
     yield obstacle(
       `The StatefulSet ${name} was installed by the release ${owner}, of which the input has no record.`,
       'If that release is gone, or you have detached the StatefulSet from it, remove the annotation:',

@@ -15,11 +15,11 @@ export function printYaml(value: unknown): string {
   });
   return document
     .toString({ lineWidth: 0, doubleQuotedAsJSON: true })
-    .replace(notLiteral, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
+    .replace(needsEscape, (char) => `\\u${char.charCodeAt(0).toString(16).padStart(4, '0')}`);
 }
 
 /** JSON leaves these as they are, but YAML refuses them or takes them for line breaks. */
-const notLiteral = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;
+const needsEscape = /[\x7f-\x9f\u2028\u2029\ufeff\ufffe\uffff]/g;
 
 const withoutDates = (tags: Yaml.Tags) =>
   tags.filter((tag) => typeof tag === 'string' || !tag.tag.endsWith(':timestamp'));
@@ -34,4 +34,4 @@ export function objectsIn(manifest: string): Objects {
 }
 
 /** Whether Quorate's chart has made this StatefulSet in a takeover. */
-export const isOfChart = ({ metadata }: KubernetesObject): boolean => metadata.labels?.['quorate-chart'] !== undefined;
+export const isOurs = ({ metadata }: KubernetesObject): boolean => metadata.labels?.['quorate-chart'] !== undefined;

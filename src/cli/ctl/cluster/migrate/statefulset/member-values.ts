@@ -5,11 +5,11 @@ import { autoCompactionOf, isDurationAsRevisions } from '../../../../server/sett
 import { type Finding, note, obstacle } from '../findings.js';
 import type { EnvEntry, Mount } from './objects.js';
 import type { Setting, Settings } from './settings.js';
-import { showsSeparateLog } from './way-back.js';
+import { hasSeparateWal } from './way-back.js';
 import type { Workload } from './workload.js';
 
 /** The chart sets these itself, or they matter only at a cluster's first start. */
-const ofChart =
+const chartManagedFlag =
   /^(name|(data|wal)-dir|listen-(client|peer|metrics)-urls|advertise-client-urls|initial-(cluster|advertise).*|discovery.*|auto-compaction-.*)$/;
 
 export class MemberValues {
@@ -17,7 +17,7 @@ export class MemberValues {
 
   constructor(
     readonly workload: Workload,
-    readonly found: Settings,
+    readonly etcdSettings: Settings,
     readonly config: Config,
   ) {}
 
@@ -30,12 +30,14 @@ export class MemberValues {
     if (peers.domain === undefined || config.advertisePeerUrls.length > 1)
       this.#block(`The peer URL must be the pod's name in its headless Service, but is ${config.advertisePeerUrls}.`);
     const quotaBytes = Number(config.quotaBackendBytes);
-    const passed = this.found.settings.filter(
-      ({ flag }) => !ofChart.test(flag) && (flag !== 'quota-backend-bytes' || quotaBytes < 0),
+    const forwarded = this.etcdSettings.settings.filter(
+      ({ flag }) => !chartManagedFlag.test(flag) && (flag !== 'quota-backend-bytes' || quotaBytes < 0),
     );
     const tools = clients.isSecure ? this.#toolSettings() : { env: [], isVerified: true };
     const persistence = this.#persistence();
-    const args = passed.filter(({ entry }) => entry === undefined).map(({ flag, portable }) => `--${flag}=${portable}`);
+    const args = forwarded
+      .filter(({ entry }) => entry === undefined)
+      .map(({ flag, portable }) => `--${flag}=${portable}`);
     return {
       peerDomain: peers.domain,
       clientDomain: clients.domain ?? peers.domain,
@@ -46,8 +48,8 @@ export class MemberValues {
       auth: this.#auth(),
       replaceLostMembers: tools.isVerified,
       extraArgs: [...this.#logArgs(persistence.path ?? ''), ...args],
-      extraEnv: [...this.#env(passed), ...tools.env],
-      extraVolumeMounts: this.#mounts(passed),
+      extraEnv: [...this.#env(forwarded), ...tools.env],
+      extraVolumeMounts: this.#mounts(forwarded),
     };
   }
 
@@ -59,7 +61,7 @@ export class MemberValues {
     const { name, forceNewCluster, listenClientHttpUrls } = this.config;
     if (name !== this.workload.firstPod)
       this.#block(`Each member must have its pod's name, but the first is named ${name}.`);
-    const recovery = this.found.variables.get('ETCD_DISASTER_RECOVERY')?.value ?? '';
+    const recovery = this.etcdSettings.variables.get('ETCD_DISASTER_RECOVERY')?.value ?? '';
     if (/^(yes|true|1)$/i.test(recovery) && this.workload.podNames.length > 1)
       this.#block(
         'Disaster recovery is on, so an old pod that restarts while another member is down may restore a snapshot over its data.',
@@ -74,13 +76,13 @@ export class MemberValues {
   #address(kind: 'client' | 'peer', advertised: readonly string[], listening: readonly string[]) {
     const port = kind === 'client' ? 2379 : 2380;
     const { firstPod, set } = this.workload;
-    const outer = listening.filter((url) => !/^unix|\/\/(localhost|127\.0\.0\.1|\[::1\]):/.test(url));
-    const scheme = outer[0]?.split(':')[0];
-    const isUsual = (url: string) => url.startsWith(`${scheme}://`) && url.endsWith(`:${port}`);
-    if (outer.length === 0 || !outer.every(isUsual))
+    const external = listening.filter((url) => !/^unix|\/\/(localhost|127\.0\.0\.1|\[::1\]):/.test(url));
+    const scheme = external[0]?.split(':')[0];
+    const isSupported = (url: string) => url.startsWith(`${scheme}://`) && url.endsWith(`:${port}`);
+    if (external.length === 0 || !external.every(isSupported))
       this.#block(`The chart serves ${kind}s only on port ${port}, but etcd listens on ${listening}.`);
     const own = advertised
-      .filter(isUsual)
+      .filter(isSupported)
       .map((url) => url.slice(`${scheme}://`.length, -`:${port}`.length))
       .find((host) => `${host}.`.startsWith(`${firstPod}.${set.spec.serviceName}.`));
     return { isSecure: scheme === 'https', domain: own?.slice(firstPod.length + 1) };
@@ -89,26 +91,26 @@ export class MemberValues {
   #persistence() {
     const { dataDir } = this.config;
     const { objects, set, firstPod } = this.workload;
-    const place = this.workload.placeOf(dataDir);
-    const template = set.spec.volumeClaimTemplates?.find(({ metadata }) => metadata.name === place?.mount.name);
-    if (place === undefined || template === undefined) {
+    const location = this.workload.locate(dataDir);
+    const template = set.spec.volumeClaimTemplates?.find(({ metadata }) => metadata.name === location?.mount.name);
+    if (location === undefined || template === undefined) {
       this.#block(
         `The data directory "${dataDir}" is not on a volume from a claim template.`,
         'Migrate by a backup: see docs/how-to/moving.md',
       );
       return {};
     }
-    const isPerPod = this.found.settings.some(
+    const isPerPod = this.etcdSettings.settings.some(
       ({ flag, portable }) => flag === 'data-dir' && portable.includes('$(NAME)'),
     );
-    if (place.mount.subPathExpr) this.#block('The chart does not support subPathExpr for the data directory.');
+    if (location.mount.subPathExpr) this.#block('The chart does not support subPathExpr for the data directory.');
     const claimName = template.metadata.name;
     // The claim may have grown since it was created.
     const claim = objects.find('PersistentVolumeClaim', `${claimName}-${firstPod}`) ?? template;
     const { storageClassName } = template.spec;
     return {
       claimName,
-      path: isPerPod ? place.path.replaceAll(firstPod, '$(NAME)') : place.path,
+      path: isPerPod ? location.path.replaceAll(firstPod, '$(NAME)') : location.path,
       size: claim.spec.resources?.requests?.storage,
       storageClass: storageClassName === '' ? '-' : storageClassName,
     };
@@ -118,9 +120,9 @@ export class MemberValues {
   #logArgs(path: string): string[] {
     const { dataDir, walDir } = this.config;
     if (walDir === '') return [];
-    const isSameMount = this.workload.placeOf(walDir)?.mount === this.workload.placeOf(dataDir)?.mount;
+    const isSameMount = this.workload.locate(walDir)?.mount === this.workload.locate(dataDir)?.mount;
     const inner = isSameMount && posix.isAbsolute(walDir) ? posix.relative(dataDir, walDir) : undefined;
-    if ((inner === 'wal' || inner === 'member/wal') && showsSeparateLog(this.workload) !== (inner === 'wal'))
+    if ((inner === 'wal' || inner === 'member/wal') && hasSeparateWal(this.workload) !== (inner === 'wal'))
       this.#block(
         'The chart cannot read --wal-dir from the pod template, which going back depends on.',
         `Write --wal-dir=${walDir} in the arguments of etcd's container, and remove ETCD_WAL_DIR, because etcd rejects both.`,
@@ -143,7 +145,7 @@ export class MemberValues {
 
   /** Finds root's password where Bitnami's image takes it from. */
   #auth() {
-    const { variables } = this.found;
+    const { variables } = this.etcdSettings;
     const file = variables.get('ETCD_ROOT_PASSWORD_FILE')?.value;
     const secret = file
       ? this.workload.secretAt(file)
@@ -162,8 +164,8 @@ export class MemberValues {
   /** How quoratectl reaches the members, in the chart's hooks and Jobs. */
   #toolSettings() {
     const { certFile, keyFile, clientCertFile, clientKeyFile, trustedCaFile } = this.config;
-    const beside = posix.join(posix.dirname(certFile), 'ca.crt');
-    const ca = trustedCaFile || (this.workload.secretAt(beside) ? beside : '');
+    const siblingCa = posix.join(posix.dirname(certFile), 'ca.crt');
+    const ca = trustedCaFile || (this.workload.secretAt(siblingCa) ? siblingCa : '');
     const env = {
       ETCDCTL_CERT: clientCertFile || certFile,
       ETCDCTL_KEY: clientKeyFile || keyFile,
@@ -186,24 +188,24 @@ export class MemberValues {
     };
   }
 
-  #env(passed: readonly Setting[]): EnvEntry[] {
-    const own = passed.flatMap(({ entry, portable }) =>
+  #env(forwarded: readonly Setting[]): EnvEntry[] {
+    const own = forwarded.flatMap(({ entry, portable }) =>
       entry?.valueFrom ? entry : entry ? { name: entry.name, value: portable } : [],
     );
     const isUsed = (name: string) =>
-      passed.some(({ entry, portable }) => entry?.name !== name && portable.includes(`$(${name})`));
-    const used = [...this.found.variables]
+      forwarded.some(({ entry, portable }) => entry?.name !== name && portable.includes(`$(${name})`));
+    const used = [...this.etcdSettings.variables]
       .filter(([name]) => name !== 'NAME' && isUsed(name))
       .map(([, { entry }]) => entry);
     return [...new Set([...used, ...own.reverse()])];
   }
 
   /** The mounts that hold the files which the settings name, such as certificates and the keys of tokens. */
-  #mounts(passed: readonly Setting[]): Mount[] {
+  #mounts(forwarded: readonly Setting[]): Mount[] {
     const mounts = new Set<Mount>();
-    for (const { flag, value } of passed)
+    for (const { flag, value } of forwarded)
       for (const [, path = ''] of value.matchAll(/(?:^|[=,])(\/(?!dev\/)[^,]+)/g)) {
-        const { mount, volume } = this.workload.placeOf(path) ?? {};
+        const { mount, volume } = this.workload.locate(path) ?? {};
         if (mount && volume && volume.emptyDir === undefined && !mount.subPathExpr) mounts.add(mount);
         else
           this.#block(

@@ -8,10 +8,10 @@ export function* workloadFindings(workload: Workload): Generator<Finding> {
   yield* podFindings(workload);
   yield* claimFindings(workload);
   yield* networkFindings(workload);
-  const unseen = workload.clusterWideNames.filter(({ kind, name }) => !workload.objects.find(kind, name));
-  if (unseen.length > 0)
+  const missing = workload.clusterWideNames.filter(({ kind, name }) => !workload.objects.find(kind, name));
+  if (missing.length > 0)
     yield note(
-      `The input lacks ${unseen.map(({ kind, name }) => referenceTo({ kind, metadata: { name } })).join(', ')}, which the pods use.`,
+      `The input lacks ${missing.map(({ kind, name }) => referenceTo({ kind, metadata: { name } })).join(', ')}, which the pods use.`,
       'If the old release has created any of them, annotate it like the kept objects, or detaching deletes it.',
     );
   for (const kind of ['ConfigMap', 'Role', 'RoleBinding'] as const)
@@ -27,8 +27,8 @@ function* setFindings({ set: { metadata, spec }, podNames }: Workload): Generato
     yield obstacle('The selector has expressions, but the chart takes only labels.');
   for (const { kind, name } of metadata.ownerReferences ?? [])
     yield obstacle(`The StatefulSet belongs to the ${kind} ${name}, whose operator would undo the move.`);
-  const marks = Object.keys({ ...metadata.labels, ...metadata.annotations });
-  if (marks.some((key) => /argoproj\.io|fluxcd\.io/.test(key)))
+  const keys = Object.keys({ ...metadata.labels, ...metadata.annotations });
+  if (keys.some((key) => /argoproj\.io|fluxcd\.io/.test(key)))
     yield note(
       'Argo CD or Flux manages the StatefulSet.',
       'Suspend it first, and protect the kept objects from pruning as the guide says.',

@@ -19,7 +19,7 @@ import {
 } from './objects.js';
 import { etcdContainerOf } from './workload.js';
 
-export interface Return {
+export interface Rollback {
   readonly live: Objects;
   readonly rendered: Objects;
   /** Has the StatefulSet as it was before the move. */
@@ -30,7 +30,7 @@ export interface Return {
 
 type StatefulSet = ObjectOf<'StatefulSet'>;
 
-export function* returnFindings({ live, rendered, saved, accepted }: Return, name: string): Generator<Finding> {
+export function* rollbackFindings({ live, rendered, saved, accepted }: Rollback, name: string): Generator<Finding> {
   const next = rendered.find('StatefulSet', name);
   if (next?.spec?.template?.spec?.containers === undefined)
     return yield obstacle(`The old chart renders no StatefulSet ${name}.`, 'Check the chart and its values.');
@@ -67,10 +67,10 @@ export function* returnFindings({ live, rendered, saved, accepted }: Return, nam
   const isAccepted = (path: string) =>
     accepted.some((each) => path === each || path.startsWith(`${each}.`) || path.startsWith(`${each}[`));
   yield* found.filter(({ path }) => !isAccepted(path)).map(differenceFinding);
-  const kept = new Set(rendered.items.map(referenceTo));
+  const retained = new Set(rendered.items.map(referenceTo));
   const owned = [old, next].flatMap((each) => objectsOfOldRelease(live, each, name));
   for (const reference of new Set(owned.map(referenceTo)))
-    if (!kept.has(reference) && !accepted.includes(reference))
+    if (!retained.has(reference) && !accepted.includes(reference))
       yield obstacle(
         `The old chart would delete ${reference}.`,
         `Correct its values or its version, or add ${shellWord(`--accept=${reference}`)}`,

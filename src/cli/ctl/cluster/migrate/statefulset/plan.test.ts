@@ -211,7 +211,7 @@ test('classes and volumes are kept if the same release has made them, and named 
   deepEqual(kept?.slice(2), ['storageclass/local', 'persistentvolume/bound', 'persistentvolume/spare']);
 });
 
-const refusals: [RegExp, (found: Namespace) => unknown][] = [
+const rejections: [RegExp, (found: Namespace) => unknown][] = [
   [/no StatefulSet db/, ({ items }) => items.shift()],
   [/one namespace only/, ({ service }) => change(service.metadata, { namespace: 'other' })],
   [/chart already/, ({ etcd }) => change(etcd, { command: ['quorate'] })],
@@ -243,7 +243,7 @@ const refusals: [RegExp, (found: Namespace) => unknown][] = [
     },
   ],
   ...['spec.nodeName', 'status.podIP', "metadata.labels['apps.kubernetes.io/pod-index']"].map(
-    (field): (typeof refusals)[number] => [
+    (field): (typeof rejections)[number] => [
       new RegExp(`--data-dir depends on the pod's ${field.slice(0, 12)}`),
       ({ etcd, setEnv }) => {
         etcd.env.push(fromField('FIELD', field));
@@ -291,7 +291,7 @@ test('the advice on an unreadable --wal-dir does not leave the flag beside its v
   match(JSON.stringify(found.plan().findings), /Write --wal-dir=.*and remove ETCD_WAL_DIR/);
 });
 
-for (const [text, breakIt] of refusals)
+for (const [text, breakIt] of rejections)
   test(`it refuses with ${text}`, () => {
     const found = namespace();
     breakIt(found);

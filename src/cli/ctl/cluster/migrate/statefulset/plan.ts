@@ -12,7 +12,7 @@ import { type KubernetesObject, Objects, referenceTo } from './objects.js';
 import { workloadFindings } from './obstacles.js';
 import { podValues } from './pod-values.js';
 import { settingsOf } from './settings.js';
-import { wayBack } from './way-back.js';
+import { rollbackTarget } from './way-back.js';
 import { etcdContainerOf, Workload } from './workload.js';
 
 export interface Plan {
@@ -21,9 +21,9 @@ export interface Plan {
   readonly valuesFile: string;
 }
 
-export const refused = (...findings: Finding[]): Plan => ({ findings, valuesFile: '' });
+export const blocked = (...findings: Finding[]): Plan => ({ findings, valuesFile: '' });
 
-export interface Request {
+export interface TakeoverRequest {
   readonly name: string;
   /** If there are any, they replace the command in the StatefulSet. */
   readonly flags: readonly string[];
@@ -33,25 +33,25 @@ export interface Request {
   readonly etcdVersion: string;
 }
 
-export function planTakeover(items: readonly KubernetesObject[], request: Request): Plan {
+export function planTakeover(items: readonly KubernetesObject[], request: TakeoverRequest): Plan {
   const { name, flags, image } = request;
   const objects = new Objects(items);
   const sets = objects.all('StatefulSet');
   const set = objects.find('StatefulSet', name);
   if (set === undefined)
-    return refused(
+    return blocked(
       obstacle(
         `The input has no StatefulSet ${name}.`,
         `It has: ${sets.map(({ metadata }) => metadata.name).join(', ') || 'none'}`,
       ),
     );
   if (items.some((item) => !item?.metadata || ![undefined, set.metadata.namespace].includes(item.metadata.namespace)))
-    return refused(obstacle('The input must have the objects of one namespace only.'));
+    return blocked(obstacle('The input must have the objects of one namespace only.'));
   const etcd = etcdContainerOf(set.spec.template.spec);
-  if (etcd === undefined) return refused(obstacle('No container is named etcd or has the port 2380.'));
+  if (etcd === undefined) return blocked(obstacle('No container is named etcd or has the port 2380.'));
   const { initContainers = [] } = set.spec.template.spec;
   if (etcd.command?.[0] === 'quorate' || initContainers.some(({ command }) => command?.[0] === 'quorateutl'))
-    return refused(
+    return blocked(
       obstacle(
         "The StatefulSet comes from Quorate's chart already.",
         'To get its values: helm get values RELEASE -o yaml',
@@ -60,26 +60,26 @@ export function planTakeover(items: readonly KubernetesObject[], request: Reques
 
   const workload = new Workload(objects, set, etcd);
   const findings = [...workloadFindings(workload)];
-  const found = settingsOf(workload, flags);
-  if (found.findings.length > 0) return refused(...findings, ...found.findings);
-  const { config, findings: ofFlags } = examineFlags(
-    found.settings.map(({ flag, value }) => `--${flag}=${value}`),
+  const etcdSettings = settingsOf(workload, flags);
+  if (etcdSettings.findings.length > 0) return blocked(...findings, ...etcdSettings.findings);
+  const { config, findings: flagFindings } = examineFlags(
+    etcdSettings.settings.map(({ flag, value }) => `--${flag}=${value}`),
     {},
   );
-  if (config === undefined) return refused(...findings, ...ofFlags);
-  const member = new MemberValues(workload, found, config);
-  const ofMember = member.values();
-  const { etcdVersion, podTemplate } = wayBack(workload, request.etcdVersion, findings);
+  if (config === undefined) return blocked(...findings, ...flagFindings);
+  const member = new MemberValues(workload, etcdSettings, config);
+  const memberValues = member.values();
+  const { etcdVersion, podTemplate } = rollbackTarget(workload, request.etcdVersion, findings);
   const values = {
     image: { ...imageValues(image), pullSecrets: workload.pod.imagePullSecrets?.map((secret) => secret.name) },
     fullnameOverride: name,
     replicaCount: workload.podNames.length,
-    ...ofMember,
-    ...podValues(workload, ofMember.extraVolumeMounts, findings),
+    ...memberValues,
+    ...podValues(workload, memberValues.extraVolumeMounts, findings),
     takeover: { enabled: true, etcdVersion, replicaCount: workload.podNames.length, podTemplate },
   };
   return {
-    findings: [...findings, ...ofFlags.filter(isRelevant), ...member.findings],
+    findings: [...findings, ...flagFindings.filter(isRelevant), ...member.findings],
     valuesFile: fileOf(workload, values),
   };
 }
@@ -92,10 +92,10 @@ function imageValues(image: string) {
   return { repository, tag, digest };
 }
 
-function fileOf({ name, kept }: Workload, { takeover, ...values }: { readonly takeover: object }): string {
+function fileOf({ name, retained }: Workload, { takeover, ...values }: { readonly takeover: object }): string {
   return [
     `# Values with which Quorate's chart takes over the StatefulSet ${name}. These objects must outlive the old release:\n`,
-    ...kept.map((object) => `# keep ${referenceTo(object)}\n`),
+    ...retained.map((object) => `# keep ${referenceTo(object)}\n`),
     printYaml(Object.fromEntries(Object.entries(values).filter(([, value]) => !isEmpty(value)))),
     '# The old pods, for the way back.\n',
     printYaml(JSON.parse(JSON.stringify({ takeover }, (_, value) => value ?? undefined))),

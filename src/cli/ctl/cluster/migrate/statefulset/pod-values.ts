@@ -56,25 +56,28 @@ function serviceAccountOf({ pod, objects, name }: Workload) {
 function identityOf({ objects, firstPod, etcd, pod }: Workload, findings: Finding[]) {
   const running = objects.find('Pod', firstPod);
   const spec = running?.spec ?? pod;
-  const given = { ...spec.securityContext, ...spec.containers.find(({ name }) => name === etcd.name)?.securityContext };
+  const context = {
+    ...spec.securityContext,
+    ...spec.containers.find(({ name }) => name === etcd.name)?.securityContext,
+  };
   const reported = running?.status?.containerStatuses?.find(({ name }) => name === etcd.name)?.user?.linux;
-  const ofImage = etcd.volumeMounts?.some(({ mountPath }) => mountPath.startsWith('/bitnami')) ? 1001 : 0;
-  const known = given.runAsUser ?? reported?.uid;
-  if (known === undefined)
+  const imageUid = etcd.volumeMounts?.some(({ mountPath }) => mountPath.startsWith('/bitnami')) ? 1001 : 0;
+  const uid = context.runAsUser ?? reported?.uid;
+  if (uid === undefined)
     findings.push(
       note(
-        `The pods do not name their user, so ${ofImage} is assumed.`,
+        `The pods do not name their user, so ${imageUid} is assumed.`,
         "Correct podSecurityContext if another user owns etcd's files.",
       ),
     );
-  const runAsUser = known ?? ofImage;
-  const runAsGroup = given.runAsGroup ?? reported?.gid ?? 0;
+  const runAsUser = uid ?? imageUid;
+  const runAsGroup = context.runAsGroup ?? reported?.gid ?? 0;
   return {
     ...spec.securityContext,
     runAsNonRoot: runAsUser !== 0,
     runAsUser,
     runAsGroup,
-    fsGroup: given.fsGroup ?? runAsGroup,
+    fsGroup: context.fsGroup ?? runAsGroup,
   };
 }
 

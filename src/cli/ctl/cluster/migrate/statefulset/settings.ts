@@ -7,7 +7,7 @@ import { type Finding, obstacle, unchecked } from '../findings.js';
 import type { EnvEntry } from './objects.js';
 import type { Workload } from './workload.js';
 
-interface Text {
+interface SettingValue {
   /** As the first pod sees it. */
   readonly value: string;
   /** As the chart's pods need it. It refers to their variable `NAME`, and to variables that have no fixed value. */
@@ -16,11 +16,11 @@ interface Text {
   readonly unresolved?: string | undefined;
 }
 
-export interface Variable extends Text {
+export interface Variable extends SettingValue {
   readonly entry: EnvEntry;
 }
 
-export interface Setting extends Text {
+export interface Setting extends SettingValue {
   readonly flag: string;
   /** Undefined for an argument. */
   readonly entry?: EnvEntry;
@@ -35,10 +35,10 @@ export interface Settings {
 
 const knownFlags = [...optionNames.map((name) => anyOption(name).flag), ...oldFlags.keys(), 'config-file'];
 const flagsByVariable = new Map(knownFlags.map((flag) => [environmentName(flag), flag]));
-const giveFlags = 'Give all settings of the first pod as flags: quoratectl migrate statefulset NAME -- --data-dir=...';
+const flagsHint = 'Give all settings of the first pod as flags: quoratectl migrate statefulset NAME -- --data-dir=...';
 
-/** `given` are flags from the user, which replace the container's command. */
-export function settingsOf(workload: Workload, given: readonly string[]): Settings {
+/** `userFlags` are flags from the user, which replace the container's command. */
+export function settingsOf(workload: Workload, userFlags: readonly string[]): Settings {
   const findings: Finding[] = [];
   const variables = variablesOf(workload, findings);
   const fromVariables = [...variables].flatMap(([name, variable]): Setting[] => {
@@ -48,26 +48,26 @@ export function settingsOf(workload: Workload, given: readonly string[]): Settin
   const words = [...(workload.etcd.command ?? []), ...(workload.etcd.args ?? [])];
   const readsFile =
     words.some((word) => word.includes('-config-file')) || hasConfigFile(workload, fromVariables, variables);
-  if (given.length > 0) {
+  if (userFlags.length > 0) {
     const textOf = (value: string) => ({ value, portable: value.replaceAll(workload.firstPod, '$(NAME)') });
-    const flags = settingsIn(given, textOf, findings);
+    const flags = settingsIn(userFlags, textOf, findings);
     // A script passes its variables on to etcd, and they may be what demands client certificates.
     const inherited = readsFile ? [] : fromVariables.filter(({ flag }) => !flags.some((each) => each.flag === flag));
     return { settings: [...inherited, ...flags], variables, findings: [...findings, ...unresolvedIn(inherited)] };
   }
   const [first = '-'] = words;
   const isDirect = first.startsWith('-') || posix.basename(first) === 'etcd';
-  if (!isDirect) findings.push(obstacle(`etcd is started by ${first}, which hides its settings.`, giveFlags));
+  if (!isDirect) findings.push(obstacle(`etcd is started by ${first}, which hides its settings.`, flagsHint));
   const flags = isDirect ? words.slice(first.startsWith('-') ? 0 : 1) : [];
   const settings = [...fromVariables.toReversed(), ...settingsIn(flags, (text) => expanded(text, variables), findings)];
   if (readsFile)
-    findings.push(obstacle('etcd reads a configuration file, so its variables have no effect.', giveFlags));
+    findings.push(obstacle('etcd reads a configuration file, so its variables have no effect.', flagsHint));
   return { settings, variables, findings: [...findings, ...unresolvedIn(settings)] };
 }
 
 /** Bitnami's image uses a file at a fixed path, and writes one from the variables that begin with `ETCD_CFG_`. */
 function hasConfigFile(workload: Workload, settings: readonly Setting[], variables: Settings['variables']): boolean {
-  const volume = workload.placeOf('/opt/bitnami/etcd/conf/etcd.yaml')?.volume;
+  const volume = workload.locate('/opt/bitnami/etcd/conf/etcd.yaml')?.volume;
   return (
     settings.some(({ flag }) => flag === 'config-file') ||
     (volume !== undefined && volume.emptyDir === undefined) ||
@@ -75,7 +75,7 @@ function hasConfigFile(workload: Workload, settings: readonly Setting[], variabl
   );
 }
 
-function settingsIn(words: readonly string[], textOf: (text: string) => Text, findings: Finding[]): Setting[] {
+function settingsIn(words: readonly string[], textOf: (text: string) => SettingValue, findings: Finding[]): Setting[] {
   const { flags, args } = scanServerFlags(words);
   if (args.length > 0) findings.push(obstacle(`${args[0]} is not a flag of etcd.`));
   return flags.flatMap((flag) => {
@@ -85,7 +85,7 @@ function settingsIn(words: readonly string[], textOf: (text: string) => Text, fi
   });
 }
 
-function expanded(text: string, variables: Settings['variables']): Text {
+function expanded(text: string, variables: Settings['variables']): SettingValue {
   const reference = /\$\(([\w.-]+)\)/g;
   const as = (form: 'value' | 'portable') => text.replace(reference, (all, name) => variables.get(name)?.[form] ?? all);
   const unresolved = [...text.matchAll(reference)]
@@ -113,7 +113,7 @@ function variablesOf(workload: Workload, findings: Finding[]): Map<string, Varia
     });
   });
   const variables = new Map<string, Variable>();
-  const textOf = ({ name, value = '', valueFrom }: EnvEntry): Text => {
+  const textOf = ({ name, value = '', valueFrom }: EnvEntry): SettingValue => {
     if (valueFrom === undefined) return expanded(value, variables);
     const { fieldRef, secretKeyRef, configMapKeyRef } = valueFrom;
     const portable = `$(${name})`;
@@ -127,7 +127,7 @@ function variablesOf(workload: Workload, findings: Finding[]): Map<string, Varia
 }
 
 /** `reference` names the variable that has the field at `path`. */
-function fieldText({ set, firstPod }: Workload, path: string, reference: string): Text {
+function fieldText({ set, firstPod }: Workload, path: string, reference: string): SettingValue {
   if (path === 'metadata.name' || path === "metadata.labels['statefulset.kubernetes.io/pod-name']")
     return { value: firstPod, portable: '$(NAME)' };
   if (path === 'metadata.namespace') return { value: set.metadata.namespace ?? '', portable: reference };

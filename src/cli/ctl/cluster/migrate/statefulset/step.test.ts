@@ -7,7 +7,7 @@ import { printYaml } from './manifest.js';
 import type { KubernetesObject } from './objects.js';
 import { runStep, type TakeoverStep } from './step.js';
 
-function verdict(items: readonly object[], step: TakeoverStep): string {
+function resultOf(items: readonly object[], step: TakeoverStep): string {
   const { findings, valuesFile } = runStep(items as KubernetesObject[], 'db', step);
   return findings.flatMap(({ text, remedy }) => [text, ...remedy]).join('\n') + valuesFile;
 }
@@ -52,7 +52,7 @@ const history = (statuses: string, kind = 'Secret', object: object = set()) =>
   });
 
 const installed = set(undefined, 2, { annotations: { 'meta.helm.sh/release-name': 'old' } });
-const detached = (...items: object[]) => verdict(items, { kind: 'detached', newRelease: 'new' });
+const detached = (...items: object[]) => resultOf(items, { kind: 'detached', newRelease: 'new' });
 
 test('a release has the StatefulSet until an upgrade without it has succeeded', () => {
   for (const kind of ['Secret', 'ConfigMap']) {
@@ -80,14 +80,14 @@ test('missing or unreadable input never counts as detached', () => {
 });
 
 test('the new release may not take the name of an unrelated one', () => {
-  const moving = (records: object[]) => verdict([pod('db-0'), ...records], { kind: 'detached', newRelease: 'old' });
+  const moving = (records: object[]) => resultOf([pod('db-0'), ...records], { kind: 'detached', newRelease: 'old' });
   match(moving(history('deployed')), /another release named old/);
   for (const records of [history('uninstalled'), history('failed+', 'Secret', ofChart())]) equal(moving(records), '');
 });
 
 test('the old values are those of the newest revision, and only if that is deployed', () => {
   const values = (statuses: string, release = 'old') =>
-    verdict(history(statuses).reverse(), { kind: 'oldValues', release });
+    resultOf(history(statuses).reverse(), { kind: 'oldValues', release });
   equal(values('superseded+ deployed+'), 'revision: 2\n');
   equal(values('superseded+ failed+ deployed+'), 'revision: 3\n');
   // An upgrade that timed out, a failed rollback, and an interrupted upgrade.
@@ -111,7 +111,7 @@ const revision = (spec: object = podSpec('etcd:3.6')) => ({
 const runningAs = (spec?: object) => [set(), ...pods, revision(spec), secret('now')];
 const running = runningAs();
 const returning = (rendered: readonly object[], live: readonly object[] = running, accepted: string[] = []) =>
-  verdict(live, { kind: 'return', manifest: manifestOf(rendered), saved: manifestOf([set()]), accepted });
+  resultOf(live, { kind: 'return', manifest: manifestOf(rendered), saved: manifestOf([set()]), accepted });
 const withEtcd = (fields: object) => ({ containers: [{ ...podSpec('etcd:3.6').containers[0], ...fields }] });
 const withSpec = (fields: object) => ({ ...set(), spec: { ...set().spec, ...fields } });
 
@@ -149,7 +149,7 @@ test("defaults, checksums and the init container of Quorate's chart are no diffe
   };
   const rendered = withSpec({ template: { metadata: { annotations: { 'checksum/token': '1' } }, spec } });
   const manifest = manifestOf([rendered]).replace('OCTAL', '0400');
-  equal(verdict(runningAs(stored), { kind: 'return', manifest, saved: manifestOf([set()]), accepted: [] }), '');
+  equal(resultOf(runningAs(stored), { kind: 'return', manifest, saved: manifestOf([set()]), accepted: [] }), '');
 });
 
 test('any other difference is named, and can be accepted', () => {
@@ -234,7 +234,7 @@ test('the old chart may not return before every pod runs etcd again', () => {
   match(returning([set()], []), /neither the StatefulSet db nor its pods/);
   match(returning([set()], pods), /lacks the ControllerRevision/);
   match(
-    verdict(running, { kind: 'return', manifest: manifestOf([set()]), saved: '', accepted: [] }),
+    resultOf(running, { kind: 'return', manifest: manifestOf([set()]), saved: '', accepted: [] }),
     /--old-statefulset/,
   );
 });

@@ -3,11 +3,11 @@ import { type Finding, obstacle } from '../findings.js';
 import { detachFindings, nameFindings, newReleases, oldValues } from './helm-releases.js';
 import { objectsIn } from './manifest.js';
 import { type KubernetesObject, Objects } from './objects.js';
-import { returnFindings } from './old-chart.js';
-import { type Plan, planTakeover, type Request, refused } from './plan.js';
+import { rollbackFindings } from './old-chart.js';
+import { blocked, type Plan, planTakeover, type TakeoverRequest } from './plan.js';
 
 export type TakeoverStep =
-  | ({ readonly kind: 'plan' } & Omit<Request, 'name'>)
+  | ({ readonly kind: 'plan' } & Omit<TakeoverRequest, 'name'>)
   | { readonly kind: 'oldValues'; readonly release: string }
   | { readonly kind: 'detached'; readonly newRelease: string }
   | {
@@ -17,7 +17,7 @@ export type TakeoverStep =
       readonly accepted: readonly string[];
     };
 
-const checked = (findings: Iterable<Finding>): Plan => ({ findings: [...findings], valuesFile: '' });
+const findingsOnly = (findings: Iterable<Finding>): Plan => ({ findings: [...findings], valuesFile: '' });
 
 export function runStep(items: readonly KubernetesObject[], name: string, step: TakeoverStep): Plan {
   if (step.kind === 'plan') return planTakeover(items, { ...step, name });
@@ -32,14 +32,14 @@ export function runStep(items: readonly KubernetesObject[], name: string, step: 
         accepted: step.accepted,
       };
       const releases = newReleases(objects, name).map((release) => `${release}\n`);
-      return { findings: [...returnFindings(input, name)], valuesFile: releases.join('') };
+      return { findings: [...rollbackFindings(input, name)], valuesFile: releases.join('') };
     }
     // kubectl prints an empty list if it fails, or if the namespace is wrong.
     if (objects.find('StatefulSet', name) === undefined && objects.find('Pod', `${name}-0`) === undefined)
-      return refused(obstacle(`The input has neither the StatefulSet ${name} nor its pods.`));
-    return checked([...detachFindings(objects, name), ...nameFindings(objects, name, step.newRelease)]);
+      return blocked(obstacle(`The input has neither the StatefulSet ${name} nor its pods.`));
+    return findingsOnly([...detachFindings(objects, name), ...nameFindings(objects, name, step.newRelease)]);
   } catch (cause) {
-    if (cause instanceof SyntaxError) return refused(obstacle(`${cause.message}.`));
+    if (cause instanceof SyntaxError) return blocked(obstacle(`${cause.message}.`));
     throw cause;
   }
 }

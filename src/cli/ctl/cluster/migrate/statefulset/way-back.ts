@@ -3,12 +3,12 @@ import { shellCommand } from '../../../../../base/shell-word.js';
 import { type Finding, note, obstacle } from '../findings.js';
 import type { Workload } from './workload.js';
 
-/** `given` is the value of `--etcd-version`, or empty. The chart's check compares the result with the members. */
-export function wayBack(workload: Workload, given: string, findings: Finding[]) {
+/** `version` is the value of `--etcd-version`, or empty. The chart's check compares the result with the members. */
+export function rollbackTarget(workload: Workload, version: string, findings: Finding[]) {
   const { set, etcd, firstPod } = workload;
   const { image = '' } = etcd;
   const tagged = /:v?(3\.\d+)\b[^/]*$/.exec(image.replace(/@.*/, ''))?.[1];
-  if (tagged === undefined && given === '')
+  if (tagged === undefined && version === '')
     findings.push(
       obstacle(
         `The tag of ${image} does not name etcd's version, which going back depends on.`,
@@ -17,18 +17,18 @@ export function wayBack(workload: Workload, given: string, findings: Finding[]) 
       ),
     );
   const isFixed = tagged !== undefined || image.includes('@');
-  return { etcdVersion: given || tagged, podTemplate: isFixed ? set.spec.template : pinned(workload, findings) };
+  return { etcdVersion: version || tagged, podTemplate: isFixed ? set.spec.template : pinImage(workload, findings) };
 }
 
 /** Whether the chart finds a separate log in the old pods. `_checks.tpl` has the same pattern. */
-export function showsSeparateLog({ pod }: Workload): boolean {
+export function hasSeparateWal({ pod }: Workload): boolean {
   const [found] =
     /(-wal-dir|ETCD_WAL_DIR(","value":)?)[=", \\]+[^" ]*\/wal\b/.exec(JSON.stringify(pod.containers)) ?? [];
   return found !== undefined && !found.endsWith('/member/wal');
 }
 
 /** A tag such as `latest` may name another version by the time of going back. */
-function pinned({ objects, set, etcd, pod, podNames }: Workload, findings: Finding[]) {
+function pinImage({ objects, set, etcd, pod, podNames }: Workload, findings: Finding[]) {
   const running = podNames.map((name) => {
     const status = objects.find('Pod', name)?.status?.containerStatuses?.find((each) => each.name === etcd.name);
     return status?.imageID?.replace(/^[\w-]+:\/\//, '');

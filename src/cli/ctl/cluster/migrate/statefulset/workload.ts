@@ -14,7 +14,7 @@ import {
 } from './objects.js';
 
 /** Where a path of etcd's container is stored. */
-export interface Place {
+export interface VolumePath {
   readonly mount: Mount;
   /** Undefined for a claim template. */
   readonly volume: Volume | undefined;
@@ -64,7 +64,7 @@ export class Workload {
   }
 
   /** Returns undefined for a path in the image. */
-  placeOf(path: string): Place | undefined {
+  locate(path: string): VolumePath | undefined {
     const [mount] = (this.etcd.volumeMounts ?? [])
       .filter(({ mountPath }) => posix.isAbsolute(path) && !/^\.\.(\/|$)/.test(posix.relative(mountPath, path)))
       .sort((a, b) => b.mountPath.length - a.mountPath.length);
@@ -77,7 +77,7 @@ export class Workload {
 
   /** The entry of a Secret that is mounted at `path`. */
   secretAt(path: string): { readonly name: string; readonly key: string } | undefined {
-    const { volume, path: file = '' } = this.placeOf(path) ?? {};
+    const { volume, path: file = '' } = this.locate(path) ?? {};
     const projected = volume?.projected?.sources?.flatMap(({ secret }) => secret ?? []) ?? [];
     for (const { name, items } of volume?.secret ? [{ ...volume.secret, name: volume.secret.secretName }] : projected) {
       const key = items === undefined ? file : items.find((item) => item.path === file)?.key;
@@ -87,7 +87,7 @@ export class Workload {
   }
 
   /** The objects that the members, their clients or the way back need, and that would be deleted with the old sources. */
-  get kept(): KubernetesObject[] {
+  get retained(): KubernetesObject[] {
     const releaseOf = ({ metadata }: KubernetesObject) => metadata.annotations?.['meta.helm.sh/release-name'];
     const chartOf = ({ metadata }: KubernetesObject) => metadata.labels?.['helm.sh/chart'];
     const { objects, set } = this;
@@ -159,14 +159,14 @@ export class Workload {
 
 /** Identifies the Helm release, Argo CD application or Flux Kustomization that an object comes from. */
 function sourceOf({ metadata }: KubernetesObject): string | undefined {
-  const marks = { ...metadata.labels, ...metadata.annotations };
-  const named = (name: string, namespace: string) => marks[name] && `${marks[namespace]}/${marks[name]}`;
+  const tags = { ...metadata.labels, ...metadata.annotations };
+  const named = (name: string, namespace: string) => tags[name] && `${tags[namespace]}/${tags[name]}`;
   return (
     named('meta.helm.sh/release-name', 'meta.helm.sh/release-namespace') ??
     named('kustomize.toolkit.fluxcd.io/name', 'kustomize.toolkit.fluxcd.io/namespace') ??
-    marks['argocd.argoproj.io/tracking-id']?.replace(/:.*/, '') ??
-    marks['argocd.argoproj.io/instance'] ??
-    marks['app.kubernetes.io/instance']
+    tags['argocd.argoproj.io/tracking-id']?.replace(/:.*/, '') ??
+    tags['argocd.argoproj.io/instance'] ??
+    tags['app.kubernetes.io/instance']
   );
 }
 
